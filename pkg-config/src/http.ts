@@ -219,12 +219,14 @@ export async function answerFetch(endpoint: HttpEndpoint, request: Request): Pro
 
 /** A request's body, decompressed where its header says so. One that cannot be decompressed is as good as none. */
 async function webBody(request: Request): Promise<Uint8Array> {
-  if (request.body === null) return new Uint8Array(await request.arrayBuffer());
   const encoding = request.headers.get('content-encoding')?.trim().toLowerCase();
   const compressed = encoding === 'gzip' || encoding === 'deflate';
+  // Firefox has no `Request.body`: it is undefined there, whether or not the request has a body.
+  if (!request.body && !compressed) return new Uint8Array(await request.arrayBuffer());
+  const body = request.body ?? (await request.blob()).stream();
   const stream: ReadableStream<Uint8Array> = compressed
-    ? request.body.pipeThrough(new DecompressionStream(encoding) as unknown as ReadableWritablePair<Uint8Array, Uint8Array>)
-    : request.body;
+    ? body.pipeThrough(new DecompressionStream(encoding) as unknown as ReadableWritablePair<Uint8Array, Uint8Array>)
+    : body;
   try {
     return await readAll(stream.getReader());
   } catch (error) {
