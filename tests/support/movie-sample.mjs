@@ -1,0 +1,10 @@
+// The sample of `npm start` as plain JSON, to be sent to the host that runs tests/runtimes/movie-workload.mjs.
+
+import { readFileSync } from 'node:fs';
+import { inRoot } from '../../scripts/lib/paths.mjs';
+import { movieItems, moviesTable } from '../../scripts/sample/movies.mjs';
+
+export const movieSample = {
+  table: moviesTable,
+  items: movieItems(JSON.parse(readFileSync(inRoot('node_modules/vega-datasets/data/movies.json'), 'utf8'))),
+};
