@@ -9,8 +9,8 @@ const STUB = 'stub (canned bodies)';
 const stubServer = fileURLToPath(new URL('stub-server.mjs', import.meta.url));
 
 /** Starts a command and waits until it answers on its port. */
-async function openProcess(name, command, args, port, options = {}) {
-  const child = spawn(command, args, { stdio: 'ignore', ...options });
+async function openProcess(name, command, args, port) {
+  const child = spawn(command, args, { stdio: 'ignore' });
   let failed;
   child.on('error', (error) => {
     failed = error;
@@ -40,7 +40,7 @@ async function openDynalite() {
 }
 
 /**
- * @param {{cli: string, dynamodbLocal?: string}} where the built package's command; DynamoDB Local's folder, if it is installed
+ * @param {{cli: string}} where the built package's command
  * @param {number} count items preloaded
  * @param {string[]} [names] only these
  */
@@ -53,16 +53,6 @@ export async function openHttpSubjects(where, count, names) {
       openProcess('snowglobe serve', process.execPath, [where.cli, 'serve', '--port', '18441', '--memory'], 18441),
     dynalite: openDynalite,
   };
-  if (where.dynamodbLocal) {
-    openers['DynamoDB Local'] = () =>
-      openProcess(
-        'DynamoDB Local',
-        'java',
-        ['-Djava.library.path=./DynamoDBLocal_lib', '-jar', 'DynamoDBLocal.jar', '-inMemory', '-port', '18442'],
-        18442,
-        { cwd: where.dynamodbLocal },
-      );
-  }
   const subjects = [];
   for (const [name, open] of Object.entries(openers)) {
     if (names !== undefined && !names.includes(name)) continue;

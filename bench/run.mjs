@@ -140,7 +140,7 @@ async function searches() {
 /** Backups, restores, exports and imports. */
 async function wholeTables() {
   const items = options.quick ? 10_000 : 100_000;
-  const plan = { rounds: options.quick ? 2 : 5, items, cli, dynamodbLocal: process.env.DYNAMODB_LOCAL };
+  const plan = { rounds: options.quick ? 2 : 5, items, cli };
   const results = await measureTransfers({ Snowglobe, MemoryStorage }, plan);
   const own = results.snowglobe;
   console.log(`\nA table of ${items} items, milliseconds: median (best)`);
@@ -207,7 +207,7 @@ function first() {
 }
 
 async function overHttp() {
-  const subjects = await openHttpSubjects({ cli, dynamodbLocal: process.env.DYNAMODB_LOCAL }, count);
+  const subjects = await openHttpSubjects({ cli }, count);
   // A server's first thousand requests are slower, and each takes a moment: more rounds than elsewhere, and the first of them do not count.
   const results = await measure(subjects, OPERATIONS, { rounds: 3 * rounds, warmUp: rounds, burst: HTTP_BURST });
   printTable('Over HTTP, with the AWS SDK', results, OPERATIONS, 'stub (canned bodies)', HTTP_TARGETS);

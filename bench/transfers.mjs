@@ -1,5 +1,5 @@
-// Tables as a whole: a backup and a restore, an export to a bucket and an import from there. DynamoDB Local has none of these, so there
-// items are written with BatchWriteItem, eight requests at a time; `snowglobe serve` gets the same requests.
+// Tables as a whole: a backup and a restore, an export to a bucket and an import from there. For comparison, `snowglobe serve` gets
+// the same items through BatchWriteItem, eight requests at a time.
 
 import { marshall } from '@aws-sdk/util-dynamodb';
 import { item } from './documents.mjs';
@@ -16,16 +16,16 @@ const SENT = 2_500;
 
 /**
  * @param {{Snowglobe: object, MemoryStorage: object}} modules
- * @param {{rounds: number, items: number, cli: string, dynamodbLocal?: string}} plan
+ * @param {{rounds: number, items: number, cli: string}} plan
  * @returns {Promise<Record<string, Record<string, {median: number, best: number}>>>} microseconds an item
  */
-export async function measureTransfers({ Snowglobe, MemoryStorage }, { rounds, items, cli, dynamodbLocal }) {
+export async function measureTransfers({ Snowglobe, MemoryStorage }, { rounds, items, cli }) {
   const bucket = new MemoryStorage();
   const lines = Array.from({ length: items }, (_, n) => `${JSON.stringify({ Item: marshall(item(n)) })}\n`);
   await bucket.put('items/all.json', new TextEncoder().encode(lines.join('')));
   const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual', buckets: { [BUCKET]: bucket } });
   const own = { name: 'snowglobe', operations: await jobs(db, items) };
-  const served = await openHttpSubjects({ cli, dynamodbLocal }, BATCH, ['snowglobe serve', 'DynamoDB Local']);
+  const served = await openHttpSubjects({ cli }, BATCH, ['snowglobe serve']);
   const subjects = [own, ...served.map(({ name, operations }) => ({ name, operations: { import: batches(operations) } }))];
   const results = await measure(subjects, ['backup', 'restore', 'export', 'import'], { rounds, burst: 1 });
   for (const subject of served) await subject.close();

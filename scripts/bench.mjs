@@ -1,12 +1,11 @@
 // npm run bench [-- ...]: builds, fetches the databases to compare with, and runs bench/run.mjs. The output names those that
-// cannot be had on this machine. DYNAMODB_LOCAL and CHROMIUM say where the others are.
+// cannot be had on this machine. CHROMIUM says where the browser is.
 
 import { build, buildKind } from './build.mjs';
 import { inRoot } from './lib/paths.mjs';
 import { become } from './lib/run.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 import { ensureBrowser } from './setup/browser.mjs';
-import { ensureDynamoDbLocal } from './setup/dynamodb-local.mjs';
 import { ensurePeers } from './setup/npm.mjs';
 
 async function ifPossible(prepare) {
@@ -22,9 +21,6 @@ async function ifPossible(prepare) {
 await main(async () => {
   await build(buildKind({}));
   await ifPossible(ensurePeers);
-  const env = {
-    ...(await ifPossible(ensureBrowser)),
-    DYNAMODB_LOCAL: await ifPossible(ensureDynamoDbLocal),
-  };
+  const env = await ifPossible(ensureBrowser);
   return become(process.execPath, ['--expose-gc', inRoot('bench', 'run.mjs'), ...process.argv.slice(2)], { env });
 });

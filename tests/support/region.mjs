@@ -1,8 +1,8 @@
 // The ways into a region, behind one interface, so that a test is written once and holds for each of them: the AWS SDK in the process,
 // the AWS SDK over HTTP to `snowglobe serve`, and the package's own methods.
 //
-// SNOWGLOBE_TEST_ENDPOINT=http://... runs the HTTP half against another endpoint: that is how the tests themselves are checked
-// against DynamoDB Local.
+// SNOWGLOBE_TEST_ENDPOINT=http://... runs the HTTP half against another endpoint: that is how the tests themselves can be
+// checked against another implementation.
 
 import { randomUUID } from 'node:crypto';
 import { Agent } from 'node:http';
