@@ -17,13 +17,29 @@ export const hostIdle = (): Promise<void> =>
 /** How long work of the package holds the thread in one piece, about. */
 const SLICE_MS = 20;
 
-/** Returns a function to be awaited between the steps of long work: every so often, the thread is free for a moment. */
-export function breather(): () => Promise<void> {
+/** The data that a slice processes, about. It ends the slice where the clock stands still: hosted Workers advance it only after I/O. */
+const SLICE_BYTES = 2 * 1024 * 1024;
+/** What a step counts for if its caller does not know its size. */
+const STEP_BYTES = SLICE_BYTES / 8;
+
+/**
+ * Returns a function to be awaited between the steps of long work, with the bytes that the step has processed: every so often, the thread
+ * is free for a moment.
+ */
+export function breather(): (bytes?: number) => Promise<void> {
   let since = elapsedMs();
-  return async () => {
-    if (elapsedMs() - since < SLICE_MS) return;
+  let latest = since;
+  /** Processed since the clock last moved. */
+  let untimedBytes = 0;
+  return async (bytes = STEP_BYTES) => {
+    const now = elapsedMs();
+    untimedBytes = now === latest ? untimedBytes + bytes : 0;
+    latest = now;
+    if (now - since < SLICE_MS && untimedBytes < SLICE_BYTES) return;
     await pause();
     since = elapsedMs();
+    latest = since;
+    untimedBytes = 0;
   };
 }
 

@@ -1,13 +1,20 @@
 // A session connects one engine with all its users: it passes calls on, keeps those without an answer, and lets time pass for
 // them. It takes no more calls when the database is closed or the engine has failed.
 
-import { ResponseMetadata } from './client/metadata.js';
+import { responseMetadata } from './client/metadata.js';
 import type { Clock } from './clock.js';
 import type { Chronicle } from './cluster/events.js';
 import { Decoder } from './codec/decoder.js';
 import { MemoryWindow } from './codec/memory.js';
 import { type Engine, type EngineModule, Register, Status } from './engine.js';
-import { DatabaseClosedError, type DynamoDBServiceException, EngineFailedError, isTrap, serviceException } from './errors.js';
+import {
+  DatabaseClosedError,
+  type DynamoDBServiceException,
+  EngineFailedError,
+  type ErrorMetadata,
+  isTrap,
+  serviceException,
+} from './errors.js';
 import { Followers } from './live/followers.js';
 import type { Feed } from './streams/feed.js';
 
@@ -181,8 +188,8 @@ export class Session {
   }
 
   /** `$metadata` for an answer. */
-  metadata(status: number): ResponseMetadata {
-    return new ResponseMetadata(status, this.seed, ++this.sequence);
+  metadata(status: number): ErrorMetadata {
+    return responseMetadata(status, this.seed, ++this.sequence);
   }
 
   /** The database's time, also if the engine has not been called for a while. */

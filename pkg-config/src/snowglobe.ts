@@ -318,7 +318,7 @@ export class Snowglobe {
     try {
       for (let piece = job.nextPiece(); piece !== undefined; piece = this.session.use(() => job.nextPiece())) {
         pieces.push(piece);
-        await breath();
+        await breath(piece.length);
       }
     } finally {
       if (!this.session.hasFailed) job.free();

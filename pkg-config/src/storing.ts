@@ -145,7 +145,7 @@ async function restored(module: EngineModule, settings: Settings, bytes: Uint8Ar
   try {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       job.feed(bytes.subarray(at, at + PIECE_BYTES));
-      await breath();
+      await breath(PIECE_BYTES);
     }
   } catch (error) {
     job.free();

@@ -1,5 +1,8 @@
 // The `$metadata` of each answer. The request id is computed only when somebody reads it.
 
+import type { ErrorMetadata } from '../errors.js';
+import { isWorkerd } from '../workerd.js';
+
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 
 /** An answer's `$metadata`, shaped as the AWS SDK's. */
@@ -39,3 +42,8 @@ export class ResponseMetadata {
     return { httpStatusCode, requestId, attempts, totalRetryDelay };
   }
 }
+
+/** Creates the `$metadata` of a response. On workerd it is a plain object, because RPC rejects class instances. */
+export const responseMetadata: (status: number, seed: number, sequence: number) => ErrorMetadata = isWorkerd
+  ? (status, seed, sequence) => new ResponseMetadata(status, seed, sequence).toJSON()
+  : (status, seed, sequence) => new ResponseMetadata(status, seed, sequence);

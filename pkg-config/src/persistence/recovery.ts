@@ -276,7 +276,7 @@ class Reader<Engine> {
       journalBytes += value.length;
       journalValues += 1;
       this.checked(() => job.journal(term, first, value));
-      await this.breath();
+      await this.breath(value.length);
     }
     return { journalBytes, journalValues };
   }

@@ -252,7 +252,8 @@ class Player {
       pace.onPlayed(coming.length);
       await this.pourOff();
       db.cluster.advance(1_000);
-      await breath();
+      // A request takes about as long as a kilobyte of other work.
+      await breath((coming.length + 1) * 1024);
     }
     this.endHour(seconds[this.hour]!);
     const after = await this.sizes();

@@ -3,13 +3,17 @@ import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import { ownBytes } from './own-bytes.js';
 import { fromStore } from './storage-error.js';
 
-/** The part of a Durable Object's `ctx.storage` that is used here; no Cloudflare types are needed to compile. */
-export interface DurableObjectStorageLike {
-  get(key: string): Promise<unknown>;
+/** The part of a transaction of `ctx.storage` that is used here. */
+export interface DurableObjectTransactionLike {
   put(key: string, value: unknown): Promise<void>;
   delete(key: string): Promise<boolean>;
+}
+
+/** The part of a Durable Object's `ctx.storage` that is used here; no Cloudflare types are needed to compile. */
+export interface DurableObjectStorageLike extends DurableObjectTransactionLike {
+  get(key: string): Promise<unknown>;
   list(options: { prefix: string; startAfter?: string; limit?: number }): Promise<Map<string, unknown>>;
-  transaction<T>(closure: (transaction: DurableObjectStorageLike) => Promise<T>): Promise<T>;
+  transaction<T>(closure: (transaction: DurableObjectTransactionLike) => Promise<T>): Promise<T>;
   /** Stand-ins for tests may lack it. */
   sync?(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 // A database that is served through a port: by a worker, or to one.
 import { clearHostTimeout, hostTimeout } from '../host-timers.js';
-import { isPort, onWorkerError, type Port } from './line.js';
+import { isPort, isStub, onWorkerError, type Port } from './line.js';
 import { type GuestMessage, PROTOCOL, type SharedOptions } from './messages.js';
 import { RemoteDatabase } from './remote.js';
 import { SharedDatabase } from './shared-database.js';
@@ -17,6 +17,11 @@ const LONGEST_MS = 2 ** 31 - 1;
 export class Connection extends SharedDatabase {
   /** @throws TypeError if that is no port; Error if the other side fails before it serves, takes too long, is gone, or has another release */
   static async open(port: Port, { timeoutMs = Number.POSITIVE_INFINITY }: ConnectOptions = {}): Promise<Connection> {
+    if (isStub(port)) {
+      throw new TypeError(
+        'Snowglobe.connect() takes a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
+      );
+    }
     if (!isPort(port)) throw new TypeError('Snowglobe.connect() takes a MessagePort or a worker');
     if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs is a number of milliseconds, not ${String(timeoutMs)}`);
     const connection = new Connection({});

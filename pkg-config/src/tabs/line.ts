@@ -27,7 +27,12 @@ const TOGETHER_MAX = 256;
 /** Whether something is a {@link Port}. */
 export function isPort(value: unknown): value is Port {
   const port = value as Partial<WebPort & NodePort> | null | undefined;
-  return typeof port?.postMessage === 'function' && typeof (port.addEventListener ?? port.on) === 'function';
+  return typeof port?.postMessage === 'function' && typeof (port.addEventListener ?? port.on) === 'function' && !isStub(port);
+}
+
+/** Whether something is an RPC stub, such as a Durable Object's: it has a method of every name, so it looks like a port. */
+export function isStub(value: unknown): boolean {
+  return typeof (value as { snowglobeHasNoSuchMethod?: unknown } | null | undefined)?.snowglobeHasNoSuchMethod === 'function';
 }
 
 /** Calls `failed` with the error of a worker that ends its program. Returns what ends that. A MessagePort has no errors. */

@@ -47,7 +47,7 @@ export async function putObjects(
     let status = 'FULLY_PROCESSED';
     try {
       for await (const line of linesOf(unpacked(piecesOf(object), input?.InputCompressionType ?? 'NONE'))) {
-        await breath();
+        await breath(line.length);
         isCancelled = host.use((engine) => engine.isCancelled(id));
         if (isCancelled) break;
         bytes += line.length + 1;
