@@ -108,3 +108,20 @@ export class AppendingStorage extends CrashingStorage {
     this.extend(key, bytes);
   }
 }
+
+/** A table whose key is the number `id`. */
+export const ID_TABLE = {
+  TableName: 'Things',
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'N' }],
+  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+};
+
+/** Resolves once a condition holds. */
+export async function until(holds) {
+  const deadline = Date.now() + 60_000;
+  while (!(await holds())) {
+    if (Date.now() > deadline) throw new Error(`timed out waiting for ${holds}`);
+    await new Promise((resolve) => setTimeout(resolve, 2));
+  }
+}

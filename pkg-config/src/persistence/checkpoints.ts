@@ -1,5 +1,5 @@
-// Makes checkpoints, one step at a time, so that a group of changes never waits for more than one value. Then it deletes what nobody
-// needs any more.
+// Makes checkpoints and deletes the values that they supersede. The work is done in steps between groups, in proportion to the bytes
+// written, so that it keeps up with any write load and a small write waits for one step at most.
 import type { StorageAdapter } from '../storage-adapter.js';
 import type { CheckpointJob, StoredEngine, StoredFormat } from './format.js';
 import type { Journal } from './journal.js';
@@ -14,6 +14,10 @@ const JOURNAL_SHARE = 4;
 const JOURNAL_VALUES_MAX = 4096;
 /** Keys that are deleted together. Deno KV takes 80 KB of keys at once, and each may have 2 KB. */
 const DELETED_TOGETHER = 40;
+/** What a step that writes no page counts as, in bytes. */
+const STEP_BYTES = 64 * 1024;
+/** A journal that is found at this multiple of its limit shows that earlier owners crashed before they completed a checkpoint. */
+const OVERDUE_FACTOR = 2;
 
 /** What was stored before the first checkpoint. */
 const NOTHING: Checkpoint = { generation: 0, group: 0, pages: new Set(), bytes: 0 };
@@ -28,6 +32,12 @@ export class Checkpoints<Engine extends StoredEngine> {
   #garbage: string[] = [];
   /** Whether the journal alone has the whole database. */
   #isFirst: boolean;
+  /** Whether the storage may hold values of an interrupted checkpoint or cleanup. They are deleted before more pages are written. */
+  #mayHaveOrphans = true;
+  /** The bytes of checkpoint work that the groups written so far call for. */
+  #debtBytes = 0;
+  /** Whether the checkpoint is to be completed before this owner's first write is acknowledged. */
+  isOverdue: boolean;
 
   constructor(
     private readonly format: StoredFormat<unknown>,
@@ -40,6 +50,7 @@ export class Checkpoints<Engine extends StoredEngine> {
     private readonly refuseIfFailed: () => void,
   ) {
     this.#isFirst = current === undefined;
+    this.isOverdue = this.#exceedsLimit(OVERDUE_FACTOR);
   }
 
   /** Stores the whole database anew, and deletes what was stored of it before. */
@@ -50,15 +61,21 @@ export class Checkpoints<Engine extends StoredEngine> {
     this.journal.group += 1;
     this.current = undefined;
     this.#isFirst = false;
+    this.#mayHaveOrphans = false;
     this.#start();
-    while (await this.step()) this.refuseIfFailed();
+    await this.complete();
   }
 
-  /** Begins a checkpoint if the journal has become long. To be called when a group has just been taken: the checkpoint has it, too. */
-  startIfDue(): void {
-    const { bytes, values } = this.journal;
-    const isLong = bytes > JOURNAL_BYTES_MIN && bytes > (this.current?.bytes ?? 0) / JOURNAL_SHARE;
-    if (this.#job === undefined && (isLong || values > JOURNAL_VALUES_MAX)) this.#start();
+  /** To be called when a group has just been taken. Begins a checkpoint, which includes that group, if the journal has become long. */
+  noteGroup(bytes: number): void {
+    if (this.#job === undefined && this.#exceedsLimit(1)) this.#start();
+    // At this rate, a checkpoint is complete when the next one is due.
+    this.#debtBytes += bytes * JOURNAL_SHARE;
+  }
+
+  #exceedsLimit(factor: number): boolean {
+    const bytesMax = Math.max(JOURNAL_BYTES_MIN, (this.current?.bytes ?? 0) / JOURNAL_SHARE);
+    return this.journal.bytes > factor * bytesMax || this.journal.values > factor * JOURNAL_VALUES_MAX;
   }
 
   #start(): void {
@@ -68,22 +85,53 @@ export class Checkpoints<Engine extends StoredEngine> {
     journal.beginAnew();
   }
 
-  /** Does what is next; false if there is nothing to do. */
-  async step(): Promise<boolean> {
-    if (this.#job !== undefined) {
-      const { job, group } = this.#job;
-      const page = job.nextPage();
-      if (page === undefined) await this.#finish(job, group);
-      else {
-        const key = pageKey(this.database, this.journal.term!, this.#nextPage);
-        this.#nextPage += 1;
-        await putWhole(this.storage, key, page);
-      }
-      return true;
-    }
-    if (this.#garbage.length === 0) return false;
-    await this.storage.batch(this.#garbage.splice(-DELETED_TOGETHER).map((key) => ({ key })));
+  /** Does the work that the last groups call for, and at least one step. Returns false if nothing is left to do. */
+  async advance(): Promise<boolean> {
+    let debt = this.#debtBytes;
+    this.#debtBytes = 0;
+    do {
+      if (this.#job === undefined && this.#garbage.length === 0) return false;
+      this.refuseIfFailed();
+      debt -= await this.#step();
+    } while (debt > 0);
     return true;
+  }
+
+  /** Does all remaining work. */
+  complete(): Promise<boolean> {
+    this.isOverdue = false;
+    this.#debtBytes = Number.POSITIVE_INFINITY;
+    return this.advance();
+  }
+
+  /** Returns the cost of the step in bytes. Deletions come first: under steady writes there is always another checkpoint to write. */
+  async #step(): Promise<number> {
+    if (this.#garbage.length > 0) {
+      await this.#deleteGarbage();
+    } else if (this.#mayHaveOrphans) {
+      await this.#findGarbage();
+    } else {
+      const { job, group } = this.#job!;
+      const page = job.nextPage();
+      if (page !== undefined) return this.#putPage(page);
+      await this.#finish(job, group);
+    }
+    return STEP_BYTES;
+  }
+
+  async #deleteGarbage(): Promise<void> {
+    // If this batch fails, the rest is listed again later: pages must not be deleted before their root.
+    const garbage = this.#garbage;
+    this.#garbage = [];
+    await this.storage.batch(garbage.splice(-DELETED_TOGETHER).map((key) => ({ key })));
+    this.#garbage = garbage;
+  }
+
+  async #putPage(page: Uint8Array): Promise<number> {
+    const key = pageKey(this.database, this.journal.term!, this.#nextPage);
+    this.#nextPage += 1;
+    await putWhole(this.storage, key, page);
+    return page.length;
   }
 
   async #finish(job: CheckpointJob, group: number): Promise<void> {
@@ -101,16 +149,24 @@ export class Checkpoints<Engine extends StoredEngine> {
     this.#spare = this.#isFirst ? NOTHING : this.current;
     this.#isFirst = false;
     this.current = { generation, group, pages, bytes };
+    await this.#findGarbage();
+  }
+
+  async #findGarbage(): Promise<void> {
+    this.#mayHaveOrphans = false;
     const unneeded = await this.#unneeded();
     // Without a later owner now, there was none when the keys were listed: nothing of its own is among them.
-    await journal.refuseIfOvertaken();
+    await this.journal.refuseIfOvertaken();
     this.#garbage = unneeded;
   }
 
-  /** Everything stored that neither checkpoint needs, also what a crash has left. Roots come last, and so go first. */
+  /**
+   * Everything stored that neither checkpoint needs, also what a crash has left. Roots come last, and so go first. Before this owner's first
+   * checkpoint, only the one that it has opened, and so verified, is kept.
+   */
   async #unneeded(): Promise<string[]> {
     const { current, database, format, journal, storage } = this;
-    const kept = [current, this.#spare].filter((checkpoint) => checkpoint !== undefined);
+    const kept = [current ?? NOTHING, this.#spare].filter((checkpoint) => checkpoint !== undefined);
     const group = Math.min(...kept.map((checkpoint) => checkpoint.group));
     const base = (key: string): string => key.replace(/\.\d+$/, '');
     const pages = await storedKeys(storage, pagePrefix(database));
@@ -127,8 +183,9 @@ export class Checkpoints<Engine extends StoredEngine> {
     ];
   }
 
-  /** Gives up a checkpoint that is under way; what it has written goes with the next. */
+  /** Abandons a checkpoint that is in progress. The next one deletes its pages. */
   abandon(mayCallEngine: boolean): void {
+    this.#mayHaveOrphans = true;
     if (mayCallEngine) this.#job?.job.free();
     this.#job = undefined;
   }

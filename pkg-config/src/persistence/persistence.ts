@@ -19,7 +19,7 @@ import type { StorageEvent } from './storage-events.js';
 /** When an answer is given: once what it shows is stored, or at once. */
 export type Durability = 'strict' | 'relaxed';
 
-/** Changes that nobody waits for are stored after this time. */
+/** With `'relaxed'`, changes are stored after this time. */
 const PAUSE_MS = 100;
 /** With `'relaxed'`, answers wait if the storage is so far behind. */
 const BEHIND_MS = 1_000;
@@ -148,13 +148,16 @@ export class Persistence<Engine extends StoredEngine> {
     return this.save();
   }
 
-  /** To be called after anything that may have changed the state. */
+  /**
+   * To be called after anything that may have changed the state. A timer runs only while relaxed writes are not stored: any timer keeps a
+   * Durable Object from hibernating.
+   */
   touch(): void {
-    if (this.#pause !== undefined || this.#closing !== undefined) return;
-    this.#pause = laterAtLeisure(() => {
-      this.#pause = undefined;
-      if (this.#failure === undefined && !this.#isAllStored()) this.#wake();
-    }, PAUSE_MS);
+    // A running loop ends only when everything is stored, and a failing storage has its own timer.
+    if (this.#pause !== undefined || this.#working !== undefined || this.#trouble !== undefined) return;
+    if (this.#closing !== undefined || this.#engine.revision() === this.#stored) return;
+    if (this.#isStrict) this.#wake();
+    else this.#pause = laterAtLeisure(() => this.#wake(), PAUSE_MS);
   }
 
   /**
@@ -211,9 +214,13 @@ export class Persistence<Engine extends StoredEngine> {
     return this.#storing(this.#engine.revision());
   }
 
-  /** Stores what is not stored yet, and gives the storage up, also if that fails. */
+  /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
   close(): Promise<void> {
-    this.#closing ??= this.#giveUp(() => this.save());
+    this.#closing ??= this.#giveUp(async () => {
+      await this.save();
+      // Otherwise a database that is only ever open briefly would never get a checkpoint.
+      await this.#working?.promise;
+    });
     return this.#closing;
   }
 
@@ -249,6 +256,8 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Has everything stored, unless that is being done. While the storage fails, it is only tried if somebody waits. */
   #wake(): void {
+    if (this.#pause !== undefined) clearHostTimeout(this.#pause);
+    this.#pause = undefined;
     if (this.#working !== undefined || this.#isClosed || (this.#trouble !== undefined && this.#next === undefined)) return;
     this.#working = deferred();
     void this.#work();
@@ -259,9 +268,12 @@ export class Persistence<Engine extends StoredEngine> {
       await this.#everybodysTurn();
       if (this.#isClosed || this.#failure !== undefined) break;
       if (!this.#isAllStored()) await this.#storeGroup();
-      if (this.#trouble !== undefined && this.#next === undefined) break;
-      // After each group one step, so that neither waits for ever.
-      const hasMore = await this.#checkpoint();
+      if (this.#trouble !== undefined) {
+        // A checkpoint may contain the group that failed, so it must not become current before that group is stored.
+        if (this.#next === undefined) break;
+        continue;
+      }
+      const hasMore = await this.#checkpoint(() => this.#checkpoints.advance());
       if (!hasMore && (this.#failure !== undefined || this.#isAllStored())) break;
     }
     // In one turn with the last look: whoever comes later wakes it again.
@@ -296,6 +308,8 @@ export class Persistence<Engine extends StoredEngine> {
       if (beginning !== undefined) await beginning;
       if (this.#needsAll) await this.#storeWhole();
       else await this.#storeChanges(end);
+      if (this.#checkpoints.isOverdue) await this.#checkpoint(() => this.#checkpoints.complete());
+      if (this.#trouble?.isFinal === true) throw this.#trouble.error;
       this.#settle();
       end.resolve();
     } catch (error) {
@@ -326,7 +340,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (group !== undefined) {
       this.#underWay = { revision, group, end };
       const written = this.#journal.write(group);
-      this.#checkpoints.startIfDue();
+      this.#checkpoints.noteGroup(group.bytes.length);
       await written;
       await this.#journal.refuseIfOvertaken();
     }
@@ -346,10 +360,11 @@ export class Persistence<Engine extends StoredEngine> {
     return { number, bytes };
   }
 
-  async #checkpoint(): Promise<boolean> {
+  /** Runs checkpoint work, whose failure loses nothing. Returns whether there may be more. */
+  async #checkpoint(work: () => Promise<boolean>): Promise<boolean> {
     if (this.#journal.term === undefined || this.#failure !== undefined) return false;
     try {
-      return await this.#checkpoints.step();
+      return await work();
     } catch (error) {
       if (isTrap(error)) this.onTrap(error);
       this.#checkpoints.abandon(this.#failure === undefined);

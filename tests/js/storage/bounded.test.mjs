@@ -1,0 +1,107 @@
+// A storage holds a small multiple of the data, however writes, openings and crashes are timed.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { CrashingStorage, ID_TABLE } from '../../support/storage.mjs';
+
+const { TableName } = ID_TABLE;
+const MB = 2 ** 20;
+
+/** Takes a turn of the event loop for each change, as real storages do, and records its peak size. */
+class MeasuredStorage extends CrashingStorage {
+  peak = 0;
+
+  get bytes() {
+    return [...this.entries.values()].reduce((sum, value) => sum + value.length, 0);
+  }
+
+  async put(key, value) {
+    await new Promise(setImmediate);
+    await super.put(key, value);
+    this.peak = Math.max(this.peak, this.bytes);
+  }
+
+  async batch(operations) {
+    await new Promise(setImmediate);
+    await super.batch(operations);
+  }
+}
+
+const put = (db, id, version, bytes) => db.documentClient().put({ TableName, Item: { id, version, text: 'x'.repeat(bytes) } });
+const versionOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.version;
+const keysOf = (storage, kind) => storage.list(`snowglobe/${kind}/`);
+
+for (const together of [3, 100]) {
+  test(`steady overwrites, ${together} at a time, keep the storage within five times the data`, async () => {
+    const [items, itemBytes, passes] = [600, 32_000, 5];
+    const storage = new MeasuredStorage();
+    const db = await Snowglobe.open({ storage });
+    await db.createTable(ID_TABLE);
+    for (let pass = 1; pass <= passes; pass += 1) {
+      for (let first = 0; first < items; first += together) {
+        await Promise.all(Array.from({ length: together }, (_, at) => put(db, first + at, pass, itemBytes)));
+      }
+    }
+    assert.ok(storage.peak < 5 * items * itemBytes, `${storage.peak / MB} MB`);
+    const again = await Snowglobe.open({ storage: storage.recover() });
+    for (let id = 0; id < items; id += 1) assert.equal(await versionOf(again, id), passes);
+    await Promise.all([db.close(), again.close()]);
+  });
+}
+
+/** A storage whose journal of 4 MB is just short of a checkpoint. */
+async function almostDue() {
+  const storage = new MeasuredStorage();
+  const db = await Snowglobe.open({ storage });
+  await db.createTable(ID_TABLE);
+  for (let id = 0; id < 100; id += 1) await put(db, id, 0, 41_800);
+  await db.close();
+  assert.deepEqual(await keysOf(storage, 'page'), []);
+  return storage;
+}
+
+test('close() completes a checkpoint, so short openings leave no pages behind', async () => {
+  const storage = await almostDue();
+  for (let opening = 1; opening <= 30; opening += 1) {
+    const db = await Snowglobe.open({ storage });
+    await put(db, 0, opening, 8_000);
+    await db.close();
+  }
+  assert.equal((await keysOf(storage, 'manifest')).length, 1);
+  assert.ok(storage.peak < 9 * MB, `${storage.peak / MB} MB`);
+});
+
+for (const changes of [1, 2, 4, 9]) {
+  test(`owners that crash ${changes} changes after their first write leave a bounded storage`, async (t) => {
+    t.mock.method(console, 'error', () => {});
+    let storage = await almostDue();
+    for (let opening = 1; opening <= 60; opening += 1) {
+      const db = await Snowglobe.open({ storage });
+      assert.equal(await versionOf(db, 0), opening - 1);
+      await put(db, 0, opening, 390_000);
+      storage.failAt = storage.changes + changes;
+      await db.close();
+      assert.ok(storage.peak < 26 * MB, `${storage.peak / MB} MB at opening ${opening}`);
+      storage = storage.recover();
+    }
+  });
+}
+
+test('checkpoints that fail at their root do not pile up pages', async () => {
+  const storage = await almostDue();
+  const { put: store } = storage;
+  storage.put = async (key, value) => {
+    if (key.includes('/manifest/')) throw new Error('no roots');
+    return store.call(storage, key, value);
+  };
+  const db = await Snowglobe.open({ storage });
+  let failures = 0;
+  db.on('storage', ({ state }) => {
+    if (state === 'growing') failures += 1;
+  });
+  for (let version = 1; failures < 4; version += 1) await put(db, 0, version, 390_000);
+  await db.close();
+  const pages = await keysOf(storage, 'page');
+  assert.ok(pages.length < 25, `${pages.length} pages`);
+});
