@@ -2,15 +2,13 @@
 // if a database has a key.
 //
 // ```text
-// value := header salt:16 frame*
-// frame := length:u32le number:u64le crc32:u32le sealed    what one `put` or `append` has brought; the checksum is that of the 12 bytes before
+// value := header salt:16 frame*                           frames: `encryption/frames.ts`
 // key   := header isWhole:u8 nonce:12 sealed               the database's own key, sealed by the application's
 // ```
 //
 // Each opening seals with a key of its own, which follows from the database's key and a random salt. So a number never comes twice under one
 // key, also if a copied folder is opened in two places. The name of a value is sealed with it: values that were exchanged are noticed.
 import { joined } from './body.js';
-import { crc32 } from './checksum.js';
 import {
   type Cipher,
   type CryptoKey,
@@ -20,9 +18,12 @@ import {
   randomBytes,
   TAG_BYTES,
 } from './encryption/cipher.js';
-import { beginsValue, HEADER_BYTES, headerOf, isEncrypted, Kind, kindOf } from './encryption/header.js';
+import { deleteBallots, storeFirstKey } from './encryption/first-key.js';
+import { FRAME_HEAD_BYTES, NONCE_BYTES, openFrame, openFrames, sealFrame } from './encryption/frames.js';
+import { beginsValue, HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf } from './encryption/header.js';
 import { StorageError } from './index.js';
 import { cipherKey as keyName } from './persistence/keys.js';
+import { getValue } from './persistence/values.js';
 import type { StorageAdapter, StorageOperation } from './storage-adapter.js';
 
 /** The key of an application: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
@@ -32,12 +33,8 @@ export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 export type OwnKey = Uint8Array | CryptoKey;
 
 const SALT_BYTES = 16;
-const NONCE_BYTES = 12;
-/** Length and number, before their checksum and the sealed bytes. */
-const NUMBERS_BYTES = 12;
-const FRAME_BYTES = NUMBERS_BYTES + 4;
 /** What a value takes beside its bytes. */
-const MORE_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_BYTES + TAG_BYTES;
+const MORE_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
 
 const utf8 = new TextEncoder();
 
@@ -91,10 +88,7 @@ export class EncryptedStorage implements StorageAdapter {
     stored: readonly string[],
     close: () => Promise<void>,
   ): Promise<EncryptedStorage> {
-    const known = await databaseKey(storage, database, key);
-    if (known === undefined) await refuseIfEncrypted(storage, database, stored);
-    const own = known ?? { key: randomBytes(KEY_BYTES), isWhole: stored.length === 0 };
-    if (known === undefined) await storage.put(keyName(database), await sealedKey(own, key));
+    const own = (await databaseKey(storage, database, key)) ?? (await firstKey(storage, database, key, stored));
     const salt = randomBytes(SALT_BYTES);
     return new EncryptedStorage(storage, database, own, [salt, await derivedCipher(own.key, salt)], close);
   }
@@ -110,6 +104,7 @@ export class EncryptedStorage implements StorageAdapter {
 
   /** Seals the database's key with another one of the application. No value is written again. */
   async changeKey(key: OwnKey): Promise<void> {
+    await deleteBallots(this.#storage, this.#database);
     await this.#storage.put(keyName(this.#database), await sealedKey({ key: this.#key, isWhole: this.#isWhole }, key));
   }
 
@@ -122,10 +117,21 @@ export class EncryptedStorage implements StorageAdapter {
   async get(name: string): Promise<Uint8Array | undefined> {
     // Whoever looks for it has no key.
     if (name === keyName(this.#database)) return undefined;
-    const value = await this.#storage.get(name);
-    // The database checks what an adapter of others gives.
-    if (!(value instanceof Uint8Array) || !isEncrypted(value)) return value;
-    return this.#opened(name, value);
+    const value = await getValue(this.#storage, name);
+    if (value === undefined) return undefined;
+    const cipher = () => this.#cipher(value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES));
+    const frames = value.subarray(HEADER_BYTES + SALT_BYTES);
+    const context = this.#context(name);
+    if (isEncrypted(value)) {
+      const opened = kindOf(value) === Kind.Value ? await openFrames(await cipher(), frames, context) : undefined;
+      if (opened !== undefined) return opened;
+      throw new StorageError('damaged', `the value "${name}" was changed after it was encrypted`);
+    }
+    // What is shorter than a header holds no data: a crash has torn it.
+    if (!this.#isWhole || value.length < HEADER_BYTES) return value;
+    // Recovery reports a later release's value as `newer`. If it opens with this release's cipher, only its header is damaged.
+    if (isOfLaterCipher(value) && (await openFrame(await cipher(), frames, context)) === undefined) return value;
+    throw new StorageError('damaged', `the value "${name}" is not encrypted, but the database is`);
   }
 
   async put(name: string, value: Uint8Array): Promise<void> {
@@ -160,47 +166,15 @@ export class EncryptedStorage implements StorageAdapter {
     return joined([headerOf(Kind.Value), this.#salt, await this.#frame(name, value)]);
   }
 
-  async #frame(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+  #frame(name: string, bytes: Uint8Array): Promise<Uint8Array> {
     const number = this.#number;
     this.#number += 1;
-    const nonce = nonceOf(number);
-    const sealed = await this.#own.seal(bytes, nonce, this.#context(name));
-    const head = new Uint8Array(FRAME_BYTES);
-    const view = new DataView(head.buffer);
-    view.setUint32(0, sealed.length, true);
-    head.set(nonce.subarray(0, 8), 4);
-    view.setUint32(NUMBERS_BYTES, crc32(head.subarray(0, NUMBERS_BYTES)), true);
-    return joined([head, sealed]);
+    return sealFrame(this.#own, number, bytes, this.#context(name));
   }
 
   /** A database keeps its values when its folder gets another name. */
   #context(name: string): Uint8Array {
     return utf8.encode(name.slice(this.#database.length));
-  }
-
-  /** What was sealed, without frames that are not whole. A crash may have torn the last one, and the database notices what is missing. */
-  async #opened(name: string, value: Uint8Array): Promise<Uint8Array> {
-    const salt = value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES);
-    const cipher = await this.#cipher(salt);
-    const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
-    const parts: Uint8Array[] = [];
-    for (let at = HEADER_BYTES + SALT_BYTES; at + FRAME_BYTES <= value.length; ) {
-      const numbers = value.subarray(at, at + NUMBERS_BYTES);
-      if (crc32(numbers) !== view.getUint32(at + NUMBERS_BYTES, true)) {
-        // Where it ends is unknown. Others may stand behind it.
-        at += 1;
-        continue;
-      }
-      const from = at + FRAME_BYTES;
-      const end = from + view.getUint32(at, true);
-      if (end > value.length) break;
-      const nonce = new Uint8Array(NONCE_BYTES);
-      nonce.set(numbers.subarray(4));
-      const bytes = await cipher.open(value.subarray(from, end), nonce, this.#context(name));
-      if (bytes !== undefined) parts.push(bytes);
-      at = end;
-    }
-    return joined(parts);
   }
 
   #cipher(salt: Uint8Array): Promise<Cipher> {
@@ -219,17 +193,25 @@ interface DatabaseKey {
 /** The key is stored before any value that it has sealed. Without it, the database would look as if a crash had left nothing of it. */
 async function refuseIfEncrypted(storage: StorageAdapter, database: string, names: readonly string[]): Promise<void> {
   for (const name of names) {
-    const value = await storage.get(name);
-    if (!(value instanceof Uint8Array) || !isEncrypted(value)) continue;
+    const value = await getValue(storage, name);
+    if (value === undefined || !isEncrypted(value)) continue;
     const missing = `the value "${keyName(database)}", without which nothing can be read, is missing from the storage`;
     throw new StorageError('key', `the database "${database}" is encrypted, and ${missing}. Nothing was changed`);
   }
 }
 
-function nonceOf(number: number): Uint8Array {
-  const nonce = new Uint8Array(NONCE_BYTES);
-  new DataView(nonce.buffer).setBigUint64(0, BigInt(number), true);
-  return nonce;
+/** Gives a database its key, unless another process does so first. Returns the key that it has. */
+async function firstKey(
+  storage: StorageAdapter,
+  database: string,
+  own: OwnKey,
+  stored: readonly string[],
+): Promise<DatabaseKey> {
+  await refuseIfEncrypted(storage, database, stored);
+  await storeFirstKey(storage, database, await sealedKey({ key: randomBytes(KEY_BYTES), isWhole: stored.length === 0 }, own));
+  const key = await databaseKey(storage, database, own);
+  if (key === undefined) throw new StorageError('failed', `the storage has not kept the value "${keyName(database)}"`);
+  return key;
 }
 
 async function sealedKey({ key, isWhole }: DatabaseKey, own: OwnKey): Promise<Uint8Array> {
@@ -248,8 +230,8 @@ export async function databaseKey(
   database: string,
   own: OwnKey,
 ): Promise<DatabaseKey | undefined> {
-  const stored = await storage.get(keyName(database));
-  if (stored === undefined || stored === null) return undefined;
+  const stored = await getValue(storage, keyName(database));
+  if (stored === undefined) return undefined;
   const headEnd = HEADER_BYTES + 1;
   const [head, nonce] = [stored.subarray(0, headEnd), stored.subarray(headEnd, headEnd + NONCE_BYTES)];
   const isKey = isEncrypted(stored) && kindOf(stored) === Kind.Key && nonce.length === NONCE_BYTES;

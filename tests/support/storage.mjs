@@ -125,3 +125,22 @@ export async function until(holds) {
     await new Promise((resolve) => setTimeout(resolve, 2));
   }
 }
+
+/** A view of `storage` whose calls take effect and return after seeded delays, so that several views interleave. */
+export function jittery(storage, seed) {
+  let state = Math.imul(seed, 0x9e3779b1);
+  const delay = async () => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
+    // Mostly short, and sometimes long enough for another process to do several steps.
+    for (let turns = (state / 2 ** 32) ** 6 * 60; turns > 1; turns -= 1) await new Promise(setImmediate);
+  };
+  const delayed =
+    (method) =>
+    async (...given) => {
+      await delay();
+      const result = await storage[method](...given);
+      await delay();
+      return result;
+    };
+  return Object.fromEntries(['get', 'put', 'delete', 'list', 'batch'].map((method) => [method, delayed(method)]));
+}

@@ -6,6 +6,7 @@
 // | `page/{term}-{number}` | rows, changes of a stream, or a catalogue |
 // | `journal/{term}-{first group}-{attempt}` | groups |
 // | `key` | the key of an encrypted database |
+// | `ballot/{round}-{owner}`, and with `.proposal` | nothing, and a proposal for `key`: while it is being agreed on, in a storage without locks |
 // | `term/{term}-{owner}` | nothing: that somebody owns the database, in a storage without locks |
 //
 // A value that is longer than the storage takes goes on under the same key with `.1`, `.2` and so on.
@@ -25,6 +26,12 @@ export const journalKey = (database: string, term: number, first: number, attemp
 
 /** Where the key of an encrypted database is. */
 export const cipherKey = (database: string): string => `${database}/key`;
+
+export const ballotPrefix = (database: string): string => `${database}/ballot/`;
+export const ballotKey = (database: string, round: number, owner: number): string =>
+  `${ballotPrefix(database)}${hex(round, 8)}-${hex(owner, 8)}`;
+export const ballotRound = (database: string, key: string): number =>
+  Number.parseInt(key.slice(ballotPrefix(database).length), 16) || 0;
 
 /** The key of a part of a long value. */
 export const partKey = (key: string, part: number): string => (part === 0 ? key : `${key}.${part}`);

@@ -120,7 +120,7 @@ export async function recover<Engine>(
       return { ...found, ...state, isSnapshot: state.isSnapshot || (await reader.hasSnapshot(others)) };
     } catch (reason) {
       // Whatever else has failed, the newest state may be whole, and an older one would hide what is in it.
-      if (!(reason instanceof StorageError) || reason.reason !== 'damaged') throw reason;
+      if (!isDamage(reason)) throw reason;
       refused.push(reason);
     }
   }
@@ -134,10 +134,12 @@ export async function recover<Engine>(
     // The journal may reach back to the beginning.
     return { ...found, ...(await reader.replay(undefined, 0)) };
   } catch (reason) {
-    if (!(reason instanceof StorageError) || reason.reason !== 'damaged') throw reason;
+    if (!isDamage(reason)) throw reason;
     throw unreadable(database, refused[0] ?? reason);
   }
 }
+
+const isDamage = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'damaged';
 
 function unreadable(database: string, cause: StorageError): StorageError {
   return new StorageError('damaged', `the stored data of the database "${database}" cannot be read: ${cause.message}`, {
@@ -181,7 +183,10 @@ class Reader<Engine> {
   /** Whether one of these roots is a manifest of version 2. */
   async hasSnapshot(roots: readonly { readonly key: string }[]): Promise<boolean> {
     for (const { key } of roots) {
-      const root = await getValue(this.storage, key);
+      // Damage to a root that is not used must not reject the one that is.
+      const root = await getValue(this.storage, key).catch((error) => {
+        if (!isDamage(error)) throw error;
+      });
       if (root !== undefined && this.format.formatVersion(root) === SNAPSHOT_FORMAT) return true;
     }
     return false;

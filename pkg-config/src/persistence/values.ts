@@ -33,7 +33,7 @@ export async function getWhole(storage: StorageAdapter, key: string, bytes: numb
 }
 
 /** A stored value. Adapters of others may say that there is none in the way of their store, or give bytes of another kind. */
-export async function getValue(storage: StorageAdapter, key: string): Promise<Uint8Array | undefined> {
+export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string): Promise<Uint8Array | undefined> {
   const value: unknown = await storage.get(key);
   if (value === undefined || value === null) return undefined;
   const bytes = typeof value === 'object' ? binaryBytes(value) : undefined;

@@ -8,6 +8,7 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 import { EncryptedStorage } from '../../../target/js/encryption.js';
+import { AppendingStorage, CrashingStorage, jittery } from '../../support/storage.mjs';
 
 const TABLE = {
   TableName: 'Secrets',
@@ -136,23 +137,119 @@ describe('encryption', () => {
     assert.equal(await opened(storage, KEY), 0);
   });
 
-  test('a change of any byte is noticed, or has no effect', async () => {
-    const storage = new MemoryStorage();
-    await stored(storage);
-    const values = await valuesOf(storage);
-    const last = [...values.keys()].filter((name) => name.includes('/journal/')).at(-1);
-    for (const [name, value] of values) {
-      for (let at = 0; at < value.length; at += 7) {
-        const changed = Buffer.from(value);
-        changed[at] ^= 4;
-        await storage.put(name, changed);
-        const found = await opened(storage, KEY);
-        // The end of the journal may be what a crash has left of a write.
-        const isFine = found === 3 || ['key', 'damaged', 'newer'].includes(found) || (name === last && found === 2);
-        assert.ok(isFine, `${name} ${at}: ${found}`);
-        for (const left of await storage.list('')) if (!values.has(left)) await storage.delete(left);
-        for (const [known, whole] of values) await storage.put(known, whole);
+  for (const Storage of [CrashingStorage, AppendingStorage]) {
+    test(`a changed bit in any byte of the journal is reported as damaged: ${Storage.name}`, async () => {
+      const storage = new Storage();
+      await stored(storage);
+      for (const [name, value] of storage.entries) {
+        if (name.includes('/term/')) continue;
+        for (let at = 0; at < value.length; at += 1) {
+          const changed = Buffer.from(value);
+          changed[at] ^= 1 << (at % 8);
+          const found = await opened(new Storage({ entries: storage.entries.set(name, changed) }), KEY);
+          assert.equal(found, name === 'snowglobe/key' ? 'key' : 'damaged', `${name}, byte ${at}`);
+        }
       }
+    });
+  }
+
+  test('a torn last write is dropped: cut short, filled with zeros, or with stale bytes', async () => {
+    const storage = new AppendingStorage();
+    const db = await Snowglobe.open({ storage, encryptionKey: KEY });
+    await db.createTable(TABLE);
+    await put(db, 0);
+    const [name] = await storage.list('snowglobe/journal/');
+    const { length } = await storage.get(name);
+    await put(db, 1);
+    await db.close();
+    const value = Buffer.from(await storage.get(name));
+    const openedWith = (torn) => opened(new AppendingStorage({ entries: storage.entries.set(name, torn) }), KEY);
+    for (let at = length; at < value.length; at += 1) {
+      assert.equal(await openedWith(value.subarray(0, at)), 1, `cut at ${at}`);
+      if (at < value.length - 2) assert.equal(await openedWith(Buffer.from(value).fill(0, at)), 1, `zeros from ${at}`);
+    }
+    assert.equal(await openedWith(Buffer.from(value).fill('stale bytes', length)), 1);
+    // Damage before a torn write is still damage.
+    for (let at = 0; at < length; at += 3) {
+      const changed = Buffer.from(value.subarray(0, -5));
+      changed[at] ^= 0x81;
+      assert.equal(await openedWith(changed), 'damaged', `byte ${at}`);
+    }
+  });
+
+  test('damage to either of two checkpoints loses nothing', async (t) => {
+    t.mock.method(console, 'warn', () => {});
+    const storage = new CrashingStorage();
+    const db = await Snowglobe.open({ storage, encryptionKey: KEY });
+    await db.createTable(TABLE);
+    for (let round = 0; round < 25; round += 1) await put(db, 0, `${round}`.padEnd(390_000));
+    await put(db, 1);
+    await db.close();
+    const roots = await storage.list('snowglobe/manifest/');
+    assert.equal(roots.length, 2);
+    for (const name of roots) {
+      const changed = await storage.get(name);
+      changed[20] ^= 1;
+      assert.equal(await opened(new CrashingStorage({ entries: storage.entries.set(name, changed) }), KEY), 2, name);
+    }
+  });
+
+  test('plain values in an encrypted database are reported as damaged', async () => {
+    const [plain, storage] = [new AppendingStorage(), new AppendingStorage()];
+    const db = await Snowglobe.open({ storage: plain });
+    await db.createTable(TABLE);
+    const restored = new AppendingStorage();
+    await (await Snowglobe.restore(await db.snapshot(), { storage: restored })).close();
+    await db.close();
+    await stored(storage);
+    const key = ['snowglobe/key', await storage.get('snowglobe/key')];
+    for (const entries of [
+      [...storage.entries, ...plain.entries],
+      [key, ...restored.entries],
+    ]) {
+      assert.equal(await opened(new AppendingStorage({ entries: new Map(entries) }), KEY), 'damaged');
+    }
+  });
+
+  test('a value with the cipher of a later release is reported as newer', async () => {
+    const storage = new AppendingStorage();
+    await stored(storage);
+    const [name] = await storage.list('snowglobe/journal/');
+    await storage.put(name, Buffer.concat([Buffer.from('SNOWGLOB'), Buffer.of(99, 0, 0, 2), Buffer.alloc(200, 7)]));
+    assert.equal(await opened(storage, KEY), 'newer');
+  });
+
+  test('processes that create a database at the same time agree on its key, however their calls interleave', async () => {
+    for (let seed = 1; seed <= 60; seed += 1) {
+      const storage = new MemoryStorage();
+      const keys = [KEY, KEY, seed % 3 === 0 ? keyOf(2) : KEY];
+      const openings = keys.map((encryptionKey, at) =>
+        Snowglobe.open({ storage: jittery(storage, 3 * seed + at), encryptionKey }),
+      );
+      // The first to open writes while the others may still be opening.
+      const first = await Promise.any(openings.map(async (opening, at) => ({ db: await opening, key: keys[at] })));
+      await first.db.createTable(TABLE);
+      await put(first.db, 1);
+      for (const [at, { value, reason }] of (await Promise.allSettled(openings)).entries()) {
+        assert.equal(reason?.reason, keys[at] === first.key ? undefined : 'key', `seed ${seed}`);
+        await value?.close();
+      }
+      assert.equal(await opened(storage, first.key), 1, `seed ${seed}`);
+      assert.deepEqual(await storage.list('snowglobe/ballot/'), []);
+    }
+  });
+
+  test('a crash while the first key is agreed on blocks nobody, and leaves no copy after changeKey()', async () => {
+    for (let failAt = 1; failAt <= 5; failAt += 1) {
+      const crashed = new CrashingStorage({ failAt, tear: failAt === 2 ? 'part' : 'all' });
+      await assert.rejects(Snowglobe.open({ storage: crashed, encryptionKey: KEY }), { name: 'PowerLoss' });
+      const storage = crashed.recover();
+      await stored(storage);
+      const db = await Snowglobe.open({ storage, encryptionKey: KEY });
+      await db.changeKey(keyOf(2));
+      await db.close();
+      assert.deepEqual(await storage.list('snowglobe/ballot/'), []);
+      assert.equal(await opened(storage, keyOf(2)), 3);
     }
   });
 
