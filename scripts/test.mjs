@@ -1,19 +1,19 @@
 // npm test [-- SUITE...] [-- --dev]: sets up what is missing and runs every suite, or the named ones; all of them even when one
-// fails. Ends with a table and one line, `N passed, N failed`, that adds up what the runners counted. --dev tests a quick build
-// with debug assertions instead of the one that is published.
+// fails. Ends with a table and one line, `N passed, N failed, N skipped`, that adds up what the runners counted. --dev tests a quick
+// build with debug assertions instead of the one that is published.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTests } from './lib/browser-tests.mjs';
-import { cargoTargets } from './lib/paths.mjs';
+import { cargoTargets, inRoot } from './lib/paths.mjs';
 import { ask, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
-import { add, cargoCounts, nextestCounts, nodeCounts, result } from './lib/tally.mjs';
+import { add, cargoCounts, NONE, nextestCounts, nodeCounts, result, summary } from './lib/tally.mjs';
 import { main, StepFailed, say, seconds } from './lib/terminal.mjs';
-import { ensureBrowser } from './setup/browser.mjs';
+import { availableBrowsers } from './setup/browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes } from './setup/npm.mjs';
 import { ensurePython } from './setup/python.mjs';
 import { ensureTestToolchain } from './toolchain.mjs';
@@ -35,11 +35,16 @@ async function rust() {
   );
 }
 
+/** Files that cannot run count as one skipped test each. */
+const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${files} files need Chromium` : '' });
+
 /** wasm-bindgen-test in headless Chromium: every tests/browser*.rs. */
 async function browser() {
   const tests = browserTests();
   if (tests.length === 0) return undefined;
-  const env = { ...(await ensureTestToolchain()), ...(await ensureBrowser()) };
+  const chromium = await availableBrowsers(['Chromium']);
+  if (chromium.CHROMIUM === undefined) return withoutChromium(tests.filter((argument) => argument === '--test').length);
+  const env = { ...(await ensureTestToolchain()), ...chromium };
   const wasm = ['--target', 'wasm32-unknown-unknown', '--target-dir', cargoTargets.wasm];
   const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...wasm, ...tests], { env });
   return result(code, cargoCounts(output));
@@ -59,12 +64,23 @@ async function withArchive(run) {
 
 const testFiles = (folder) => filesUnder(`tests/${folder}`).filter((file) => file.endsWith('.test.mjs'));
 
-async function node(folder, { env, concurrency } = {}) {
-  const files = testFiles(folder);
+async function node(folder, { env, concurrency, files = testFiles(folder) } = {}) {
   if (files.length === 0) return undefined;
   const flags = ['--test', '--test-reporter=spec', `--test-concurrency=${concurrency ?? availableParallelism()}`];
   const { code, output } = await runOpen(process.execPath, [...flags, ...files], { env });
   return result(code, nodeCounts(output));
+}
+
+/** Whether a file starts Chromium itself. Tests of `tests/support/browsers.mjs` skip a missing browser on their own. */
+const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFileSync(inRoot(file), 'utf8'));
+
+/** A suite with tests in browsers. */
+async function inBrowsers(folder, { env, concurrency } = {}) {
+  const browsers = await availableBrowsers();
+  const all = testFiles(folder);
+  const files = browsers.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
+  const outcome = await node(folder, { env: { ...env, ...browsers }, concurrency, files });
+  return add(outcome ?? NONE, withoutChromium(all.length - files.length));
 }
 
 /** In order; those that need the package come after its build, and do not run when it failed. */
@@ -87,12 +103,12 @@ const SUITES = {
     },
   },
   runtimes: {
-    title: 'Chromium, Deno, Bun, workerd from the packed tarball',
+    title: 'Browsers, Deno, Bun, workerd from the packed tarball',
     built: true,
     async run() {
       if (testFiles('runtimes').length === 0) return undefined;
       await ensureRuntimes();
-      return withArchive(async (env) => node('runtimes', { env: { ...env, ...(await ensureBrowser()) }, concurrency: 1 }));
+      return withArchive((env) => inBrowsers('runtimes', { env, concurrency: 1 }));
     },
   },
   packaging: {
@@ -101,16 +117,19 @@ const SUITES = {
     async run() {
       if (testFiles('packaging').length === 0) return undefined;
       await ensurePackaging();
-      return withArchive(async (env) => node('packaging', { env: { ...env, ...(await ensureBrowser()) } }));
+      // The browser driver is a dependency of tests/runtimes.
+      await ensureRuntimes();
+      return withArchive((env) => inBrowsers('packaging', { env }));
     },
   },
   console: {
     title: 'The console page in Chromium',
     built: true,
-    run: async () =>
-      testFiles('console').length
-        ? node('console', { env: { ...(await ensureBrowser()), ...(await ensurePython()) }, concurrency: 1 })
-        : undefined,
+    async run() {
+      if (testFiles('console').length === 0) return undefined;
+      await ensureRuntimes();
+      return inBrowsers('console', { env: await ensurePython(), concurrency: 1 });
+    },
   },
 };
 
@@ -121,7 +140,7 @@ async function attempt(work) {
   } catch (error) {
     if (!(error instanceof StepFailed)) throw error;
     say(`\n${error.message}${error.hint ? `\nHow to go on: ${error.hint}` : ''}`);
-    return { passed: 0, failed: 1, note: error.message.split('\n')[0] };
+    return { ...NONE, failed: 1, note: error.message.split('\n')[0] };
   }
 }
 
@@ -129,8 +148,8 @@ function table(rows) {
   const width = Math.max(...rows.map(({ title }) => title.length));
   for (const { title, outcome, time } of rows) {
     const counted = outcome
-      ? `${String(outcome.passed).padStart(6)} passed ${String(outcome.failed).padStart(4)} failed`
-      : 'no such tests'.padStart(25);
+      ? `${String(outcome.passed).padStart(6)} passed ${String(outcome.failed).padStart(4)} failed ${String(outcome.skipped).padStart(4)} skipped`
+      : 'no such tests'.padStart(38);
     console.log(
       `${outcome?.failed ? '✗' : outcome ? '✓' : '-'} ${title.padEnd(width)} ${counted}  ${seconds(time).padStart(12)}  ${outcome?.note ?? ''}`.trimEnd(),
     );
@@ -160,12 +179,12 @@ await main(async () => {
     if (suite.built && packaged === undefined) {
       const built = await record('Build', async () => {
         await build(buildKind(values));
-        return { passed: 0, failed: 0, note: '' };
+        return { ...NONE, note: '' };
       });
       packaged = built.failed === 0;
     }
     if (suite.built && !packaged) {
-      rows.push({ title: suite.title, outcome: { passed: 0, failed: 1, note: 'not run: no package' }, time: 0 });
+      rows.push({ title: suite.title, outcome: { ...NONE, failed: 1, note: 'not run: no package' }, time: 0 });
       continue;
     }
     await record(suite.title, suite.run);
@@ -173,7 +192,7 @@ await main(async () => {
 
   console.log();
   table(rows);
-  const total = rows.reduce((sum, { outcome }) => add(sum, outcome ?? { passed: 0, failed: 0 }), { passed: 0, failed: 0 });
-  console.log(`\n${total.passed} passed, ${total.failed} failed`);
+  const total = rows.reduce((sum, { outcome }) => add(sum, outcome ?? NONE), NONE);
+  console.log(`\n${summary(total)}`);
   return total.failed ? 1 : 0;
 });

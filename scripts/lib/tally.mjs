@@ -1,11 +1,12 @@
 // What the test runners counted, read from what they print, and the table at the end.
 
-/** Sums the `passed`/`failed` groups of every match of `pattern`. */
+export const NONE = Object.freeze({ passed: 0, failed: 0, skipped: 0 });
+
+/** Sums the `passed`, `failed` and `skipped` groups of every match of `pattern`. */
 function sum(output, pattern) {
-  const counts = { passed: 0, failed: 0 };
+  const counts = { ...NONE };
   for (const { groups } of output.matchAll(pattern)) {
-    counts.passed += Number(groups.passed ?? 0);
-    counts.failed += Number(groups.failed ?? 0);
+    for (const name of Object.keys(counts)) counts[name] += Number(groups[name] ?? 0);
   }
   return counts;
 }
@@ -14,17 +15,19 @@ const ESCAPES = new RegExp(`${String.fromCharCode(27)}\\[[0-9;]*m`, 'g');
 const plain = (output) => output.replace(ESCAPES, '');
 
 /** cargo test and wasm-bindgen-test-runner: one line a test binary. */
-export const cargoCounts = (output) => sum(plain(output), /^test result: \w+\. (?<passed>\d+) passed; (?<failed>\d+) failed/gm);
+export const cargoCounts = (output) =>
+  sum(plain(output), /^test result: \w+\. (?<passed>\d+) passed; (?<failed>\d+) failed; (?<skipped>\d+) ignored/gm);
 
 /** cargo nextest: `Summary [ 1.2s] 5 tests run: 4 passed (1 slow), 1 failed, 2 skipped`, with parts left out that are none. */
 export function nextestCounts(output) {
-  const summary = plain(output).match(/^\s*Summary \[.*$/m)?.[0] ?? '';
-  const count = (word) => Number(summary.match(new RegExp(`(\\d+) ${word}`))?.[1] ?? 0);
-  return { passed: count('passed'), failed: count('failed') + count('timed out') };
+  const line = plain(output).match(/^\s*Summary \[.*$/m)?.[0] ?? '';
+  const count = (word) => Number(line.match(new RegExp(`(\\d+) ${word}`))?.[1] ?? 0);
+  return { passed: count('passed'), failed: count('failed') + count('timed out'), skipped: count('skipped') };
 }
 
-/** node --test: `ℹ pass 3`, `ℹ fail 1`, `ℹ cancelled 0` (spec), or `# pass 3` (tap). */
-export const nodeCounts = (output) => sum(plain(output), /^[#ℹ] (?:pass (?<passed>\d+)|(?:fail|cancelled) (?<failed>\d+))$/gmu);
+/** node --test: `ℹ pass 3`, `ℹ fail 1`, `ℹ cancelled 0`, `ℹ skipped 2` (spec), or `# pass 3` (tap). */
+export const nodeCounts = (output) =>
+  sum(plain(output), /^[#ℹ] (?:pass (?<passed>\d+)|(?:fail|cancelled) (?<failed>\d+)|skipped (?<skipped>\d+))$/gmu);
 
 /**
  * The result of one suite from a runner's exit code and counts. A runner that failed without counting a failure, or that found
@@ -32,7 +35,7 @@ export const nodeCounts = (output) => sum(plain(output), /^[#ℹ] (?:pass (?<pas
  */
 export function result(code, counts) {
   const silent = code !== 0 && counts.failed === 0;
-  const empty = code === 0 && counts.passed === 0 && counts.failed === 0;
+  const empty = code === 0 && counts.passed + counts.failed + counts.skipped === 0;
   return {
     ...counts,
     failed: counts.failed + (silent || empty ? 1 : 0),
@@ -43,5 +46,9 @@ export function result(code, counts) {
 export const add = (a, b) => ({
   passed: a.passed + b.passed,
   failed: a.failed + b.failed,
+  skipped: a.skipped + b.skipped,
   note: [a.note, b.note].filter(Boolean).join('; '),
 });
+
+/** The closing line of a run. */
+export const summary = ({ passed, failed, skipped }) => `${passed} passed, ${failed} failed, ${skipped} skipped`;

@@ -1,0 +1,104 @@
+// Runs the same tests in Chromium, Firefox and WebKit. `BROWSERS=firefox,webkit` selects some of them.
+//
+//   inEachBrowser('reloading', (browser) => {
+//     browser.test('keeps an item', async (t) => {
+//       const site = await serveSite(t);
+//       const tab = await browser.open(site.address);
+//       await tab.evaluate(async (name) => { ... }, 'shop');
+//     });
+//   });
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { after, describe, test } from 'node:test';
+import { BROWSER_NAMES, browsersAreRequired, findBrowser, missingBrowser } from '../../scripts/setup/browser.mjs';
+import { launchChromium, launchFirefox } from './browsers/puppeteer.mjs';
+import { Tab } from './browsers/tab.mjs';
+import { launchWebKit } from './browsers/webkit.mjs';
+import { packageRoot } from './package.mjs';
+import { servePages } from './page-server.mjs';
+
+const LAUNCHERS = { Chromium: launchChromium, Firefox: launchFirefox, WebKit: launchWebKit };
+const TEST_TIMEOUT_MS = 300_000;
+
+/** An empty page that can `import('snowglobe')`. */
+export const PAGE = `<!doctype html><link rel="icon" href="data:,">
+<script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js"}}</script>`;
+
+/** Serves `root`, `PAGE` at `/`, and `pages` until the test ends. Each site has its own port, so its storage is empty. */
+export async function serveSite(t, pages = {}, root = packageRoot) {
+  const site = await servePages(root, { '/': PAGE, ...pages });
+  t.after(() => site.stop());
+  return site;
+}
+
+/** The proxy for a browser's own traffic (updates, telemetry). It rejects every request. */
+async function startSink() {
+  const sink = createServer((_, response) => response.writeHead(403).end());
+  sink.on('connect', (_, socket) => socket.on('error', () => {}).end('HTTP/1.1 403 Forbidden\r\n\r\n'));
+  await once(sink.listen(0, '127.0.0.1'), 'listening');
+  return sink;
+}
+
+/** One browser. It is launched when the first tab is opened. */
+class Browser {
+  #sink;
+  #driver;
+  #tabs = [];
+
+  constructor(name) {
+    this.name = name;
+  }
+
+  /** Like `test` of node:test. The test's tabs are closed when it ends. */
+  test(title, ...rest) {
+    const body = rest.pop();
+    const isSkipped = findBrowser(this.name) === undefined && !browsersAreRequired();
+    const options = { timeout: TEST_TIMEOUT_MS, ...rest[0], ...(isSkipped && { skip: `${this.name} is not installed` }) };
+    test(title, options, (t) => {
+      t.after(() => this.#closeTabs());
+      return body(t);
+    });
+  }
+
+  /** Opens a tab, and resolves when its page has loaded. */
+  async open(url) {
+    this.#driver ??= this.#launch();
+    const tab = new Tab(await (await this.#driver).newPage(url));
+    this.#tabs.push(tab);
+    return tab;
+  }
+
+  async #launch() {
+    const programs = findBrowser(this.name);
+    if (programs === undefined) throw missingBrowser(this.name);
+    this.#sink = await startSink();
+    return LAUNCHERS[this.name](programs, this.#sink.address().port);
+  }
+
+  async #closeTabs() {
+    for (const tab of this.#tabs.splice(0)) await tab.close();
+  }
+
+  async quit() {
+    const driver = await this.#driver?.catch(() => undefined);
+    this.#sink?.closeAllConnections();
+    this.#sink?.close();
+    await driver?.quit();
+  }
+}
+
+/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. */
+export function inEachBrowser(title, define) {
+  const selected = process.env.BROWSERS?.toLowerCase().split(',');
+  const unknown = selected?.find((name) => !BROWSER_NAMES.some((known) => known.toLowerCase() === name));
+  if (unknown !== undefined) throw new Error(`BROWSERS has "${unknown}". Choose from ${BROWSER_NAMES.join(', ')}`);
+  for (const name of BROWSER_NAMES) {
+    if (selected?.includes(name.toLowerCase()) === false) continue;
+    describe(`${title} in ${name}`, () => {
+      const browser = new Browser(name);
+      after(() => browser.quit());
+      define(browser);
+    });
+  }
+}

@@ -1,0 +1,131 @@
+// WebKitGTK on a virtual display, driven by plain WebDriver.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const TIMEOUT_MS = 180_000;
+/** A script gets no response if its page is busy, or enters the back/forward cache. It is polled again after this time. */
+const SCRIPT_MS = 2_000;
+
+/**
+ * WebDriver runs one command at a time. So a script's promise is parked in the page and polled, and other tabs can be driven while it is pending.
+ */
+const POLL = `const result = globalThis[Symbol.for('result ' + arguments[0])];
+  if (result === undefined) throw new Error('The page navigated while a script was running');
+  return Promise.race([result, new Promise((resolve) => setTimeout(resolve, 100, null))]);`;
+
+async function freePort() {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address();
+  await once(server.close(), 'close');
+  return port;
+}
+
+/** Starts the display and the driver. Returns the driver's address, and a function that stops both. */
+async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
+  const home = await mkdtemp(join(tmpdir(), 'snowglobe-webkit-'));
+  const xvfb = spawn(XVFB, ['-displayfd', '1', '-screen', '0', '1440x1000x24', '-nolisten', 'tcp'], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const [display] = await once(xvfb.stdout, 'data', { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const port = await freePort();
+  const sink = `http://127.0.0.1:${sinkPort}`;
+  const driver = spawn(WEBKIT_DRIVER, [`--port=${port}`], {
+    // In a process group of its own, which the browser's processes join.
+    detached: true,
+    stdio: 'ignore',
+    env: {
+      PATH: process.env.PATH,
+      HOME: home,
+      DISPLAY: `:${String(display).trim()}`,
+      WEBKIT_DISABLE_COMPOSITING_MODE: '1',
+      NO_AT_BRIDGE: '1',
+      http_proxy: sink,
+      https_proxy: sink,
+      no_proxy: '127.0.0.1',
+    },
+  });
+  const kill = () => {
+    process.off('exit', kill).off('SIGINT', exit).off('SIGTERM', exit);
+    xvfb.kill();
+    if (driver.exitCode === null && driver.signalCode === null) process.kill(-driver.pid, 'SIGKILL');
+  };
+  const exit = () => process.exit(1);
+  process.on('exit', kill).on('SIGINT', exit).on('SIGTERM', exit);
+  return {
+    address: `http://127.0.0.1:${port}`,
+    async stop() {
+      kill();
+      await rm(home, { recursive: true, force: true, maxRetries: 20 });
+    },
+  };
+}
+
+async function request(method, url, body) {
+  const response = await fetch(url, { method, body: body && JSON.stringify(body) });
+  const { value } = await response.json();
+  if (!response.ok) throw Object.assign(new Error(`WebDriver: ${value.error}: ${value.message}`), { code: value.error });
+  return value;
+}
+
+async function startSession(address) {
+  const deadline = Date.now() + TIMEOUT_MS;
+  while (!(await request('GET', `${address}/status`).catch(() => false))) {
+    if (Date.now() > deadline) throw new Error('WebKitWebDriver did not start');
+    await sleep(50);
+  }
+  const capabilities = { alwaysMatch: { timeouts: { script: SCRIPT_MS, pageLoad: TIMEOUT_MS } } };
+  const { sessionId } = await request('POST', `${address}/session`, { capabilities });
+  return `${address}/session/${sessionId}`;
+}
+
+export async function launchWebKit(programs, sinkPort) {
+  const { address, stop } = await startDriver(programs, sinkPort);
+  try {
+    const session = await startSession(address);
+    // The first window stays open: the session ends with its last one.
+    const first = await request('GET', `${session}/window`);
+    let current = first;
+    let queue = Promise.resolve();
+    let scripts = 0;
+    const send = (handle, method, path, body) => {
+      const response = queue.then(async () => {
+        if (current !== handle) await request('POST', `${session}/window`, { handle });
+        current = handle;
+        return request(method, session + path, body);
+      });
+      queue = response.catch(() => {});
+      return response;
+    };
+    return {
+      async newPage(url) {
+        const { handle } = await send(first, 'POST', '/window/new', { type: 'window' });
+        await send(handle, 'POST', '/url', { url });
+        const execute = (script, id) =>
+          send(handle, 'POST', '/execute/sync', { script, args: [id] }).catch((error) => {
+            if (error.code !== 'script timeout') throw error;
+            return null;
+          });
+        return {
+          async run(expression) {
+            const id = ++scripts;
+            let result = await execute(`globalThis[Symbol.for('result ${id}')] = ${expression};\n${POLL}`, id);
+            while (result === null) result = await execute(POLL, id);
+            return result;
+          },
+          close: () => send(handle, 'DELETE', '/window'),
+        };
+      },
+      quit: stop,
+    };
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
