@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use super::admin::{Effect, Output};
-use super::lineage::StreamMessage;
+use super::lineage::{StreamMessage, boundary};
 use super::message::{
     ActorId, Ballot, ControlMessage, Envelope, LineageId, Message, PropagatorId, ReplicaId, SweeperId,
     TransactionMessage,
@@ -187,7 +187,7 @@ impl Cluster {
             effects: &mut effects,
         };
         match message {
-            Message::Control(message) => self.admin.on_control(message, &mut out),
+            Message::Control(message) => self.admin.on_control(from, message, &mut out),
             Message::Stream(message) => self.admin.on_stream(message, &mut out),
             Message::Transaction(TransactionMessage::OpenLedger) => self.admin.open_ledger(&mut out),
             Message::Transaction(_) => unreachable!("the admin actor takes no part in transactions"),
@@ -231,11 +231,15 @@ impl Cluster {
                     assert_eq!(id.0 as usize, self.propagators.len(), "and so are propagators");
                     self.propagators.push(Some(Propagator::new(id)));
                 }
-                Effect::Lineage(lineage) => {
+                Effect::Lineage(mut lineage, route) => {
                     let id = lineage.id();
                     assert_eq!(id.0 as usize, self.lineages.len(), "and so are lineages");
+                    if let Some(route) = route {
+                        boundary::start(self, &mut lineage, route);
+                    }
                     self.lineages.push(Some(*lineage));
                 }
+                Effect::EndLineage(end) => boundary::end(self, &end),
                 Effect::Forget(id) => {
                     if let Some(place) = self.lineages.get_mut(id.0 as usize) {
                         *place = None;

@@ -202,7 +202,6 @@ fn told(message: &replica::Message) -> Option<(PassageKind, Option<SequenceNumbe
             | ToLeader::Fill(_)
             | ToLeader::Split(_)
             | ToLeader::Unsubscribe
-            | ToLeader::Finish
             | ToLeader::Fed { .. }
             | ToLeader::Tick => None,
         },

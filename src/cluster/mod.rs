@@ -71,6 +71,7 @@ pub use subscription::Subscription;
 pub use sweeper::{SWEEP_STEP, Sweeper};
 pub use trace::{Detail, DownReason, Happened, Note, SplitReason, TRACE_NOTES_MAX, Trace};
 pub use transaction::Coordinator;
+pub use transaction::tokens::{restore_tokens, token_of};
 pub use view::{
     CutDescription, MessageDescription, NetworkDescription, SenderDescription, SetDescription, TrafficDescription, View,
 };

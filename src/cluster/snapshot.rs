@@ -7,7 +7,6 @@
 use super::Cluster;
 use super::admin::Output;
 use super::map::{Partition, TableOrIndex};
-use super::message::{ActorId, PartitionId};
 use super::transaction::ledger::{Progress, Record};
 use crate::btree::Tree;
 use crate::cluster::lineage::Lineage;
@@ -57,6 +56,8 @@ pub struct Committed {
     pub tables: Vec<(Rc<Table>, Vec<Share>)>,
     /// All streams, those of tables that are gone included, with what their lineages have seen.
     pub streams: Vec<(Rc<ChangeStream>, Vec<Seen>)>,
+    /// The transaction ledger, which holds the idempotency tokens.
+    pub ledger: Tree<Row>,
 }
 
 /// The rows of one partition.
@@ -78,11 +79,21 @@ impl Share {
     }
 }
 
-/// The same rows in more partitions: cut where a new one begins. What is not cut is shared, so a comparison costs nothing there.
+/// The same rows in partitions that start at `firsts`. Uncut trees stay shared, so comparing them costs nothing.
+///
+/// A live table's partitions are only split. They are also joined when a journal is replayed with another `partitions` option.
 pub fn cut(shares: Vec<Share>, firsts: impl Iterator<Item = PartitionHash>) -> Vec<Share> {
     let mut cut: Vec<Share> = Vec::new();
     let mut old = shares.into_iter().peekable();
-    for first in firsts {
+    for first in firsts.map(Some).chain([None]) {
+        while let Some(joined) = old.next_if(|share| first.is_none_or(|first| share.first < first)) {
+            if let Some(last) = cut.last_mut() {
+                for row in joined.rows.iter() {
+                    last.rows.insert(row.clone());
+                }
+            }
+        }
+        let Some(first) = first else { break };
         match old.next_if(|share| share.first == first) {
             Some(share) => cut.push(share),
             None => {
@@ -94,7 +105,6 @@ pub fn cut(shares: Vec<Share>, firsts: impl Iterator<Item = PartitionHash>) -> V
             }
         }
     }
-    assert!(old.next().is_none(), "partitions are split, and never joined");
     cut
 }
 
@@ -240,6 +250,7 @@ impl Cluster {
         }
         Committed {
             catalog: self.admin.catalog().version(),
+            ledger: self.ledger_leader().map(Replica::rows).cloned().unwrap_or_default(),
             region: RegionRecord {
                 seed,
                 generator,
@@ -270,6 +281,7 @@ impl Cluster {
     pub fn image(&self, seed: u64) -> RegionImage {
         let Committed {
             catalog: _,
+            ledger: _,
             region,
             tables,
             streams,
@@ -309,13 +321,7 @@ impl Cluster {
             .map(|lineage| {
                 let reads = lineage.subscription().and_then(|subscription| {
                     let fullest = self.fullest(self.place(subscription.route().partition)?)?;
-                    // The stream has nothing from before its leader heard of the lineage.
-                    let fed = |leader: &Replica| leader.fed(ActorId::Lineage(lineage.id()));
-                    let leader = self.actor(subscription.route().leader);
-                    let place = subscription.received().or_else(|| leader.and_then(fed))?;
-                    let mut coming = self.ends(fullest);
-                    coming.extend(self.unread(subscription.route().partition));
-                    Some((fullest.committed_after(place), coming))
+                    Some((fullest.committed_after(subscription.received()?), self.ends(fullest)))
                 });
                 let (committed, ends) = reads.unwrap_or_default();
                 let history = lineage.history_with(&committed, self.now());
@@ -376,18 +382,6 @@ impl Cluster {
             }
         }
         rows
-    }
-
-    /// What the halves of a partition have committed while a lineage still reads the log of the whole: others will record it.
-    fn unread(&self, whole: PartitionId) -> Vec<Rc<Entry>> {
-        let Some(last) = self.admin.closed_at(whole) else {
-            return Vec::new();
-        };
-        let halves = self.layout().heirs(whole).into_iter();
-        let halves = halves.filter_map(|half| self.fullest(half));
-        halves
-            .flat_map(|half| [half.committed_after(last), self.ends(half)].concat())
-            .collect()
     }
 
     /// The ends, as they will be, of transactions that have happened and that a partition has still prepared.

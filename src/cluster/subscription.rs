@@ -74,10 +74,6 @@ impl Subscription {
             self.send(own, ToLeader::Fed { position, missing }, out);
         }
     }
-    /// Hands over what is next of the last entries there are.
-    pub fn on_finished(&mut self, entries: &Entries, take: &mut dyn FnMut(&Rc<Entry>)) {
-        self.receive(entries, take);
-    }
 
     fn receive(&mut self, entries: &Entries, take: &mut dyn FnMut(&Rc<Entry>)) -> Option<SequenceNumber> {
         let mut missing = None;

@@ -172,8 +172,6 @@ pub enum ToLeader {
     Split(PartitionHash),
     /// Stop feeding the sender.
     Unsubscribe,
-    /// Feed the sender what is committed now, and then no more.
-    Finish,
     /// A subscriber needs no entry up to here any more.
     Fed {
         /// The place in the log.
@@ -352,8 +350,6 @@ pub enum Feed {
     Subscribed(Box<Subscribed>),
     /// Committed entries.
     Entries(Entries),
-    /// Answers [`ToLeader::Finish`], or tells a lineage that the partition is gone: everything that it had not acknowledged.
-    Finished(Entries),
 }
 
 /// Where a subscription begins.
@@ -389,7 +385,6 @@ impl Message {
                 | ToLeader::Fill(_)
                 | ToLeader::Split(_)
                 | ToLeader::Unsubscribe
-                | ToLeader::Finish
                 | ToLeader::Tick => false,
             },
             Message::Get { .. } | Message::Walk { .. } | Message::Measure { .. } => false,
@@ -432,7 +427,6 @@ impl Message {
                 ToLeader::Fill(_) => "Fill",
                 ToLeader::Split(_) => "Split",
                 ToLeader::Unsubscribe => "Unsubscribe",
-                ToLeader::Finish => "Finish",
                 ToLeader::Fed { .. } => "Fed",
                 ToLeader::IndexWrite(_) => "IndexWrite",
                 ToLeader::Tick => "Tick",
@@ -458,7 +452,6 @@ impl ToLeader {
             | ToLeader::Fill(_)
             | ToLeader::Split(_)
             | ToLeader::Unsubscribe
-            | ToLeader::Finish
             | ToLeader::Fed { .. }
             | ToLeader::IndexWrite(_)
             | ToLeader::Tick => false,
@@ -498,7 +491,6 @@ impl ToLeader {
             | ToLeader::Fill(_)
             | ToLeader::Split(_)
             | ToLeader::Unsubscribe
-            | ToLeader::Finish
             | ToLeader::Fed { .. }
             | ToLeader::IndexWrite(_)
             | ToLeader::Tick => {}
@@ -538,7 +530,7 @@ impl Reply {
             | Reply::Looked { .. }
             | Reply::NotServed(_)
             | Reply::ToAdmin(_)
-            | Reply::Feed(Feed::Subscribed(_) | Feed::Finished(_)) => false,
+            | Reply::Feed(Feed::Subscribed(_)) => false,
         }
     }
 
@@ -556,7 +548,6 @@ impl Reply {
             Reply::ToAdmin(news) => news.kind(),
             Reply::Feed(Feed::Subscribed(_)) => "Subscribed",
             Reply::Feed(Feed::Entries(_)) => "Feed",
-            Reply::Feed(Feed::Finished(_)) => "Finished",
             Reply::IndexWritten { .. } => "IndexWritten",
         }
     }

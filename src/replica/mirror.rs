@@ -48,7 +48,6 @@ impl Message {
                 | ToLeader::Prepare { .. }
                 | ToLeader::Decide { .. }
                 | ToLeader::Look { .. }
-                | ToLeader::Finish
                 | ToLeader::Fed { .. }
                 | ToLeader::IndexWrite(_)
                 | ToLeader::Subscribe { .. }

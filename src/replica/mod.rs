@@ -237,11 +237,11 @@ impl Replica {
         }
         self.own().log.slice(from, self.own().applied, usize::MAX)
     }
-    /// How far a subscriber has worked off its log; none if it does not feed that one.
-    pub fn fed(&self, subscriber: ActorId) -> Option<SequenceNumber> {
-        match &self.role {
-            Role::Leader(leader) => leader.fed(subscriber),
-            Role::Follower(_) | Role::Mirror(_) => None,
+    /// Feeds a new reader the log after `position`, if this replica is the leader of `ballot`.
+    pub fn add_subscriber(&mut self, ballot: Ballot, reader: ActorId, position: SequenceNumber) {
+        match &mut self.role {
+            Role::Leader(leader) if self.core.promised == ballot => leader.add_subscriber(reader, position),
+            Role::Leader(_) | Role::Follower(_) | Role::Mirror(_) => {}
         }
     }
     /// Its rows, as far as applied.
@@ -407,7 +407,6 @@ impl Replica {
     /// Ends a replica whose partition is dropped. Whoever waits for a write is told with `error` that it came too late.
     pub fn retire(self, error: &Error, out: &mut impl Outbox) {
         if let Role::Leader(leader) = self.role {
-            leader.finish_lineages(&self.core, out);
             leader.abandon(error, out);
         }
     }

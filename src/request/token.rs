@@ -7,7 +7,7 @@ use crate::value::number;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// A digest of what a request means, by which a token is compared. Different contents practically never have the same digest, and nobody
-/// gains anything by making two that have.
+/// gains anything by making two that have. Digests are stored, so the way they are computed must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ContentDigest(pub [u8; 16]);
 

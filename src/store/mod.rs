@@ -19,6 +19,7 @@ pub mod records;
 pub mod root;
 pub mod snapshot;
 mod stored;
+pub mod token;
 pub mod value;
 
 /// Why stored bytes were refused. Never raised for a caller's mistake: it means torn, foreign or newer data.

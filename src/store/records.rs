@@ -34,12 +34,15 @@
 //! | 130 answer | length:varint sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
 //! | 131 owed | length:varint table:varint definition | changes of a table that its replicas in other regions have yet to make |
 //! | 132 ancestors | length:varint table:varint (count:u64le length:varint region)* | what the write of the record before has replaced, by region |
-//! | 133 and above | length:varint bytes | what later releases add, and a release that does not know it may leave out |
+//! | 133 token | length:varint definition | a transaction with this idempotency token has committed ([`super::token`]) |
+//! | 134 second | length:varint table:varint second:u64le | PITR: the group's changes of this table so far were made by the end of this second |
+//! | others from 128 on | length:varint bytes | what later releases add, and a release that does not know it may leave out |
 
 use super::answer::{KeptAnswer, Outcome, Sender};
 use super::page::PageEntry;
 use super::stored::v2::{self, Stored};
 use super::stored::{v4, v6, v7, v9};
+use super::token::StoredToken;
 use super::value::{
     FORMAT_VERSION, FORMAT_VERSION_BACKUPS, FORMAT_VERSION_MIN, FORMAT_VERSION_REGIONS, FORMAT_VERSION_STRONG,
 };
@@ -112,6 +115,10 @@ pub enum Record {
     Transfer(Box<Transfer>),
     /// What a call of another tab came to.
     Answer(Box<KeptAnswer>),
+    /// The idempotency token of a committed transaction.
+    Token(Box<StoredToken>),
+    /// The group's changes of a table so far were made by the end of this second.
+    Second(TableId, u64),
 }
 
 /// What was in the place of a row.
@@ -154,7 +161,8 @@ const TRANSFER: u8 = 129;
 const ANSWER: u8 = 130;
 const OWED: u8 = 131;
 const ANCESTORS: u8 = 132;
-const OPTIONAL: u8 = 133;
+const TOKEN: u8 = 133;
+const SECOND: u8 = 134;
 
 /// Writes records, one after another.
 #[derive(Debug, Default)]
@@ -264,9 +272,7 @@ impl RecordWriter {
         let mut content = Writer::new();
         content.varint(table.id.0 as usize);
         content.entries(&postcard::to_allocvec(&owed).map_err(|_| Corrupt::Undecodable)?);
-        self.kind(OWED);
-        self.content.varint(content.bytes().len());
-        self.content.entries(content.bytes());
+        self.skippable(OWED, content.bytes());
         Ok(())
     }
     /// When the row with this key was written last, and what that has replaced.
@@ -288,18 +294,14 @@ impl RecordWriter {
             content.varint(region.len());
             content.entries(region.as_bytes());
         }
-        self.kind(ANCESTORS);
-        self.content.varint(content.bytes().len());
-        self.content.entries(content.bytes());
+        self.skippable(ANCESTORS, content.bytes());
     }
     /// A table's partitions begin with these hashes.
     pub fn shares(&mut self, table: TableId, firsts: impl Iterator<Item = PartitionHash>) {
         let mut content = Writer::new();
         content.varint(table.0 as usize);
         firsts.for_each(|first| content.entries(&first.0.to_le_bytes()));
-        self.kind(SHARES);
-        self.content.varint(content.bytes().len());
-        self.content.entries(content.bytes());
+        self.skippable(SHARES, content.bytes());
     }
     /// A table is gone.
     pub fn dropped(&mut self, table: TableId) {
@@ -405,11 +407,28 @@ impl RecordWriter {
     /// None that data can cause.
     pub fn transfer(&mut self, transfer: &Transfer) -> Result<(), Corrupt> {
         let stored: v4::Transfer = Stored::of(transfer.clone());
-        let content = postcard::to_allocvec(&stored).map_err(|_| Corrupt::Undecodable)?;
-        self.kind(TRANSFER);
-        self.content.varint(content.len());
-        self.content.entries(&content);
+        self.skippable(
+            TRANSFER,
+            &postcard::to_allocvec(&stored).map_err(|_| Corrupt::Undecodable)?,
+        );
         Ok(())
+    }
+
+    /// The idempotency token of a committed transaction.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    pub fn token(&mut self, token: &StoredToken) -> Result<(), Corrupt> {
+        self.skippable(TOKEN, &postcard::to_allocvec(token).map_err(|_| Corrupt::Undecodable)?);
+        Ok(())
+    }
+
+    /// The group's changes of a table so far were made by the end of this second.
+    pub fn second(&mut self, table: TableId, second: u64) {
+        let mut content = Writer::new();
+        content.varint(table.0 as usize);
+        content.entries(&second.to_le_bytes());
+        self.skippable(SECOND, content.bytes());
     }
 
     /// What a call of another tab came to.
@@ -425,11 +444,15 @@ impl RecordWriter {
         content.varint(answer.answered as usize);
         content.entries(&[outcome]);
         content.entries(bytes);
-        self.kind(ANSWER);
-        self.content.varint(content.bytes().len());
-        self.content.entries(content.bytes());
+        self.skippable(ANSWER, content.bytes());
     }
 
+    /// A record that states its length, so that a release that does not know its kind can skip it.
+    fn skippable(&mut self, kind: u8, content: &[u8]) {
+        self.kind(kind);
+        self.content.varint(content.len());
+        self.content.entries(content);
+    }
     fn kind(&mut self, kind: u8) {
         if kind < SHARES {
             self.newest = self.newest.max(kind);
@@ -511,15 +534,13 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Indexes(table, own.map(|own| (own.region, own.indexes.live())).collect())
         }
         OWED => {
-            let length = cursor.varint().ok()?;
-            let mut content = Cursor::new(cursor.take(length).ok()?);
+            let mut content = Cursor::new(skippable(cursor)?);
             let table = table(&mut content)?;
             let owed: Vec<v9::Owed> = postcard::from_bytes(content.rest()).ok()?;
             Record::Owed(table, owed.live())
         }
         ANCESTORS => {
-            let length = cursor.varint().ok()?;
-            let mut content = Cursor::new(cursor.take(length).ok()?);
+            let mut content = Cursor::new(skippable(cursor)?);
             let table = table(&mut content)?;
             let mut all = Vec::new();
             while !content.is_empty() {
@@ -529,8 +550,7 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Ancestors(table, all.into_iter().collect())
         }
         SHARES => {
-            let length = cursor.varint().ok()?;
-            let mut content = Cursor::new(cursor.take(length).ok()?);
+            let mut content = Cursor::new(skippable(cursor)?);
             let table = table(&mut content)?;
             let mut firsts = Vec::new();
             while !content.is_empty() {
@@ -539,13 +559,11 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Shares(table, firsts)
         }
         TRANSFER => {
-            let length = cursor.varint().ok()?;
-            let stored: v4::Transfer = postcard::from_bytes(cursor.take(length).ok()?).ok()?;
+            let stored: v4::Transfer = postcard::from_bytes(skippable(cursor)?).ok()?;
             Record::Transfer(Box::new(stored.live()))
         }
         ANSWER => {
-            let length = cursor.varint().ok()?;
-            let mut content = Cursor::new(cursor.take(length).ok()?);
+            let mut content = Cursor::new(skippable(cursor)?);
             let sender = Sender(word(&mut content)?);
             let number = content.varint().ok()? as u64;
             let answered = content.varint().ok()? as u64;
@@ -562,13 +580,23 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
                 outcome,
             }))
         }
-        OPTIONAL.. => {
-            let length = cursor.varint().ok()?;
-            cursor.take(length).ok()?;
+        TOKEN => Record::Token(postcard::from_bytes(skippable(cursor)?).ok()?),
+        SECOND => {
+            let mut content = Cursor::new(skippable(cursor)?);
+            Record::Second(table(&mut content)?, word(&mut content)?)
+        }
+        kind if kind >= SHARES => {
+            skippable(cursor)?;
             return Some(None);
         }
         _ => return None,
     }))
+}
+
+/// The content of a record that states its length.
+fn skippable<'a>(cursor: &mut Cursor<'a>) -> Option<&'a [u8]> {
+    let length = cursor.varint().ok()?;
+    cursor.take(length).ok()
 }
 
 fn definition<S: DeserializeOwned>(cursor: &mut Cursor<'_>) -> Option<S> {

@@ -13,6 +13,7 @@ mod clocks;
 mod conversation;
 mod cooling;
 mod door;
+mod durability;
 mod elections;
 mod faults;
 mod indexes;

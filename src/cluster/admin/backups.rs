@@ -285,7 +285,7 @@ impl Admin {
         self.build(&table, shares, out);
         self.begin_stream(&mut table, out);
         for index in table.fed_indexes() {
-            self.begin_filling(table.id, index.id);
+            self.filling.insert(index.id, table.id);
         }
         let id = table.id;
         self.publish(table, out);

@@ -8,13 +8,6 @@ use crate::cluster::trace::Happened;
 use crate::metrics::Metric;
 use crate::table::{IndexId, IndexStatus, Table, TableId, settled};
 
-/// An index that is being filled.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Filling {
-    table: TableId,
-    propagators: usize,
-}
-
 impl Admin {
     /// Brings a changed table to rest. Dropped indexes go; a new one starts to be filled.
     #[inline(never)]
@@ -26,7 +19,7 @@ impl Admin {
                 IndexStatus::Deleting => self.drop_index(updating.id, index.id, out),
                 IndexStatus::Creating { .. } if !self.propagators.contains_key(&index.id) => {
                     self.add_index(updating, index.id, out);
-                    self.begin_filling(updating.id, index.id);
+                    self.filling.insert(index.id, updating.id);
                 }
                 IndexStatus::Creating { .. } | IndexStatus::Updating | IndexStatus::Active => {}
             }
@@ -39,29 +32,22 @@ impl Admin {
         self.publish(next, out);
     }
 
-    /// Notes that the propagators of an index have begun to copy what there is.
-    pub(super) fn begin_filling(&mut self, table: TableId, index: IndexId) {
-        let propagators = self.propagators.get(&index).map_or(0, Vec::len);
-        self.filling.insert(index, Filling { table, propagators });
-    }
-
     /// Whether an index of a table is being filled.
     pub(super) fn is_filling(&self, table: TableId) -> bool {
-        self.filling.values().any(|filling| filling.table == table)
+        self.filling.values().any(|filled| *filled == table)
     }
 
     /// A propagator has copied what there was. When all of an index have, it can be used.
     #[inline(never)]
-    pub(super) fn on_filled(&mut self, index: IndexId, out: &mut Output<'_>) {
+    pub(super) fn on_filled(&mut self, propagator: ActorId, index: IndexId, out: &mut Output<'_>) {
+        self.copying.retain(|known| *known != propagator);
+        self.succeed_closed(out);
         // Indexes that came with their table are in use from the start: nothing was there to copy.
-        let Some(filling) = self.filling.get_mut(&index) else {
-            return;
-        };
-        filling.propagators = filling.propagators.saturating_sub(1);
-        if filling.propagators > 0 {
+        let Some(&table) = self.filling.get(&index) else { return };
+        let mut propagators = self.propagators.get(&index).into_iter().flatten();
+        if propagators.any(|id| self.copying.contains(&ActorId::Propagator(*id))) {
             return;
         }
-        let table = filling.table;
         if self.options.transient_states {
             out.remind(BACKFILLING, Step::Filled(table, index));
         } else {

@@ -13,6 +13,7 @@ impl Admin {
     }
 
     pub(super) fn remove_reader(&mut self, reader: ActorId) {
+        self.copying.retain(|known| *known != reader);
         for (_, readers) in self.readers.iter_mut() {
             readers.retain(|known| *known != reader);
         }

@@ -1,4 +1,4 @@
-//! The table that is the transaction coordinator's ledger. It is made when the first transaction needs it, and each later
+//! The table that is the transaction coordinator's ledger. It is created by the first transaction, or from stored tokens, and each later
 //! coordinator gets the same one.
 
 use super::{Admin, Output};
@@ -10,12 +10,17 @@ use crate::value::key::PartitionHash;
 use std::rc::Rc;
 
 impl Admin {
+    /// Creates the ledger with the rows of `state`.
+    pub(in crate::cluster) fn create_ledger(&mut self, state: &State, out: &mut Output<'_>) {
+        let partition = self.new_partition(PartitionHash(0), state, out);
+        self.ledger = partition.map(|partition| (Rc::new(ledger::table()), partition));
+    }
+
     /// Hands the ledger to a new transaction coordinator.
     #[inline(never)]
     pub(in crate::cluster) fn open_ledger(&mut self, out: &mut Output<'_>) {
         if self.ledger.is_none() {
-            let partition = self.new_partition(PartitionHash(0), &State::new(0), out);
-            self.ledger = partition.map(|partition| (Rc::new(ledger::table()), partition));
+            self.create_ledger(&State::new(0), out);
         }
         let Some((table, partition)) = &self.ledger else {
             return;

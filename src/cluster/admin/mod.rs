@@ -18,6 +18,7 @@ mod replicas;
 mod restore;
 mod scaling;
 mod settings;
+mod shard_chain;
 mod splits;
 mod streams;
 mod tables;
@@ -28,7 +29,6 @@ pub use output::Effect;
 pub(super) use output::Output;
 pub use transfers::Exported;
 
-use indexes::Filling;
 use repair::Repair;
 use splits::Closing;
 
@@ -121,13 +121,16 @@ pub struct Admin {
     layout: Layout,
     names: OrderedMap<TableId, TableName>,
     propagators: OrderedMap<IndexId, Vec<PropagatorId>>,
-    /// New indexes, and how many propagators have yet to copy what there was.
-    filling: OrderedMap<IndexId, Filling>,
+    /// Indexes that are being backfilled, and the table of each.
+    filling: OrderedMap<IndexId, TableId>,
+    /// Propagators that have not finished their initial copy.
+    copying: Vec<ActorId>,
     censuses: OrderedMap<u32, Census>,
     /// The transaction coordinator's ledger, once a transaction has needed it. It is in no catalog: nobody can name it.
     ledger: Option<(Rc<Table>, Partition)>,
     /// Those that sweep, and the table of each.
     sweepers: Vec<(TableId, SweeperId)>,
+    is_expiry_paused: bool,
     /// Tables whose capacity is looked at when the minute is over.
     followed: OrderedSet<TableId>,
     /// When tables were changed. Only where changes take time are they limited.
@@ -179,9 +182,11 @@ impl Admin {
             names: OrderedMap::new(),
             propagators: OrderedMap::new(),
             filling: OrderedMap::new(),
+            copying: Vec::new(),
             censuses: OrderedMap::new(),
             ledger: None,
             sweepers: Vec::new(),
+            is_expiry_paused: false,
             followed: OrderedSet::default(),
             changes: OrderedMap::new(),
             repairs: OrderedMap::new(),
@@ -203,7 +208,7 @@ impl Admin {
     }
 
     /// Takes in a request, an actor's report or its own timer.
-    pub(super) fn on_control(&mut self, message: ControlMessage, out: &mut Output<'_>) {
+    pub(super) fn on_control(&mut self, from: ActorId, message: ControlMessage, out: &mut Output<'_>) {
         match message {
             ControlMessage::Request { request, control } => match *control {
                 Control::Create(spec) => self.create(request, *spec, out),
@@ -216,7 +221,7 @@ impl Admin {
                     self.import(request, asked, name, out);
                 }
             },
-            ControlMessage::Filled { index } => self.on_filled(index, out),
+            ControlMessage::Filled { index } => self.on_filled(from, index, out),
             ControlMessage::Hot { place, at, reason } => self.split_at(place, at, reason, out),
             ControlMessage::Grown => self.grow(out),
             ControlMessage::Step(step) => self.on_step(step, out),

@@ -1,7 +1,9 @@
 //! The admin actor's output: messages to other actors, and which actors to start or stop.
 
 use super::{BackUp, Exported, Step};
+use crate::cluster::lineage::boundary::LineageEnd;
 use crate::cluster::lineage::{Lineage, StreamMessage};
+use crate::cluster::map::Route;
 use crate::cluster::message::{
     ActorId, Ballot, ControlMessage, LineageId, PartitionId, PropagatorId, ReplicaId, RequestId,
 };
@@ -27,8 +29,10 @@ pub enum Effect {
     Retire(Vec<ReplicaId>),
     /// A replica is not counted any more: its process ends.
     Dismiss(ReplicaId),
-    /// A lineage comes to life.
-    Lineage(Box<Lineage>),
+    /// A lineage starts, and reads the log of this partition unless it is closed.
+    Lineage(Box<Lineage>, Option<Route>),
+    /// A lineage records what is committed, and closes.
+    EndLineage(Box<LineageEnd>),
     /// A lineage is gone, with all its records.
     Forget(LineageId),
     /// A sweeper comes to life.

@@ -130,6 +130,9 @@ impl Admin {
         out.effects.push(Effect::Propagator(id));
         self.add_reader(start.base.partition, ActorId::Propagator(id));
         self.propagators.get_or_insert_with(index, Vec::new).push(id);
+        if start.after.is_none() {
+            self.copying.push(ActorId::Propagator(id));
+        }
         out.send(ActorId::Propagator(id), ControlMessage::Start(Box::new(start)));
     }
 
@@ -140,6 +143,8 @@ impl Admin {
             self.remove_reader(ActorId::Propagator(propagator));
         }
         self.drop_partitions(TableOrIndex::index(table, index), out);
+        // A split may have waited for its backfill.
+        self.succeed_closed(out);
     }
 
     pub(super) fn drop_partitions(&mut self, place: TableOrIndex, out: &mut Output<'_>) {
@@ -147,6 +152,7 @@ impl Admin {
             return;
         };
         for partition in partitions.all() {
+            self.end_lineages(partition, None, &[], out);
             self.readers.remove(&partition.id);
             let members = partition.members.iter().map(|member| member.replica);
             let spare = self.repairs.remove(&partition.id).and_then(|repair| repair.spare());

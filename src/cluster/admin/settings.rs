@@ -38,7 +38,7 @@ impl Admin {
     pub(super) fn begin_sweepers(&mut self, id: TableId, out: &mut Output<'_>) {
         let Some(table) = self.table(id).cloned() else { return };
         let setting = table.time_to_live.as_ref();
-        let Some(setting) = setting.filter(|setting| setting.status.is_on()) else {
+        let Some(setting) = setting.filter(|setting| setting.status.is_on() && !self.is_expiry_paused) else {
             return;
         };
         let partitions = self.layout.get(TableOrIndex::table(id)).cloned();
@@ -49,6 +49,17 @@ impl Admin {
             out.tell(ActorId::Sweeper(actor), StreamMessage::Begin);
             self.sweepers.push((id, actor));
             self.add_reader(partition.id, ActorId::Sweeper(actor));
+        }
+    }
+
+    /// Stops or resumes TTL deletions in all tables. A view of an earlier time must not change; a fork of it may.
+    pub(in crate::cluster) fn pause_expiry(&mut self, is_paused: bool, out: &mut Output<'_>) {
+        if std::mem::replace(&mut self.is_expiry_paused, is_paused) == is_paused {
+            return;
+        }
+        for id in self.names.iter().map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.end_sweepers(id, out);
+            self.begin_sweepers(id, out);
         }
     }
 

@@ -5,14 +5,13 @@
 
 use super::{Admin, Effect, Output, Step};
 use crate::cluster::halving::Halving;
-use crate::cluster::lineage::StreamMessage;
 use crate::cluster::map::{Halves, Partition, TableOrIndex};
-use crate::cluster::message::{ActorId, ControlMessage, LineageId, Message, PartitionId, PropagatorId, SequenceNumber};
+use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, PropagatorId, SequenceNumber};
 use crate::cluster::propagator::Start;
 use crate::cluster::trace::{Happened, SplitReason};
 use crate::limits;
 use crate::replica::{Member, Replica, State, ToLeader};
-use crate::table::{IndexId, StreamId, TableId, WarmThroughput};
+use crate::table::{IndexId, TableId, WarmThroughput};
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
 
@@ -33,7 +32,7 @@ pub(super) struct Closing {
     pub halves: Rc<Halves>,
     /// The last entry of its log.
     pub last: SequenceNumber,
-    /// True once its leader says that all but the streams have what was in its log.
+    /// True once its leader says that all readers have consumed its log.
     is_drained: bool,
 }
 
@@ -140,12 +139,10 @@ impl Admin {
             reason: reason.unwrap_or(SplitReason::Asked),
         };
         out.runtime.note(ActorId::Replica(place.leader), split);
-        self.layout.split(of, Rc::clone(&halves), [first, second]);
+        let children = [first, second];
+        self.end_lineages(&place, None, &children, out);
+        self.layout.split(of, Rc::clone(&halves), children);
         self.tell_of_halves(of, &halves, out);
-        let lineages = self.readers.get(&partition).into_iter().flatten().filter_map(lineage);
-        for lineage in lineages.collect::<Vec<_>>() {
-            out.tell(ActorId::Lineage(lineage), StreamMessage::End);
-        }
         if of.index.is_none() {
             self.end_sweepers(of.table, out);
             self.begin_sweepers(of.table, out);
@@ -171,7 +168,7 @@ impl Admin {
         }
     }
 
-    /// Whoever reads the old partition's log has worked it off, but perhaps for streams.
+    /// Whoever reads the old partition's log has consumed it.
     pub(super) fn on_drained(&mut self, partition: PartitionId, out: &mut Output<'_>) {
         let mut closing = self.closing.iter_mut();
         if let Some(closing) = closing.find(|closing| closing.place.id == partition) {
@@ -182,7 +179,7 @@ impl Admin {
     }
 
     /// Lets others go on where everybody is through with an old partition's log.
-    fn succeed_closed(&mut self, out: &mut Output<'_>) {
+    pub(super) fn succeed_closed(&mut self, out: &mut Output<'_>) {
         while let Some(at) = self.closing.iter().position(|closing| self.is_through(closing)) {
             let closing = self.closing.swap_remove(at);
             for reader in self.readers.remove(&closing.place.id).unwrap_or_default() {
@@ -218,31 +215,10 @@ impl Admin {
         halves.into_iter().any(|half| half.partition == partition)
     }
 
+    /// A propagator that still copies rows has read the log to its end, but its successors would not finish the copy.
     fn is_through(&self, closing: &Closing) -> bool {
         let mut readers = self.readers.get(&closing.place.id).into_iter().flatten();
-        closing.is_drained && !readers.any(|reader| matches!(reader, ActorId::Lineage(_)))
-    }
-
-    /// A lineage has no open shard any more. If its partition was split, two others follow on it.
-    pub(super) fn succeed_lineage(&mut self, stream: StreamId, id: LineageId, out: &mut Output<'_>) {
-        let reader = ActorId::Lineage(id);
-        let reads = |closing: &&Closing| {
-            let readers = self.readers.get(&closing.place.id);
-            readers.is_some_and(|readers| readers.contains(&reader))
-        };
-        if let Some(closing) = self.closing.iter().find(reads).cloned() {
-            self.remove_reader(reader);
-            if self.is_recording(stream) {
-                self.follow_lineage(stream, id, &closing, out);
-            }
-            self.succeed_closed(out);
-        }
-    }
-
-    /// The partition that was split, if its log is still read, and the last entry of that.
-    pub(in crate::cluster) fn closed_at(&self, partition: PartitionId) -> Option<SequenceNumber> {
-        let closing = self.closing.iter().find(|closing| closing.place.id == partition)?;
-        Some(closing.last)
+        closing.is_drained && !readers.any(|reader| self.copying.contains(reader))
     }
 
     /// Gives the logs of both halves a propagator of their own in place of one of the whole.
@@ -268,12 +244,5 @@ impl Admin {
             };
             self.start_propagator(index, start, out);
         }
-    }
-}
-
-fn lineage(reader: &ActorId) -> Option<LineageId> {
-    match reader {
-        ActorId::Lineage(id) => Some(*id),
-        _ => None,
     }
 }

@@ -1,15 +1,13 @@
 //! The admin actor's part in streams: which actors read which partitions, and what happens to their records.
 
-use super::splits::Closing;
-use super::{Admin, Effect, Output, Step, take};
+use super::{Admin, Effect, Output, Step, shard_chain, take};
+use crate::cluster::lineage::boundary::LineageEnd;
 use crate::cluster::lineage::{Lineage, RETENTION, Recording, StreamMessage};
-use crate::cluster::map::{Partition, TableOrIndex};
+use crate::cluster::map::{Partition, Route, TableOrIndex};
 use crate::cluster::message::{ActorId, LineageId};
-use crate::cluster::subscription::Subscription;
 use crate::sort;
 use crate::table::{
-    ChangeStream, History, RecordNumber, Shard, ShardId, StreamId, StreamReader, StreamStatus, StreamView, Table,
-    TableId, TableName,
+    ChangeStream, History, Shard, StreamId, StreamReader, StreamStatus, StreamView, Table, TableId, TableName,
 };
 use crate::time::{Span, Time};
 use std::rc::Rc;
@@ -24,14 +22,14 @@ impl Admin {
                 lineage,
                 shards,
             } => {
+                // An update that was in flight when the lineage ended is stale.
+                if shards.iter().any(|shard| shard.end.is_none()) && !self.has_open_shard(lineage) {
+                    return;
+                }
                 if shards.is_empty() {
-                    self.remove_reader(ActorId::Lineage(lineage));
                     out.effects.push(Effect::Forget(lineage));
                 }
                 self.replace_shards(stream, lineage, shards);
-                if !self.has_open_shard(lineage) {
-                    self.succeed_lineage(stream, lineage, out);
-                }
                 self.tell_router(out);
             }
             StreamMessage::Begin | StreamMessage::End | StreamMessage::Ask { .. } | StreamMessage::Told { .. } => {
@@ -40,14 +38,19 @@ impl Admin {
         }
     }
 
-    /// Puts a lineage's shards in the place of those that it had. Each lineage's stay together, oldest first.
+    /// Replaces the shards of a lineage. Known shards keep their position in the list, so that parents stay before their children.
     fn replace_shards(&mut self, stream: StreamId, lineage: LineageId, shards: Vec<Shard>) {
-        if let Some(stream) = self.stream_mut(stream) {
-            let at = stream.shards.iter().position(|shard| shard.lineage == lineage);
-            stream.shards.retain(|shard| shard.lineage != lineage);
-            let at = at.unwrap_or(stream.shards.len());
-            stream.shards.splice(at..at, shards);
-        }
+        let Some(stream) = self.stream_mut(stream) else { return };
+        let last = stream.shards.iter().rposition(|shard| shard.lineage == lineage);
+        let at = last.map_or(stream.shards.len(), |last| last + 1);
+        let new = shards.iter().filter(|shard| stream.shard(shard.id).is_none());
+        let new: Vec<Shard> = new.copied().collect();
+        stream.shards.splice(at..at, new);
+        stream.shards.retain_mut(|listed| {
+            let present = shards.iter().find(|shard| shard.id == listed.id);
+            *listed = *present.unwrap_or(listed);
+            present.is_some() || listed.lineage != lineage
+        });
     }
 
     fn stream_mut(&mut self, id: StreamId) -> Option<&mut ChangeStream> {
@@ -128,80 +131,101 @@ impl Admin {
             .map(|history| history.first_hash)
             .eq(partitions.iter().map(|partition| partition.first));
         if !fits {
-            for history in &mut histories {
-                history.close(now);
-            }
-            let successors = successors(id, &mut histories, partitions, now);
-            histories.extend(successors);
+            shard_chain::succeed(id, &mut histories, partitions, now);
         }
-        let recording = Rc::new(Recording {
-            stream: id,
-            schema: stream.schema.clone(),
-            view: stream.view,
-        });
+        let recording = Recording::of(&stream);
         let mut shards = Vec::new();
-        for history in histories {
+        for history in shard_chain::join_lanes(histories) {
             let own = |partition: &&Partition| history.is_open() && partition.first == history.first_hash;
             let route = partitions.iter().find(own).map(Partition::route);
-            let actor = LineageId(take(&mut self.next.lineage));
-            let lineage = Lineage::new(actor, Rc::clone(&recording), history, route.map(Subscription::new));
-            shards.extend_from_slice(&lineage.history().shards);
-            out.effects.push(Effect::Lineage(Box::new(lineage)));
-            if let Some(route) = route {
-                self.add_reader(route.partition, ActorId::Lineage(actor));
-                out.tell(ActorId::Lineage(actor), StreamMessage::Begin);
-            }
+            shards.extend(self.start_lineage(&recording, history, route, out).1);
+        }
+        let precedes_parent =
+            |(at, shard): (usize, &Shard)| shards.iter().skip(at).any(|later| Some(later.id) == shard.parent);
+        if shards.iter().enumerate().any(precedes_parent) {
+            sort::by_key(&mut shards, |shard| {
+                (shard.end.is_none(), shard.end.map(|end| end.last))
+            });
         }
         if let Some(stream) = self.stream_mut(id) {
             stream.shards = shards;
         }
     }
 
-    /// True while a stream records.
-    pub(super) fn is_recording(&self, id: StreamId) -> bool {
-        let mut streams = self.catalog.streams().iter();
-        streams.any(|stream| stream.id == id && stream.status.is_recording())
+    /// Starts a lineage, which reads the log at `route` unless it is closed. Returns it with its shards.
+    fn start_lineage(
+        &mut self,
+        recording: &Rc<Recording>,
+        history: History,
+        route: Option<Route>,
+        out: &mut Output<'_>,
+    ) -> (LineageId, Vec<Shard>) {
+        let id = LineageId(take(&mut self.next.lineage));
+        let lineage = Lineage::new(id, Rc::clone(recording), history);
+        let shards = lineage.history().shards.clone();
+        if let Some(route) = route {
+            self.add_reader(route.partition, ActorId::Lineage(id));
+        }
+        out.effects.push(Effect::Lineage(Box::new(lineage), route));
+        (id, shards)
     }
 
     /// True while a lineage adds records.
-    pub(super) fn has_open_shard(&self, lineage: LineageId) -> bool {
+    fn has_open_shard(&self, lineage: LineageId) -> bool {
         let shards = self.catalog.streams().iter().flat_map(|stream| &stream.shards);
         let mut own = shards.filter(|shard| shard.lineage == lineage);
         own.any(|shard| shard.end.is_none())
     }
 
-    /// Gives the halves of a partition a lineage each that follows on the one of the whole.
-    pub(super) fn follow_lineage(&mut self, id: StreamId, whole: LineageId, closing: &Closing, out: &mut Output<'_>) {
-        let now_ms = out.runtime.now().whole_ms();
-        let Some(stream) = self.stream_mut(id).map(|stream| stream.clone()) else {
+    /// Ends the lineages that read a partition's log: those of one stream, or of all. After a split, `children` continue them.
+    pub(super) fn end_lineages(
+        &mut self,
+        partition: &Partition,
+        stream: Option<&ChangeStream>,
+        children: &[Partition],
+        out: &mut Output<'_>,
+    ) {
+        let Some(readers) = self.readers.get_mut(&partition.id) else {
             return;
         };
-        let mut own = stream.shards.iter().filter(|shard| shard.lineage == whole);
-        let Some((parent, end)) = own.next_back().and_then(|shard| Some((shard.id, shard.end?))) else {
-            return;
-        };
-        let recording = Rc::new(Recording {
-            stream: id,
-            schema: stream.schema.clone(),
-            view: stream.view,
-        });
-        let lanes = stream.shards.iter().map(|shard| shard.first.lane() + 1);
-        let free = lanes.max().unwrap_or(0);
-        for (lane, route) in (free..).zip(closing.halves.routes) {
-            let Some(half) = self.layout.partition(route.partition).cloned() else {
-                continue;
+        readers.retain(|reader| {
+            let ActorId::Lineage(lineage) = *reader else {
+                return true;
             };
-            let mut history = History::new(half.first, end.last.next_of(lane));
-            history.open(id, Some(parent), now_ms);
-            let actor = LineageId(take(&mut self.next.lineage));
-            let subscription = Subscription::behind(half.route(), closing.last);
-            let lineage = Lineage::new(actor, Rc::clone(&recording), history, Some(subscription));
-            self.add_reader(half.id, ActorId::Lineage(actor));
-            let shards = lineage.history().shards.clone();
-            out.effects.push(Effect::Lineage(Box::new(lineage)));
-            out.tell(ActorId::Lineage(actor), StreamMessage::Begin);
-            self.replace_shards(id, actor, shards);
+            let ends = stream.is_none_or(|stream| stream.shards.iter().any(|shard| shard.lineage == lineage));
+            if ends {
+                out.effects.push(Effect::EndLineage(Box::new(LineageEnd {
+                    lineage,
+                    partition: partition.clone(),
+                    children: children.to_vec(),
+                })));
+            }
+            !ends
+        });
+    }
+
+    /// Lists the closed shards of a lineage, and opens a child shard for each partition that continues it.
+    pub(in crate::cluster) fn on_lineage_ended(
+        &mut self,
+        id: StreamId,
+        end: &LineageEnd,
+        shards: Vec<Shard>,
+        out: &mut Output<'_>,
+    ) {
+        let parent = shards.last().and_then(|shard| Some((shard.id, shard.end?.last)));
+        self.replace_shards(id, end.lineage, shards);
+        if let Some((stream, (parent, last))) = self.stream_mut(id).zip(parent) {
+            let recording = Recording::of(stream);
+            let lanes = stream.shards.iter().map(|shard| shard.first.lane() + 1);
+            let free = lanes.max().unwrap_or(0);
+            for (lane, child) in (free..).zip(&end.children) {
+                let mut history = History::new(child.first, last.next_of(lane));
+                history.open(id, Some(parent), out.runtime.now().whole_ms());
+                let (lineage, shards) = self.start_lineage(&recording, history, Some(child.route()), out);
+                self.replace_shards(id, lineage, shards);
+            }
         }
+        self.tell_router(out);
     }
 
     /// Takes in a stream as it was stored, behind its table: restoring, before anything is served.
@@ -222,21 +246,27 @@ impl Admin {
         self.tell_router(out);
     }
 
-    /// Has a stream's lineages take in what is committed by now, and no more.
+    /// Disables a stream. It has every change that is committed by now, and no later one.
     pub(super) fn close_stream(&mut self, id: StreamId, out: &mut Output<'_>) {
-        let now_ms = out.runtime.now().whole_ms();
-        let transient = self.options.transient_states;
-        let Some(stream) = self.stream_mut(id).filter(|stream| stream.status.is_recording()) else {
+        let Some(stream) = self.mark_disabled(id, out) else {
             return;
         };
+        let partitions = self.layout.get(TableOrIndex::table(stream.table)).cloned();
+        for partition in partitions.iter().flat_map(|partitions| partitions.all()) {
+            self.end_lineages(partition, Some(&stream), &[], out);
+        }
+    }
+
+    /// Sets the status of a stream that is disabled now, and schedules its removal. Returns it, unless it was disabled before.
+    fn mark_disabled(&mut self, id: StreamId, out: &mut Output<'_>) -> Option<ChangeStream> {
+        let now_ms = out.runtime.now().whole_ms();
+        let transient = self.options.transient_states;
+        let stream = self.stream_mut(id).filter(|stream| stream.status.is_recording())?;
         let status = StreamStatus::Disabling(now_ms);
         stream.status = if transient { status } else { status.settled() };
-        let open = stream.shards.iter().filter(|shard| shard.end.is_none());
-        let lineages: Vec<LineageId> = open.map(|shard| shard.lineage).collect();
-        for lineage in lineages {
-            out.tell(ActorId::Lineage(lineage), StreamMessage::End);
-        }
+        let stream = stream.clone();
         self.expire_stream(id, now_ms, out);
+        Some(stream)
     }
 
     fn expire_stream(&self, id: StreamId, disabled_ms: u64, out: &mut Output<'_>) {
@@ -250,7 +280,6 @@ impl Admin {
         let gone = self.catalog.streams().iter().filter(|stream| stream.id == id);
         let lineages = gone.flat_map(|stream| stream.shards.iter().map(|shard| shard.lineage));
         for lineage in lineages.collect::<Vec<_>>() {
-            self.remove_reader(ActorId::Lineage(lineage));
             out.effects.push(Effect::Forget(lineage));
         }
         self.catalog.streams_mut().retain(|stream| stream.id != id);
@@ -265,7 +294,7 @@ impl Admin {
         self.catalog.streams().iter().find(own).map(|stream| stream.id)
     }
 
-    /// Closes every stream of a table that is dropped. The leaders tell the lineages the rest as they go.
+    /// Disables every stream of a deleted table. The lineages end with their partitions, which may still commit writes in flight.
     pub(super) fn close_streams(&mut self, table: TableId, out: &mut Output<'_>) {
         let streams = self.catalog.streams().iter();
         let own: Vec<StreamId> = streams
@@ -273,7 +302,7 @@ impl Admin {
             .map(|stream| stream.id)
             .collect();
         for id in own {
-            self.close_stream(id, out);
+            self.mark_disabled(id, out);
         }
         self.settle_streams(table);
     }
@@ -286,30 +315,4 @@ impl Admin {
             }
         }
     }
-}
-
-/// The histories of partitions that follow on others.
-///
-/// What changed an item before may be in any of those that have ended. A shard has one parent, and readers come to it when
-/// they are through with that. So the ended ones are put behind each other, in the order of time, and the new ones behind the
-/// last.
-fn successors(stream: StreamId, ended: &mut [History], partitions: &[Partition], now: Time) -> Vec<History> {
-    let mut parent: Option<ShardId> = None;
-    let mut last = RecordNumber::ZERO;
-    if !partitions.is_empty() {
-        sort::by_key(ended, |history| history.next);
-        for history in ended {
-            if let Some(first) = history.shards.first_mut() {
-                first.parent = parent.or(first.parent);
-            }
-            parent = history.shards.last().map(|shard| shard.id).or(parent);
-            last = history.next;
-        }
-    }
-    let successor = |(lane, partition): (u32, &Partition)| {
-        let mut history = History::new(partition.first, last.next_of(lane));
-        history.open(stream, parent, now.whole_ms());
-        history
-    };
-    (0..).zip(partitions).map(successor).collect()
 }

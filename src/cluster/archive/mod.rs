@@ -27,6 +27,8 @@ pub(super) struct Archive {
     backups: OrderedMap<TableId, Vec<Share>>,
     /// By table.
     pasts: OrderedMap<TableId, Past>,
+    /// Counts the histories that were started.
+    epoch: u64,
     /// The second that the pasts are in, counted from the epoch; `None` without any.
     second: Option<u64>,
     /// What the host has yet to export.
@@ -65,9 +67,9 @@ impl Cluster {
             Some(recovery) => {
                 let table = self.admin.table(id).cloned();
                 let rows = table.map(|table| self.rows(&table)).unwrap_or_default();
-                self.archive
-                    .pasts
-                    .insert(id, Past::begin(recovery.since_ms / 1000, rows));
+                self.archive.epoch += 1;
+                let past = Past::begin(self.archive.epoch, recovery.since_ms / 1000, rows);
+                self.archive.pasts.insert(id, past);
             }
         }
         let now = self.now().whole_ms() / 1000;
@@ -152,6 +154,7 @@ impl Cluster {
         let now_ms = self.now().whole_ms();
         let tables: Vec<Rc<Table>> = self.admin.catalog().after(None).cloned().collect();
         let mut stays = false;
+        self.with_admin(|admin, out| admin.pause_expiry(true, out));
         for table in tables {
             let recovery = self.admin.catalog().recovery(table.id);
             let is_kept = recovery.is_some_and(|recovery| recovery.earliest(now_ms) <= second);

@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 /// The past of a table. It holds the rows as they are, shared with the table, and the rows that are no more.
 #[derive(Clone, Debug)]
 pub struct Past {
+    epoch: u64,
     /// The rows at the end of the last second that was noted.
     rows: Vec<Share>,
     /// The second that has not been noted, counted from the epoch.
@@ -53,8 +54,9 @@ pub struct Changed {
 impl Past {
     /// Begins in the middle of a second with these rows. What follows in that second counts as the next one's: so the rows of this moment
     /// can be had.
-    pub fn begin(second: u64, rows: Vec<Share>) -> Self {
+    pub fn begin(epoch: u64, second: u64, rows: Vec<Share>) -> Self {
         Past {
+            epoch,
             rows,
             current: second + 1,
             seconds: VecDeque::new(),
@@ -112,6 +114,16 @@ impl Past {
         self.current = self.current.max(second);
     }
 
+    /// Distinguishes this history from one that the table had before PITR was disabled. Zero for one that was read from storage.
+    pub fn epoch(&self) -> u64 {
+        self.epoch
+    }
+
+    /// The second to which changes that are not noted yet belong.
+    pub fn current(&self) -> u64 {
+        self.current
+    }
+
     /// How many seconds have been noted, those that are forgotten among them.
     pub fn noted(&self) -> usize {
         self.forgotten + self.seconds.len()
@@ -139,20 +151,26 @@ impl Past {
     pub fn at(&self, second: u64, table: &Table) -> Vec<Share> {
         let mut shares = self.rows.clone();
         let later = self.seconds.iter().rev().take_while(|noted| noted.at > second);
-        // Of a second that was stored in parts, the last part goes first.
-        for replaced in later.flat_map(|noted| noted.replaced.iter().rev()) {
-            let key = replaced.key(table);
-            let hash = hash_of(key.as_bytes());
-            let behind = shares.partition_point(|share| Some(share.first) <= hash);
-            let Some(share) = shares.get_mut(behind.saturating_sub(1)) else {
-                unreachable!("shares cover every hash");
-            };
-            match replaced {
-                Replaced::Row(row) => drop(share.rows.insert(row.clone())),
-                Replaced::Nothing(_) => drop(share.rows.remove(key.as_bytes())),
-            }
+        for noted in later {
+            noted.undo(&mut shares, table);
         }
         shares
+    }
+
+    /// The rows at the end of second `first` and of each later one with changes, oldest first, as far as these seconds have ended.
+    pub fn states_from(&self, first: u64, table: &Table) -> Vec<(u64, Vec<Share>)> {
+        if !self.is_over(first) {
+            return Vec::new();
+        }
+        let mut shares = self.rows.clone();
+        let mut states = Vec::new();
+        for noted in self.seconds.iter().rev().take_while(|noted| noted.at > first) {
+            states.push((noted.at, shares.clone()));
+            noted.undo(&mut shares, table);
+        }
+        states.push((first, shares));
+        states.reverse();
+        states
     }
 
     /// The rows that have changed from the beginning of one second to that of another, each with its last state.
@@ -183,6 +201,24 @@ impl Past {
                 })
             })
             .collect()
+    }
+}
+
+impl Second {
+    /// Reverts its changes, the last first: a second may have been stored in parts.
+    fn undo(&self, shares: &mut [Share], table: &Table) {
+        for replaced in self.replaced.iter().rev() {
+            let key = replaced.key(table);
+            let hash = hash_of(key.as_bytes());
+            let behind = shares.partition_point(|share| Some(share.first) <= hash);
+            let Some(share) = shares.get_mut(behind.saturating_sub(1)) else {
+                unreachable!("shares cover every hash");
+            };
+            match replaced {
+                Replaced::Row(row) => drop(share.rows.insert(row.clone())),
+                Replaced::Nothing(_) => drop(share.rows.remove(key.as_bytes())),
+            }
+        }
     }
 }
 

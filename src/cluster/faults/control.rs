@@ -275,6 +275,7 @@ impl Cluster {
             copy.heal();
         }
         copy.observe(false);
+        copy.with_admin(|admin, out| admin.pause_expiry(false, out));
         copy
     }
 

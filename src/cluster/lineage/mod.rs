@@ -4,6 +4,7 @@
 //! records and decides where shards begin and end. It tells the admin actor about the shards, and answers readers. Records are
 //! kept for a day, shards for a day after their end. It never looks at a table.
 
+pub(super) mod boundary;
 mod read;
 mod record;
 
@@ -13,7 +14,7 @@ use crate::cluster::runtime::Runtime;
 use crate::cluster::subscription::Subscription;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::request::plan::{ShardRead, ShardTold};
-use crate::table::{History, KeySchema, Shard, StreamId, StreamRecord, StreamView};
+use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
@@ -27,9 +28,9 @@ const SHARD_LIFE_MS: u64 = 4 * 60 * 60 * 1000;
 /// What a lineage hears and says, beside the words of replicas.
 #[derive(Clone, Debug)]
 pub enum StreamMessage {
-    /// From the admin actor: begin to read the log.
+    /// From the admin actor to a sweeper: start reading the log.
     Begin,
-    /// From the admin actor: take in what is committed by now, and no more.
+    /// From the admin actor to a sweeper: stop.
     End,
     /// To the admin actor: the shards that there are now.
     Shards {
@@ -67,6 +68,17 @@ pub struct Recording {
     pub view: StreamView,
 }
 
+impl Recording {
+    /// The recording of a stream.
+    pub fn of(stream: &ChangeStream) -> Rc<Self> {
+        Rc::new(Recording {
+            stream: stream.id,
+            schema: stream.schema.clone(),
+            view: stream.view,
+        })
+    }
+}
+
 /// The lineage actor.
 #[derive(Clone, Debug)]
 pub struct Lineage {
@@ -75,19 +87,16 @@ pub struct Lineage {
     history: History,
     /// None once no more changes come.
     subscription: Option<Subscription>,
-    /// True once it is to take in the rest and end.
-    is_ending: bool,
 }
 
 impl Lineage {
-    /// A lineage with a history, its open shard last. Without a leader no more changes come.
-    pub fn new(id: LineageId, recording: Rc<Recording>, history: History, subscription: Option<Subscription>) -> Self {
+    /// A lineage with a history, its open shard last. It reads no log until [`boundary::start`] subscribes it.
+    pub fn new(id: LineageId, recording: Rc<Recording>, history: History) -> Self {
         let mut lineage = Lineage {
             id,
             recording,
             history,
-            subscription,
-            is_ending: false,
+            subscription: None,
         };
         for shard in &mut lineage.history.shards {
             shard.lineage = id;
@@ -133,21 +142,10 @@ impl Lineage {
         after.records.iter().cloned().collect()
     }
 
-    /// Takes in what the admin actor or the router says.
+    /// Handles a request from the router.
     pub fn on_stream(&mut self, message: StreamMessage, out: &mut Runtime) {
         let own = ActorId::Lineage(self.id);
         match message {
-            StreamMessage::Begin => {
-                if let Some(subscription) = &self.subscription {
-                    subscription.subscribe(own, out);
-                }
-            }
-            StreamMessage::End => {
-                self.is_ending = true;
-                if let Some(subscription) = &self.subscription {
-                    subscription.send(own, ToLeader::Finish, out);
-                }
-            }
             StreamMessage::Ask { request, read } => {
                 self.trim(out);
                 let answer: Message = match self.history.answer(&read, out.now()) {
@@ -156,7 +154,7 @@ impl Lineage {
                 };
                 out.send(own, ActorId::Router, answer);
             }
-            StreamMessage::Shards { .. } | StreamMessage::Told { .. } => {
+            StreamMessage::Begin | StreamMessage::End | StreamMessage::Shards { .. } | StreamMessage::Told { .. } => {
                 unreachable!("this is not for a lineage");
             }
         }
@@ -166,12 +164,7 @@ impl Lineage {
     pub fn on_moved(&mut self, route: Route, out: &mut Runtime) {
         let own = ActorId::Lineage(self.id);
         match &mut self.subscription {
-            Some(subscription) => {
-                subscription.follow(own, route, out);
-                if self.is_ending {
-                    subscription.send(own, ToLeader::Finish, out);
-                }
-            }
+            Some(subscription) => subscription.follow(own, route, out),
             None => out.send(own, ActorId::Replica(route.leader), ToLeader::Unsubscribe.into()),
         }
     }
@@ -186,25 +179,28 @@ impl Lineage {
         let Some(subscription) = &mut self.subscription else {
             return 0;
         };
-        let mut ended = false;
         match reply {
-            Reply::Feed(Feed::Subscribed(subscribed)) if !subscription.awaits(&subscribed) => {}
-            Reply::Feed(Feed::Subscribed(subscribed)) => subscription.on_subscribed(subscribed.position, &mut take),
             Reply::Feed(Feed::Entries(entries)) => subscription.on_feed(own, &entries, out, &mut take),
-            Reply::Feed(Feed::Finished(entries)) => {
-                subscription.on_finished(&entries, &mut take);
-                ended = true;
-            }
             other => unreachable!("a lineage is not told {}", other.kind()),
         }
         let recorded = self.history.records.len() - before.0;
-        if ended {
-            self.subscription = None;
-            self.history.close(now);
-        }
-        let trimmed = self.history.trim(now);
-        if ended || trimmed || self.history.shards.len() != before.1 {
+        if self.history.trim(now) || self.history.shards.len() != before.1 {
             self.tell_shards(out);
+        }
+        recorded
+    }
+
+    /// Records the last entries, closes the open shard and unsubscribes. Returns how many changes were recorded.
+    fn finish(&mut self, rest: &[Rc<Entry>], out: &mut Runtime) -> usize {
+        let before = self.history.records.len();
+        for entry in rest {
+            self.history.record(&self.recording, entry, out.now());
+        }
+        let recorded = self.history.records.len() - before;
+        self.history.close(out.now());
+        self.history.trim(out.now());
+        if let Some(subscription) = self.subscription.take() {
+            subscription.send(ActorId::Lineage(self.id), ToLeader::Unsubscribe, out);
         }
         recorded
     }

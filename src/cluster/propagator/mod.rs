@@ -158,8 +158,7 @@ impl Propagator {
             Reply::IndexWritten { position, missing } => {
                 work.on_written(id, from, position, missing.as_deref().copied(), out)
             }
-            Reply::Feed(Feed::Finished(_))
-            | Reply::Wrote { .. }
+            Reply::Wrote { .. }
             | Reply::Failed { .. }
             | Reply::Walked { .. }
             | Reply::Measured { .. }

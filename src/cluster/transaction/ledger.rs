@@ -17,7 +17,7 @@ use crate::table::{
 };
 use crate::time::Time;
 use crate::value::Item;
-use crate::value::flat::{Cursor, Tag, ValueRef, View, Writer};
+use crate::value::flat::{Cursor, Tag, View, Writer};
 use crate::value::key::{KeyRange, KeyType, PartitionHash};
 use std::rc::Rc;
 
@@ -159,7 +159,7 @@ fn eight(bytes: &mut Cursor<'_>) -> Option<u64> {
 }
 
 /// A row: its key, and the record if it has one.
-fn row(name: &str, record: Option<&Record>) -> Item {
+pub(super) fn row(name: &str, record: Option<&Record>) -> Item {
     let mut writer = Writer::new();
     let item = writer.open(Tag::Attributes, 1 + usize::from(record.is_some()));
     writer.text(KEY.as_bytes());
@@ -170,6 +170,14 @@ fn row(name: &str, record: Option<&Record>) -> Item {
     }
     writer.close(item);
     Item::from_admitted(writer.bytes())
+}
+
+/// The key of a row.
+pub(super) fn text_of(row: &Item) -> Option<String> {
+    let Ok(View::S(text)) = row.get(KEY.as_bytes())?.view() else {
+        return None;
+    };
+    Some(String::from_utf8_lossy(text).into_owned())
 }
 
 /// A transaction's place in the ledger.
@@ -209,10 +217,7 @@ impl Ledger {
 
     /// The row as it came back, where nothing but its key is needed.
     pub fn name_of(&self, row: &Item) -> Option<RowName> {
-        let Ok(View::S(text)) = row.get(KEY.as_bytes()).as_ref().map_or(Ok(View::Null), ValueRef::view) else {
-            return None;
-        };
-        self.named(String::from_utf8_lossy(text).into_owned())
+        self.named(text_of(row)?)
     }
 
     /// The first row of a transaction. One with a token may find another there.

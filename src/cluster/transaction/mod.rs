@@ -14,6 +14,7 @@ pub mod ledger;
 mod live;
 mod read;
 mod split;
+pub mod tokens;
 mod write;
 
 use super::map::{Halves, Layout, Partition, Route, TableOrIndex};

@@ -3,7 +3,7 @@
 
 use super::pages::{PAGE_BYTES, Pages, RowPage, Stretch};
 use super::{Journal, StoredPast, StoredStream, StoredTable, write_shares};
-use crate::cluster::{Past, RETENTION, Replaced, Second, Seen, Share, cut};
+use crate::cluster::{Past, RETENTION, Replaced, Second, Seen, Share, cut, token_of};
 use crate::region::Region;
 use crate::store::Corrupt;
 use crate::store::page::{self, PageEntry, PageOf, PagePlace};
@@ -72,6 +72,9 @@ impl Journal {
             catalogue.transfer(transfer)?;
         }
         self.answers.write(&mut catalogue);
+        for token in self.ledger.iter().filter_map(|row| token_of(row, now)) {
+            catalogue.token(&token)?;
+        }
         for (table, versions) in self.versions.iter() {
             for row in versions.iter() {
                 catalogue.written(*table, &row.key, &row.version, &row.ancestors);
@@ -106,8 +109,10 @@ impl Journal {
         for done in checkpoint.done_tables {
             if let Some(stored) = self.tables.get_mut(&done.table.id) {
                 stored.pages = done.pages;
-                if stored.recovery.is_some() {
-                    stored.past = done.past;
+                // PITR may have been disabled and enabled again meanwhile.
+                if stored.recovery.is_some() && done.recovery.is_some() && stored.past.epoch == done.past.epoch {
+                    stored.past.pages = done.past.pages;
+                    stored.past.noted = done.past.noted;
                 }
                 let then = cut(done.rows, stored.rows.iter().map(|share| share.first));
                 let changes = then
@@ -284,6 +289,7 @@ impl TableWork {
             past: StoredPast {
                 pages: stored.past.pages.iter().filter(is_needed).copied().collect(),
                 noted: past.map_or(0, Past::noted),
+                ..stored.past
             },
             seconds: seconds.collect(),
         }

@@ -6,6 +6,7 @@
 
 mod answers;
 mod checkpoint;
+mod history;
 mod pages;
 mod replay;
 
@@ -15,8 +16,9 @@ pub use replay::{Groups, Order, Replay};
 
 use super::{Region, WrittenRow};
 use crate::btree::Tree;
-use crate::cluster::{Committed, Seen, Share, cut, even_shares};
+use crate::cluster::{Committed, Seen, Share, cut, even_shares, token_of};
 use crate::ordered::OrderedMap;
+use crate::replica::Row;
 use crate::store::Corrupt;
 use crate::store::page::PageEntry;
 use crate::store::records::RecordWriter;
@@ -24,6 +26,7 @@ use crate::store::snapshot::RegionRecord;
 use crate::table::{
     Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, Transfer,
 };
+use history::StoredPast;
 use pages::Pages;
 use std::rc::Rc;
 
@@ -37,6 +40,8 @@ pub struct Journal {
     streams: OrderedMap<StreamId, StoredStream>,
     /// Exports and imports.
     transfers: Vec<Rc<Transfer>>,
+    /// The transaction ledger, for its idempotency tokens.
+    ledger: Tree<Row>,
     /// Answers to calls of other tabs.
     pub answers: KeptAnswers,
     /// When rows of global tables were written.
@@ -54,14 +59,6 @@ struct StoredTable {
     pages: Pages,
     recovery: Option<Recovery>,
     past: StoredPast,
-}
-
-/// The pages of a table's past.
-#[derive(Clone, Debug, Default)]
-struct StoredPast {
-    pages: Vec<PageEntry>,
-    /// How many seconds of the past are in them.
-    noted: usize,
 }
 
 /// What is stored of a stream.
@@ -91,8 +88,7 @@ impl Journal {
         let committed = region.committed();
         let before = out.len();
         self.write_region(&committed.region, out)?;
-        let is_redefined = self.catalog != Some(committed.catalog);
-        if is_redefined {
+        if self.catalog != Some(committed.catalog) {
             // A backup begins with what its table was in the group before.
             self.write_backups(region, out)?;
             self.write_dropped(region, &committed, out);
@@ -100,15 +96,18 @@ impl Journal {
             self.catalog = Some(committed.catalog);
         }
         for (table, rows) in committed.tables {
-            self.write_table(table, rows, out)?;
+            self.write_table(region, table, rows, out)?;
         }
         self.write_versions(region, out);
         for (stream, seen) in committed.streams {
             self.write_stream(stream, seen, out)?;
         }
-        if is_redefined {
-            self.write_recoveries(region, out);
+        // The ledger has a transaction's commit decision from the moment that its rows are among the committed ones.
+        let decided = self.ledger.diff(&committed.ledger).filter_map(|change| change.after);
+        for token in decided.filter_map(|row| token_of(row, region.now())) {
+            out.token(&token)?;
         }
+        self.ledger = committed.ledger;
         let has_changed = out.len() > before;
         if has_changed {
             self.answers.take(out);
@@ -138,12 +137,18 @@ impl Journal {
         let committed = region.committed();
         self.region = Some(committed.region);
         self.catalog = Some(committed.catalog);
+        self.ledger = committed.ledger;
         self.tables = OrderedMap::new();
         for (table, rows) in committed.tables {
             let recovery = region.cluster.recoveries().get(&table.id).copied();
             let mut stored = StoredTable::new(table);
             stored.rows = rows;
             stored.recovery = recovery;
+            stored.past = region
+                .cluster
+                .past(stored.table.id)
+                .map(StoredPast::of)
+                .unwrap_or_default();
             self.tables.insert(stored.table.id, stored);
         }
         for (backup, rows) in region.cluster.backups() {
@@ -219,19 +224,6 @@ impl Journal {
         Ok(())
     }
 
-    fn write_recoveries(&mut self, region: &Region, out: &mut RecordWriter) {
-        for (id, stored) in self.tables.iter_mut() {
-            let recovery = region.cluster.recoveries().get(id);
-            if stored.recovery.as_ref() != recovery {
-                out.recovery(*id, recovery);
-                if stored.recovery.is_none() || recovery.is_none() {
-                    stored.past = StoredPast::default();
-                }
-                stored.recovery = recovery.copied();
-            }
-        }
-    }
-
     /// Tables go before others come: a new one may have the name of one that is gone.
     fn write_dropped(&mut self, region: &Region, committed: &Committed, out: &mut RecordWriter) {
         self.tables.retain(|id, stored| {
@@ -253,7 +245,13 @@ impl Journal {
         });
     }
 
-    fn write_table(&mut self, table: Rc<Table>, rows: Vec<Share>, out: &mut RecordWriter) -> Result<(), Corrupt> {
+    fn write_table(
+        &mut self,
+        region: &Region,
+        table: Rc<Table>,
+        rows: Vec<Share>,
+        out: &mut RecordWriter,
+    ) -> Result<(), Corrupt> {
         let id = table.id;
         let stored = self
             .tables
@@ -266,7 +264,13 @@ impl Journal {
             out.table(&table)?;
         }
         stored.table = table;
-        stored.write_rows(rows, out);
+        let history = region
+            .cluster
+            .recoveries()
+            .get(&id)
+            .copied()
+            .zip(region.cluster.past(id));
+        stored.write_history(rows, history, region.now(), out);
         Ok(())
     }
 
@@ -325,13 +329,14 @@ impl StoredTable {
         }
     }
 
-    /// Writes how these rows differ from those that are stored.
-    fn write_rows(&mut self, rows: Vec<Share>, out: &mut RecordWriter) {
+    /// Writes how these rows differ from those that are stored. Returns whether any does.
+    fn write_rows(&mut self, rows: Vec<Share>, out: &mut RecordWriter) -> bool {
         let id = self.table.id;
         if self.rows.len() != rows.len() {
             write_shares(id, &rows, out);
             self.rows = cut(std::mem::take(&mut self.rows), rows.iter().map(|share| share.first));
         }
+        let written = out.len();
         for (before, after) in self.rows.iter().zip(&rows) {
             for change in before.rows.diff(&after.rows) {
                 match (change.before, change.after) {
@@ -348,6 +353,7 @@ impl StoredTable {
             }
         }
         self.rows = rows;
+        out.len() > written
     }
 }
 

@@ -3,13 +3,14 @@
 
 use super::pages::{Pages, RowPage};
 use super::{Journal, KeptAnswers, StoredPast, StoredStream, StoredTable, without_records};
-use crate::cluster::{Past, Replaced, Restored};
+use crate::cluster::{Past, Replaced, Restored, restore_tokens};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
 use crate::replica::Row;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
 use crate::store::records::{self, Record, Was};
 use crate::store::snapshot::{RegionRecord, Sink};
+use crate::store::token::StoredToken;
 use crate::store::{Corrupt, group};
 use crate::table::{
     Ancestors, Backup, ChangeStream, History, RecordNumber, Recovery, RowVersion, StreamId, StreamRecord, Table,
@@ -33,6 +34,7 @@ pub struct Replay {
     streams: OrderedMap<StreamId, StoredStream>,
     transfers: OrderedMap<TransferId, Rc<Transfer>>,
     answers: KeptAnswers,
+    tokens: Vec<StoredToken>,
     /// When rows of global tables were written, by their keys.
     versions: OrderedMap<TableId, Vec<(Item, RowVersion, Ancestors)>>,
     /// Pages that the catalogue lists and that have not been read.
@@ -65,6 +67,7 @@ impl Replay {
             streams: OrderedMap::new(),
             transfers: OrderedMap::new(),
             answers: KeptAnswers::default(),
+            tokens: Vec::new(),
             versions: OrderedMap::new(),
             pages: VecDeque::new(),
             has_begun: false,
@@ -140,9 +143,7 @@ impl Replay {
         records::read(content, &mut |record| self.apply(record))?;
         let second = self.time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
-            if let Some((_, past)) = &mut table.recovery {
-                past.change(second, table.restored.table(), table.restored.rows());
-            }
+            table.end_second(second);
         }
         Ok(())
     }
@@ -187,6 +188,7 @@ impl Replay {
             }
             if let Some((recovery, past)) = replayed.recovery {
                 stored.recovery = Some(recovery);
+                stored.past.second = past.current();
                 pasts.push((id, recovery, past));
             }
             match replayed.backup {
@@ -223,6 +225,8 @@ impl Replay {
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
         region.restore_versions(self.versions);
         journal.versions = region.versions();
+        restore_tokens(&mut region.cluster, self.tokens);
+        journal.ledger = region.committed().ledger;
         Ok((region, journal))
     }
 
@@ -292,6 +296,8 @@ impl Replay {
             Record::Opened(_) => {}
             Record::Transfer(transfer) => drop(self.transfers.insert(transfer.id, Rc::from(transfer))),
             Record::Answer(answer) => self.answers.replay(*answer),
+            Record::Token(token) => self.tokens.push(*token),
+            Record::Second(id, second) => self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?.end_second(second),
             Record::Backup(backup, copied) => self.backup(*backup, copied)?,
             Record::Recovery(id, recovery) => {
                 let table = self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?;
@@ -366,11 +372,18 @@ impl ReplayedTable {
     fn recover(&mut self, recovery: Option<Recovery>) {
         let known = self.recovery.take();
         self.recovery = recovery.map(|recovery| {
-            let begun = || Past::begin(recovery.since_ms / 1000, self.restored.rows());
+            let begun = || Past::begin(0, recovery.since_ms / 1000, self.restored.rows());
             (recovery, known.map_or_else(begun, |(_, past)| past))
         });
         if self.recovery.is_none() {
             self.past = StoredPast::default();
+        }
+    }
+
+    /// Dates the changes since the last call in the table's PITR history.
+    fn end_second(&mut self, second: u64) {
+        if let Some((_, past)) = &mut self.recovery {
+            past.change(second, self.restored.table(), self.restored.rows());
         }
     }
 

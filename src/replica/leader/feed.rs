@@ -12,8 +12,6 @@ pub(super) struct Subscriber {
     pub sent: SequenceNumber,
     /// Needed by it no more up to here.
     pub done: SequenceNumber,
-    /// True once it has asked for the end of the log.
-    pub is_finishing: bool,
 }
 
 /// Most entries that are on their way to one subscriber. What it has not worked off stays in the log.
@@ -36,13 +34,7 @@ impl Leader {
         }
         if known.is_none() || after.is_some() {
             // A reader may have more than a new leader has applied.
-            let position = after.unwrap_or(core.applied);
-            self.subscribers.push(Subscriber {
-                actor: from,
-                sent: position,
-                done: position,
-                is_finishing: false,
-            });
+            self.add_subscriber(from, after.unwrap_or(core.applied));
         }
         self.readers.came(from);
         if after.is_some() {
@@ -58,10 +50,13 @@ impl Leader {
         out.reply(from, Reply::Feed(Feed::Subscribed(Box::new(subscribed))));
     }
 
-    /// How far a subscriber has worked off the log; none if it has not been heard of.
-    pub(in crate::replica) fn fed(&self, subscriber: ActorId) -> Option<SequenceNumber> {
-        let known = self.subscribers.iter().find(|known| known.actor == subscriber)?;
-        Some(known.done)
+    /// Keeps the log after `position` for a reader, and feeds it from there.
+    pub(in crate::replica) fn add_subscriber(&mut self, actor: ActorId, position: SequenceNumber) {
+        self.subscribers.push(Subscriber {
+            actor,
+            sent: position,
+            done: position,
+        });
     }
 
     #[inline(never)]
@@ -70,43 +65,6 @@ impl Leader {
         self.readers.leave(from);
         core.log.trim(self.trimmable(core));
         self.tell_if_drained(core, out);
-    }
-
-    /// Sends a subscriber the rest, by a message that is not lost, and forgets it. What the rest is, only a leader with a lease can say: it
-    /// has all that is committed. A log that is closed has no more.
-    #[inline(never)]
-    pub(super) fn on_finish(&mut self, core: &mut Core, from: ActorId, out: &mut impl Outbox) {
-        let Some(at) = self.subscribers.iter().position(|known| known.actor == from) else {
-            return;
-        };
-        if core.state.split.is_none() && !self.may_read(out) {
-            if let Some(subscriber) = self.subscribers.get_mut(at) {
-                subscriber.is_finishing = true;
-            }
-            return;
-        }
-        let subscriber = self.subscribers.swap_remove(at);
-        out.reply(from, Reply::Feed(Feed::Finished(rest(core, &subscriber))));
-        self.readers.leave(from);
-        core.log.trim(self.trimmable(core));
-        self.tell_if_drained(core, out);
-    }
-
-    /// Sends those the rest who have asked when it was not known.
-    pub(super) fn finish_waiting(&mut self, core: &mut Core, out: &mut impl Outbox) {
-        let finishing = self.subscribers.iter().filter(|subscriber| subscriber.is_finishing);
-        for reader in finishing.map(|subscriber| subscriber.actor).collect::<Vec<_>>() {
-            self.on_finish(core, reader, out);
-        }
-    }
-
-    /// Sends every lineage the rest: the partition is being dropped, and streams outlive it.
-    pub(in crate::replica) fn finish_lineages(&self, core: &Core, out: &mut impl Outbox) {
-        for subscriber in &self.subscribers {
-            if let ActorId::Lineage(_) = subscriber.actor {
-                out.reply(subscriber.actor, Reply::Feed(Feed::Finished(rest(core, subscriber))));
-            }
-        }
     }
 
     /// Sends a subscriber what it has not been sent, as far as its window allows.
@@ -153,13 +111,4 @@ impl Leader {
         core.log.trim(self.trimmable(core));
         self.tell_if_drained(core, out);
     }
-}
-
-/// What is committed and not acknowledged by a subscriber.
-fn rest(core: &Core, subscriber: &Subscriber) -> Entries {
-    let from = subscriber.done.next();
-    if from > core.applied {
-        return Entries::none();
-    }
-    Entries::from(core.log.slice(from, core.applied, usize::MAX))
 }

@@ -129,7 +129,6 @@ impl Leader {
         }
         if self.is_announced {
             self.answer_unleased(core, out);
-            self.finish_waiting(core, out);
         }
     }
 
@@ -147,6 +146,5 @@ impl Leader {
     pub(in crate::replica) fn calm(&mut self, core: &mut Core, out: &mut impl Outbox) {
         self.lease = Time::MAX;
         self.answer_unleased(core, out);
-        self.finish_waiting(core, out);
     }
 }

@@ -172,7 +172,6 @@ impl Leader {
                     not_served(from, look, out);
                 }
             }
-            ToLeader::Finish => self.on_finish(core, from, out),
             ToLeader::Fed { position, missing } => self.on_fed(core, from, position, missing.as_deref().copied(), out),
             // The propagator learns of the halves, and sends it again.
             ToLeader::IndexWrite(_) if self.is_closed => {}

@@ -34,7 +34,6 @@ impl Leader {
                 last: core.applied,
             };
             out.reply(ActorId::Admin, split.into());
-            self.finish_waiting(core, out);
             self.tell_if_drained(core, out);
         }
     }
@@ -49,8 +48,7 @@ impl Leader {
 
     #[cold]
     fn look_if_drained(&self, core: &Core, out: &mut impl Outbox) {
-        let is_through =
-            |reader: &super::Subscriber| reader.done >= core.log.last() && !matches!(reader.actor, ActorId::Lineage(_));
+        let is_through = |reader: &super::Subscriber| reader.done >= core.log.last();
         if core.state.split.is_some() && self.readers.are_back() && self.subscribers.iter().all(is_through) {
             let partition = core.partition;
             out.reply(ActorId::Admin, ToAdmin::Drained { partition }.into());

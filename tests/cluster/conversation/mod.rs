@@ -204,11 +204,10 @@ fn a_network_that_loses_messages_has_them_sent_again() {
 }
 
 #[test]
-fn a_lineage_that_is_to_end_is_given_the_rest_and_nothing_after_it() {
+fn an_added_subscriber_is_fed_until_it_unsubscribes() {
     let (table, mut leader, mut out) = (table(), leader(), Transcript::default());
     let lineage = ActorId::Lineage(LineageId(0));
-    leader.handle(lineage, ToLeader::Subscribe { after: None }.into(), &mut out);
-    assert_eq!(out.take(), ["lineage 0: subscribed at 0 with 0 rows"]);
+    leader.add_subscriber(Ballot::FIRST, lineage, SequenceNumber::ZERO);
     for number in 1..=2 {
         leader.handle(ActorId::Router, put(&table, number), &mut out);
         leader.handle(ONE, appended(number, 0), &mut out);
@@ -226,15 +225,14 @@ fn a_lineage_that_is_to_end_is_given_the_rest_and_nothing_after_it() {
         missing: None,
     };
     leader.handle(lineage, fed_up_to.into(), &mut out);
-    leader.handle(lineage, ToLeader::Finish.into(), &mut out);
-    assert_eq!(fed(&out.take()), ["lineage 0: the last 1"]);
+    leader.handle(lineage, ToLeader::Unsubscribe.into(), &mut out);
     leader.handle(ActorId::Router, put(&table, 3), &mut out);
     leader.handle(ONE, appended(3, 3), &mut out);
     assert_eq!(fed(&out.take()), Vec::<String>::new());
 }
 
 #[test]
-fn a_leader_whose_partition_is_dropped_gives_lineages_the_rest() {
+fn a_leader_whose_partition_is_dropped_rejects_uncommitted_writes() {
     let (table, mut leader, mut out) = (table(), leader(), Transcript::default());
     leader.handle(
         ActorId::Lineage(LineageId(0)),
@@ -251,10 +249,7 @@ fn a_leader_whose_partition_is_dropped_gives_lineages_the_rest() {
     leader.handle(ActorId::Router, put(&table, 2), &mut out);
     out.take();
     leader.retire(&Error::InternalServerError, &mut out);
-    assert_eq!(
-        out.take(),
-        ["lineage 0: the last 1", "router: part 2 failed, InternalServerError"]
-    );
+    assert_eq!(out.take(), ["router: part 2 failed, InternalServerError"]);
 }
 
 #[test]

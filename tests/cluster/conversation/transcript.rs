@@ -124,7 +124,6 @@ pub(super) fn replied(reply: &Reply) -> String {
         }
         Reply::Failed { part, error, .. } => format!("part {part} failed, {}", error.name()),
         Reply::Feed(Feed::Entries(entries)) => format!("feed {}", entries.as_slice().len()),
-        Reply::Feed(Feed::Finished(entries)) => format!("the last {}", entries.as_slice().len()),
         Reply::Feed(Feed::Subscribed(from)) => {
             format!("subscribed at {} with {} rows", from.position, from.rows.len())
         }
