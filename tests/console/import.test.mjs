@@ -26,9 +26,9 @@ const table = {
 const KNOWN = ['year', 'title', 'imdbRating', 'votes', 'seen'];
 
 /** What a file has: its items, and what is wrong with the others. */
-async function readFile(content, decimal) {
+async function readFile(content, decimal, into = table) {
   const file = new Blob([content]);
-  const survey = await surveyOf(file, table, KNOWN);
+  const survey = await surveyOf(file, into, KNOWN);
   const entries = [];
   for await (const part of entriesOf(file, survey, decimal ?? (survey.doubt && '.'))) entries.push(...part.entries);
   assert.equal(entries.length, survey.count);
@@ -126,13 +126,27 @@ for (const [name, content] of Object.entries({
   });
 }
 
+test('DynamoDB JSON keeps its types in a table with a binary key', async () => {
+  const binary = {
+    TableName: 'Blob',
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'B' }],
+  };
+  const item = { id: { B: 'AAEC' }, name: { S: 'x' }, seen: { BOOL: true } };
+  for (const value of [item, { Item: item }, { Count: 1, Items: [item] }, { id: item.id, name: 'x', seen: true }]) {
+    const { items, faults } = await readFile(JSON.stringify(value), undefined, binary);
+    assert.deepEqual([items, faults], [[item], []]);
+  }
+});
+
 test('what cannot be read is told of with its line, and spoils no other item', async () => {
   const [first, second] = lines(plain).split('\n');
   for (const [content, faults, count = 2] of [
     [`${first}\n{"year": NaN, "title": "x"}\n${second}`, ['2: a value is expected, not NaN']],
-    [`${first}\n{"year": 1, "title": "x"\n${second}`, ['2: what begins here does not end']],
-    [`${first}\n{"year": 1, "title": "x}\n${second}`, ['2: a text does not end']],
-    [`${first}\nyear 1\n${second}`, ['2: “year 1” is no JSON object']],
+    [`${first}\n{"year": 1, "title": "x"\n${second}`, ['2: a comma or the end is expected, and the text ends']],
+    [`${first}\n{"year": 1,\n${second}`, ['2: a name in quotation marks is expected, and the text ends']],
+    [`${first}\n{"year": 1, "title": "x}\n${second}`, ['2: a value is expected, not "x}']],
+    [`${first}\nyear 1\n${second}`, ['2: a value is expected, not year']],
     [`${first}\n{"title": "x"}\n${second}`, ['2: no key: year is missing']],
     [`${first}\n{"year": "1", "title": "x"}\n${second}`, ['2: no key: year is text, the table wants number']],
     [CSV.replace('1984', 'Total'), ["4: year is 'Total', and it has to be a number"]],
@@ -184,7 +198,8 @@ test('a file of which nothing can be read is refused with the cause', async () =
     [CSV.replace('votes', 'year'), /^Line 1: two columns are called year$/],
     [`${CSV}1985,"Brazil,8,,\n`, /^Line 5: a quote that begins in this row has no end$/],
     ['[{"year": 1, "title": "x"},\n{"year": 2, "title": }]', /^Line 2: a value is expected, not }$/],
-    ['[{"year": 1, "title": "x"},\n{"year": 2,', /^Line 2: what begins here does not end$/],
+    ['[{"year": 1, "title": "x"},\n{"year": 2,', /^Line 2: the value that begins here has no end/],
+    ['[{"year": 1, "title": "x"},\n{"year": 2, "title": "y"}', /^Line 2: the list has no end/],
   ])
     await assert.rejects(readFile(content), { message });
 });

@@ -220,6 +220,13 @@ describe('JSON', () => {
       { Items: all.slice(0, 2), Count: 2, LastEvaluatedKey: rush },
       { Items: [burn], Count: 1 },
     ]),
+    'a response that begins with its count': JSON.stringify({ Count: 3, Items: all, ScannedCount: 3 }),
+    'a response of a document client': JSON.stringify({ $metadata: { httpStatusCode: 200 }, Count: 3, Items: plain }),
+    'responses in a list, one of them empty': JSON.stringify([{ Items: all }, { Count: 0, Items: [] }]),
+    'responses to GetItem': lines(all.map((Item) => ({ Item, ResponseMetadata: { RetryAttempts: 0 } }))),
+    'a response to BatchGetItem': JSON.stringify({ Responses: { Movie: all }, UnprocessedKeys: {} }),
+    'a list under a name': JSON.stringify({ movies: plain }),
+    'the input of BatchWriteItem': JSON.stringify({ RequestItems: { Movie: all.map((Item) => ({ PutRequest: { Item } })) } }),
     'a request for a batch': JSON.stringify({ Movie: all.map((Item) => ({ PutRequest: { Item } })) }),
   };
   for (const [how, text] of Object.entries(spelled)) {
@@ -229,6 +236,60 @@ describe('JSON', () => {
       assert.deepEqual(await read(text, {}, { length: 1_000_000 }), all);
     });
   }
+
+  const keyed = (name, type) => ({ table: { keys: [name], types: new Map([[name, type]]) } });
+  const size = { M: { S: { S: 'small' } } };
+
+  test('DynamoDB JSON is recognised with every type of key', async () => {
+    for (const id of [{ S: 'a' }, { N: '1' }, { B: 'AAEC' }]) {
+      const item = { id, name: { S: 'x' }, none: { NULL: true }, list: { L: [{ BOOL: true }] } };
+      const table = keyed('id', Object.keys(id)[0]);
+      for (const value of [item, { Item: item }, { Count: 1, Items: [item] }])
+        assert.deepEqual(await read(JSON.stringify(value), {}, table), [item]);
+      await assert.rejects(read(JSON.stringify({ ...item, age: 5 }), {}, table), /age is 5, and not a value of DynamoDB JSON/);
+      await assert.rejects(read(JSON.stringify({ id, age: { N: 5 } }), {}, table), /age is {"N":5}, and not a value/);
+    }
+  });
+
+  test('beside a plain key, maps that resemble DynamoDB JSON stay maps', async () => {
+    assert.deepEqual(await read('{"id":"a","size":{"S":"small"},"stock":{"M":{"red":3}}}', {}, keyed('id', 'S')), [
+      { id: { S: 'a' }, size, stock: { M: { M: { M: { red: { N: '3' } } } } } },
+    ]);
+    assert.deepEqual(await read('{"id":12345678901234567890,"size":{"S":"small"}}', {}, keyed('id', 'N')), [
+      { id: { N: '12345678901234567890' }, size },
+    ]);
+  });
+
+  test('such maps survive an export with every type of key', async () => {
+    for (const id of [{ S: 'a' }, { N: '1' }, { N: '12345678901234567890' }, { B: 'AAEC' }]) {
+      const items = [
+        { id, size },
+        { id, size, count: { N: '1' }, odd: { M: { N: { N: '5' } } } },
+      ];
+      for (const form of ['json', 'jsonl', 'dynamodb']) {
+        const writer = new ItemWriter(form);
+        assert.deepEqual(await read(writer.write(items) + writer.end(), {}, keyed('id', Object.keys(id)[0])), items);
+      }
+    }
+  });
+
+  test('attributes and keys may have the names of wrappers', async () => {
+    assert.deepEqual(await read('{"Items":[{"id":{"S":"b"}}],"id":"a"}', {}, keyed('id', 'S')), [
+      { Items: { L: [{ M: { id: { M: { S: { S: 'b' } } } } }] }, id: { S: 'a' } },
+    ]);
+    for (const name of ['Item', 'Items', 'Count']) {
+      const item = { [name]: { S: 'a' } };
+      for (const value of [item, { [name]: 'a' }, { Item: item }, { Items: [item], Count: 1, ScannedCount: 1 }])
+        assert.deepEqual(await read(JSON.stringify(value), {}, keyed(name, 'S')), [item], JSON.stringify(value));
+    }
+  });
+
+  test('a response may be longer than the longest value', async () => {
+    const Items = Array.from({ length: 200 }, (_, n) => ({ year: { N: `${n}` }, title: { S: 'x'.repeat(100_000) } }));
+    const long = (value) => read(JSON.stringify(value), {}, { length: 65_536 });
+    assert.deepEqual(await long({ Count: 200, Items, ScannedCount: 200 }), Items);
+    await assert.rejects(long({ Movie: Items, Other: [rush] }), /has more than this list of items/);
+  });
 
   test('all digits of a number, and what plain JSON has no word for', async () => {
     const text =
@@ -246,13 +307,34 @@ describe('JSON', () => {
 
   const refused = [
     ['a missing bracket', '[{"year":1,"title":"a"}\n', /^line 2: the list has no end\. Is the file complete\?/],
-    ['half a value', '{"year":1,"title":"a"}\n{"year":1,\n', /^line 2: the value that begins here has no end/],
+    [
+      'half a value',
+      '{"year":1,"title":"a"}\n{"year":1,\n',
+      /^line 2: a name in quotation marks is expected, and the text ends/,
+    ],
     [
       'a fault in the middle',
       '[\n{"year":1,"title":"a"},\n{"year":1,\n"title":NaN}]',
-      /^line 4: this is no JSON: Unexpected token 'N'/,
+      /^line 4: a value is expected, not NaN$/,
     ],
-    ['a comment', '// films\n{"year":1,"title":"a"}', /^line 1: this is no JSON: Unexpected token '\/'/],
+    ['a comment', '// films\n{"year":1,"title":"a"}', /^line 1: a value is expected, not \/$/],
+    ['a bracket too many', '{"year":1,"title":"a"}]', /^line 1: a value is expected, not ]$/],
+    ['a response that is cut off in its list', '{"Items":[{"year":1,"title":"a"}', /^line 1: the list has no end/],
+    ['a response that is cut off after its list', '{"Items":[{"year":1,"title":"a"}],"Count"', /has no end/],
+    ['two lists of one name', '{"Items":[{"year":1,"title":"a"}],"Items":[{"year":2,"title":"a"}]}', /is not valid JSON/],
+    ['a name twice', '{"year":1,"title":"a","x":1,"x":2}', /^line 1: The name "x" is there twice/],
+    [
+      'extreme nesting',
+      `{"year":1,"title":"a","x":${'['.repeat(20_000)}${']'.repeat(20_000)}}`,
+      /^line 1: values are nested more/,
+    ],
+    ['a request to delete', '{"Movie":[\n{"DeleteRequest":{"Key":{}}}]}', /^line 2: this item has no year/],
+    ['an empty list in an object without the key', '{"cast":[]}', /^line 1: this item has no year/],
+    [
+      'a nested value without its type',
+      '{"year":{"N":"1"},"title":{"S":"a"},"x":{"M":{"y":{"L":[1]}}}}',
+      /^line 1: x\.y\[0] is 1, and not a value of DynamoDB JSON/,
+    ],
     ['other things than items', '[1]', /^line 1: an item is an object, not 1$/],
     ['an item without its key', '\n{"year":1}', /^line 2: this item has no title, which the table's key needs\. It has year/],
     [

@@ -1,5 +1,6 @@
 // Attribute values as cells of a CSV file. What is written comes back the same, also from a spreadsheet.
-import { type AttributeValue, attributeOf, parseJson, plainOf } from './item.js';
+import { type AttributeValue, attributeOf, plainOf } from './item.js';
+import { parseJson } from './json.js';
 import { isNumberLike, isPlainNumber } from './numbers.js';
 import { visible } from './visible.js';
 

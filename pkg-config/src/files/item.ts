@@ -1,5 +1,6 @@
 // Items in files: DynamoDB JSON, and plain JSON, in which texts, numbers, lists and maps stand for themselves. What plain JSON cannot say keeps
 // its DynamoDB form: `{"SS": ["a"]}`, `{"B": "..."}`, a number with more digits than JavaScript has as `{"N": "..."}`.
+import { NumberText } from './json.js';
 
 /** An attribute value in DynamoDB JSON, binary as base64. */
 export type AttributeValue = Readonly<Record<string, unknown>>;
@@ -9,19 +10,23 @@ export type Item = Readonly<Record<string, AttributeValue>>;
 const TYPES = new Set(['S', 'N', 'B', 'SS', 'NS', 'BS', 'M', 'L', 'BOOL', 'NULL']);
 
 export function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof NumberText);
 }
 
-/** Whether a value is written with its type. */
+/** The type that a value claims to have: the name of its only member, if that names a type. */
+export function typeNameOf(value: unknown): string | undefined {
+  const names = isMap(value) ? Object.keys(value) : [];
+  return names.length === 1 && TYPES.has(names[0]!) ? names[0] : undefined;
+}
+
+/** Whether a value is DynamoDB JSON at every level, and of one of these types. */
 export function isTyped(value: unknown, types: ReadonlySet<string> = TYPES): value is AttributeValue {
-  if (!isMap(value)) return false;
-  const names = Object.keys(value);
-  const [type = ''] = names;
-  if (names.length !== 1 || !types.has(type)) return false;
-  const content = value[type];
-  if (type === 'M') return isMap(content);
+  const type = typeNameOf(value);
+  if (type === undefined || !types.has(type)) return false;
+  const content = (value as AttributeValue)[type];
+  if (type === 'M') return isTypedItem(content);
   if (type === 'BOOL' || type === 'NULL') return typeof content === 'boolean';
-  if (type === 'L') return Array.isArray(content);
+  if (type === 'L') return Array.isArray(content) && content.every((member) => isTyped(member));
   if (type.length === 1) return typeof content === 'string';
   return Array.isArray(content) && content.every((member) => typeof member === 'string');
 }
@@ -32,13 +37,16 @@ export function isTypedItem(value: unknown): value is Item {
 }
 
 /** The types that plain JSON has no other way to write. */
-const KEPT = new Set(['N', 'B', 'SS', 'NS', 'BS', 'M']);
+export const KEPT: ReadonlySet<string> = new Set(['N', 'B', 'SS', 'NS', 'BS', 'M']);
+/** Those of them that a key can have. */
+const KEY_TYPES: ReadonlySet<string> = new Set(['N', 'B']);
 
 /** The attribute value that a value of plain JSON stands for. */
 export function attributeOf(plain: unknown): AttributeValue {
-  if (plain === null) return { NULL: true };
+  if (plain === null || plain === undefined) return { NULL: true };
   if (typeof plain === 'string') return { S: plain };
   if (typeof plain === 'number') return { N: String(plain) };
+  if (plain instanceof NumberText) return { N: plain.text };
   if (typeof plain === 'boolean') return { BOOL: plain };
   if (Array.isArray(plain)) return { L: plain.map(attributeOf) };
   if (isTyped(plain, KEPT)) return plain;
@@ -77,21 +85,14 @@ export function plainItem(item: Item): Record<string, unknown> {
   return Object.fromEntries(Object.entries(item).map(([name, value]) => [name, plainOf(value)]));
 }
 
-const LONG_NUMBER = /\d[\d.]{15}|\d[eE]/;
-const STRINGS_AND_NUMBERS = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
-
 /**
- * Reads JSON, and keeps the digits of numbers that JavaScript would round: they become `{"N": "..."}`.
- *
- * @throws SyntaxError
+ * The plain form of an item for a file. A key of the form `{"N": ...}` or `{"B": ...}` does not show that the item is plain JSON, so beside such
+ * a value, maps that resemble a typed value are written in full.
  */
-export function parseJson(text: string): unknown {
-  const value: unknown = JSON.parse(text);
-  if (!LONG_NUMBER.test(text)) return value;
-  return JSON.parse(
-    text.replace(STRINGS_AND_NUMBERS, (token) => {
-      const isExact = token.startsWith('"') || String(Number(token)) === token;
-      return isExact ? token : `{"N":"${token}"}`;
-    }),
+export function exportedItem(item: Item): Record<string, unknown> {
+  const plain = plainItem(item);
+  if (!Object.values(plain).some((value) => isTyped(value, KEY_TYPES))) return plain;
+  return Object.fromEntries(
+    Object.entries(plain).map(([name, value]) => [name, typeNameOf(value) === undefined ? value : item[name]]),
   );
 }

@@ -1,62 +1,133 @@
-// The items in values of JSON: plain, in DynamoDB JSON, or in what AWS's exports and the AWS CLI put around them.
+// The items in a JSON text: plain JSON or DynamoDB JSON, bare or in the wrappers of AWS's exports, requests and responses. The table's key
+// tells an item from a wrapper, and plain JSON from DynamoDB JSON.
 import { FileError } from './file-error.js';
-import { type Item, isMap, isTyped, isTypedItem, itemOf, parseJson } from './item.js';
-import type { JsonText } from './json-values.js';
+import { type Item, isMap, isTyped, itemOf, KEPT, typeNameOf } from './item.js';
+import { formatJson, parseJson, TOKENS } from './json.js';
+import { JsonFault } from './json-fault.js';
+import { type JsonText, JsonValues } from './json-values.js';
 import { newlines } from './text.js';
 
-/** `'dynamodb'` and `'json'` where a file says what it is; by default, an item whose values all have types is DynamoDB JSON. */
+/** `'dynamodb'` or `'json'` if the user has named the format; by default, each item shows it. */
 export type JsonForm = 'dynamodb' | 'json' | undefined;
 
-/** The items of one value of a file. @throws FileError */
-export function jsonItems({ text, line }: JsonText, form: JsonForm): Item[] {
-  const value = parsed(text, line);
-  if (!isMap(value)) throw new FileError(line, `an item is an object, not ${shortened(text)}`);
-  if (form === 'json') return [itemOf(value)];
-  const found = wrapped(value);
-  if (found !== undefined) return found;
-  const { Item: inner = value } = value;
-  const attributes = isMap(inner) ? inner : value;
-  const [untyped] = Object.entries(attributes).find(([, member]) => !isTyped(member)) ?? [];
-  if (untyped === undefined) return [value as Item];
-  if (form === 'dynamodb' || Object.values(attributes).some(isOnlyTyped)) {
-    const written = shortened(JSON.stringify(attributes[untyped]));
-    throw new FileError(line, `${untyped} is ${written}, and not a value of DynamoDB JSON, such as {"S": "a"} or {"N": "1"}`);
+/** An item, or why the value in this line is none. */
+export type JsonEntry = { readonly line: number } & ({ readonly item: Item } | { readonly fault: string });
+
+type JsonObject = Readonly<Record<string, unknown>>;
+
+/** Reads the items of a text that comes in chunks. Its methods throw a FileError where the rest of the text cannot be read. */
+export class JsonItems {
+  private readonly values: JsonValues;
+
+  /** @param keys the names of the table's key attributes */
+  constructor(
+    private readonly keys: readonly string[],
+    private readonly form: JsonForm = undefined,
+  ) {
+    this.values = new JsonValues((text) => wrappedList(text, keys));
   }
-  return [itemOf(value)];
+
+  push(chunk: string): JsonEntry[] {
+    return this.values.push(chunk).flatMap((value) => this.entries(value));
+  }
+
+  end(): JsonEntry[] {
+    return this.values.end().flatMap((value) => this.entries(value));
+  }
+
+  private entries({ text, line, isInList }: JsonText): JsonEntry[] {
+    let value: unknown;
+    try {
+      value = parseJson(text.trimEnd());
+    } catch (error) {
+      if (!(error instanceof JsonFault)) throw error;
+      const at = line + newlines(text.slice(0, error.at));
+      if (isInList) throw new FileError(at, error.message);
+      return [{ line: at, fault: error.message }];
+    }
+    return unwrapped(value, this.keys).map((one) => ({ line, ...this.read(one) }));
+  }
+
+  private read(value: unknown): { item: Item } | { fault: string } {
+    if (!isMap(value)) return { fault: `an item is an object, not ${shortened(value)}` };
+    if (!(this.form === undefined ? isDynamoDbJson(value, this.keys) : this.form === 'dynamodb'))
+      return { item: itemOf(value) };
+    const fault = typeFault(Object.entries(value));
+    return fault === undefined ? { item: value as Item } : { fault };
+  }
 }
 
-/** Whether a value is DynamoDB JSON and can hardly be a map of plain JSON. */
-function isOnlyTyped(value: unknown): boolean {
-  return isTyped(value) && ('S' in value || 'BOOL' in value || 'NULL' in value || 'L' in value);
+/**
+ * A key without a type shows plain JSON, whatever its maps look like. But plain JSON writes binary values and long numbers with their types, too.
+ * With such a key, an item is DynamoDB JSON if it has a type that plain JSON does not use.
+ */
+function isDynamoDbJson(item: JsonObject, keys: readonly string[]): boolean {
+  if (keys.some((key) => Object.hasOwn(item, key) && typeNameOf(item[key]) === undefined)) return false;
+  return Object.values(item).some((value) => typeNameOf(value) !== undefined && !isTyped(value, KEPT));
 }
 
-function parsed(text: string, line: number): unknown {
+/** Names the first of these values, or the part of it, that is not DynamoDB JSON. */
+function typeFault(values: readonly (readonly [path: string, value: unknown])[]): string | undefined {
+  const found = values.find(([, value]) => !isTyped(value));
+  if (found === undefined) return undefined;
+  const [path, value] = found;
+  const type = typeNameOf(value);
+  const content = type && (value as JsonObject)[type];
+  if (type === 'M' && isMap(content)) return typeFault(Object.entries(content).map(([name, one]) => [`${path}.${name}`, one]));
+  if (type === 'L' && Array.isArray(content)) return typeFault(content.map((one, index) => [`${path}[${index}]`, one]));
+  return `${path} is ${shortened(value)}, and not a value of DynamoDB JSON, such as {"S": "a"} or {"N": "1"}`;
+}
+
+/** The members in which requests, responses and exports have one item, or the items of tables. */
+const WRAPPERS = ['Item', 'PutRequest', 'RequestItems', 'Responses'];
+
+/** The items that a value wraps; or the value itself. */
+function unwrapped(value: unknown, keys: readonly string[]): unknown[] {
+  if (!isMap(value)) return [value];
+  const names = Object.keys(value);
+  // A key attribute may be called `Item`, too.
+  const isKey = (name: string) => keys.includes(name) && (!isMap(value[name]) || typeNameOf(value[name]) !== undefined);
+  if (names.some(isKey) && !isResponse(names)) return [value];
+  const inner = WRAPPERS.map((name) => value[name]).find((one) => isMap(one) || Array.isArray(one));
+  if (isMap(inner)) return unwrapped(inner, keys);
+  const list = value['Items'] ?? inner ?? (names.length === 1 ? value[names[0]!] : undefined);
+  const isList = Array.isArray(list) && (isMap(list[0]) || (list.length === 0 && list === value['Items']));
+  return isList ? list.flatMap((one) => unwrapped(one, keys)) : [value];
+}
+
+/** A response to Scan or Query is one even if the table's key is called `Count`. */
+function isResponse(names: readonly string[]): boolean {
+  return ['Items', 'Count', 'ScannedCount'].every((name) => names.includes(name));
+}
+
+/** Where the list of `{"Items": [...], ...}` or `{"TableName": [...]}` begins, unless the object has a key attribute. */
+function wrappedList(text: string, keys: readonly string[]): number | undefined {
+  if (!text.includes('[')) return undefined;
+  const members = new Map<string, number>();
+  let depth = 0;
+  for (const { 0: token, 1: quoted, 2: colon, index } of text.matchAll(TOKENS)) {
+    if (token === '{' || token === '[') depth += 1;
+    else if (token === '}' || token === ']') depth -= 1;
+    else if (depth === 1 && colon !== undefined) {
+      const name = nameOf(quoted!);
+      if (keys.includes(name)) return undefined;
+      members.set(name, index + token.length);
+    }
+  }
+  const at = members.get('Items') ?? (members.size === 1 ? [...members.values()][0] : undefined);
+  return at !== undefined && /^\[\s*\{/.test(text.slice(at)) ? at : undefined;
+}
+
+function nameOf(quoted: string): string {
   try {
-    return parseJson(text);
-  } catch (error) {
-    const { message } = error as Error;
-    // Engines name the place by its number, or quote ten characters on each side of it.
-    const quoted = /\.{3}"(.+?)"(?:\.{3})? is not/s.exec(message)?.[1];
-    const place = Number(/position (\d+)/.exec(message)?.[1] ?? (quoted === undefined ? 0 : text.indexOf(quoted) + 10));
-    const reason = message.replace(/ (?:in JSON )?at position .*$/s, '').replace(/ is not valid JSON$/, '');
-    throw new FileError(line + newlines(text.slice(0, place)), `this is no JSON: ${reason.replaceAll(/\s+/g, ' ')}`);
+    return JSON.parse(quoted) as string;
+  } catch {
+    // The syntax error is reported when the object is parsed.
+    return quoted;
   }
 }
 
-/** Items as AWS's exports (`{"Item": ...}`) and files for `aws dynamodb batch-write-item` have them. */
-function wrapped(value: Readonly<Record<string, unknown>>): Item[] | undefined {
-  const { Item: item, ...others } = value;
-  const isAnswer = Object.keys(others).every((name) => name === 'ConsumedCapacity');
-  if (isMap(item) && isAnswer && isTypedItem(item)) return [item];
-  const lists = Object.values(value);
-  const requests = lists.length === 1 && Array.isArray(lists[0]) ? (lists[0] as unknown[]) : [];
-  const items = requests.map((request) =>
-    isMap(request) && isMap(request['PutRequest']) ? request['PutRequest']['Item'] : undefined,
-  );
-  return items.length > 0 && items.every(isTypedItem) ? items : undefined;
-}
-
-function shortened(text: string): string {
-  const line = text.trim().replaceAll(/\s+/g, ' ');
-  return line.length > 60 ? `${line.slice(0, 60)}...` : line;
+function shortened(value: unknown): string {
+  const text = formatJson(value);
+  return text.length > 60 ? `${text.slice(0, 60)}...` : text;
 }

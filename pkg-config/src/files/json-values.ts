@@ -1,45 +1,54 @@
-// Takes a text apart into the JSON values in it, while it arrives: the members of a list, one value a line, or values in a row.
+// Splits a text into its JSON values while it arrives: the elements of a list, one value a line, or values in a row.
 import { FileError } from './file-error.js';
+import { parseJson } from './json.js';
 import { newlines } from './text.js';
 
-/** A value as it is written, and the line in which it begins. */
+/** The text of a value, which need not be valid JSON, and the line in which it begins. */
 export interface JsonText {
   readonly text: string;
   readonly line: number;
+  /** After a syntax error in a list, the following values cannot be told from parts of this one. */
+  readonly isInList: boolean;
 }
 
-/** What stands around the items of a saved answer to Scan or Query. */
-const ANSWER = /^\{\s*"Items"\s*:\s*\[\s*(?=\{\s*"(?:[^"\\]|\\.)*"\s*:\s*\{\s*"(?:[SNBLM]|[SNB]S|BOOL|NULL)"\s*:|\])/;
-/** How such an answer begins, and how much of a text shows whether it is one. */
-const MAYBE_ANSWER = /\{\s*"Items"/y;
-const MAYBE_CHARACTERS = 64;
-const ANSWER_CHARACTERS = 4_096;
+/** If an object only wraps a list of values, returns the offset of that list. The text may be just the beginning of the object. */
+export type ListFinder = (text: string) => number | undefined;
 
-/** The longest value: an item has 400 KB, and each of its bytes can take six characters. */
+/** The longest value: an item has 400 KB, and each of its bytes can take six characters, or an indented line. */
 const CHARACTERS_MAX = 16 * 2 ** 20;
+/** A wrapper that is longer than this is recognised by its beginning, so that it need not fit into memory. */
+const WRAPPER_CHARACTERS = 4 * 2 ** 20;
 
 const OUTSIDE = /["{}[\]\n]/g;
 const INSIDE = /["\\\n]/g;
-const SCALAR_END = /[\s,\]]/g;
+/** What ends text that is no object, list or string: in a list, and outside of one. */
+const ELEMENT_END = /[\s,\]]/g;
+const STRAY_END = /[\n{[]/g;
+/** Text that is copied from a chat or a README has a line of ``` above and below. */
+const FENCE = /^`+\w*\s*$/;
 
-/** Finds the values of a text that comes in pieces. */
+/** Finds the values of a text that comes in chunks. */
 export class JsonValues {
   private text = '';
-  /** Where reading goes on. */
+  /** Where scanning continues. */
   private at = 0;
   private line = 1;
-  /** The value that is being read: where it began, and how deep the brackets are. */
+  /** The current value: where it began, and its open brackets. */
   private start = -1;
   private startLine = 1;
-  private depth = 0;
+  private open: string[] = [];
   private inString = false;
-  private isRest = false;
-  /** What the members of a list are in: nothing, a list, or an answer to Scan. */
-  private around: '' | 'list' | 'answer' = '';
+  /** True once the value is too long for a short wrapper, and its beginning has been examined. */
+  private isLong = false;
+  private isInList = false;
+  /** The current wrapper's text before its list. */
+  private wrapper: string | undefined;
 
-  /** The values that are complete with this piece. @throws FileError */
-  push(piece: string): JsonText[] {
-    this.text += piece;
+  constructor(private readonly listIn: ListFinder = () => undefined) {}
+
+  /** The values that are complete with this chunk. @throws FileError */
+  push(chunk: string): JsonText[] {
+    this.text += chunk;
     const found = this.read(false);
     const kept = this.start < 0 ? this.at : this.start;
     this.text = this.text.slice(kept);
@@ -50,81 +59,89 @@ export class JsonValues {
     return found;
   }
 
-  /** The last values. @throws FileError if one is not complete */
+  /** The last values. @throws FileError if a list is not closed */
   end(): JsonText[] {
     const found = this.read(true);
-    if (this.start >= 0) throw new FileError(this.startLine, 'the value that begins here has no end. Is the file complete?');
-    if (this.around !== '') throw new FileError(this.line, 'the list has no end. Is the file complete?');
+    if (this.isInList) throw new FileError(this.line, 'the list has no end. Is the file complete?');
     return found;
   }
 
   private read(isLast: boolean): JsonText[] {
     const found: JsonText[] = [];
-    while (this.start >= 0 || this.begin(isLast)) {
-      const end = this.finish(isLast);
-      if (end === undefined) break;
-      if (!this.isRest) found.push({ text: this.text.slice(this.start, end), line: this.startLine });
-      this.isRest = false;
+    while (this.start >= 0 || this.begin()) {
+      const end = this.finish();
+      const isCutOff = end === undefined && isLast;
+      if (isCutOff && (this.isInList || this.wrapper !== undefined))
+        throw new FileError(this.startLine, 'the value that begins here has no end. Is the file complete?');
+      if (end === undefined && !isLast) {
+        if (this.isLong || this.text.length - this.start <= WRAPPER_CHARACTERS) break;
+        this.isLong = true;
+        this.enter(this.text.slice(this.start));
+        continue;
+      }
+      const text = this.text.slice(this.start, end);
+      if (this.enter(text)) continue;
+      if (this.wrapper !== undefined && !this.isInList) this.leave(this.wrapper + text);
+      else if (!FENCE.test(text)) found.push({ text, line: this.startLine, isInList: this.isInList });
+      this.at = this.start + text.length;
       this.start = -1;
-      this.at = end;
     }
     return found;
   }
 
-  /** Goes to where the next value begins. False if there is none yet. */
-  private begin(isLast: boolean): boolean {
+  /** Continues in the list of the current value, if that is a wrapper. */
+  private enter(text: string): boolean {
+    const list = this.isInList || this.wrapper !== undefined || !text.startsWith('{') ? undefined : this.listIn(text);
+    if (list === undefined) return false;
+    this.wrapper = text.slice(0, list + 1);
+    this.line = this.startLine + newlines(this.wrapper);
+    this.at = this.start + list + 1;
+    this.start = -1;
+    this.isInList = true;
+    return true;
+  }
+
+  /** Checks a wrapper without its elements: what follows the list must not hold more items. */
+  private leave(emptied: string): void {
+    const list = (this.wrapper as string).length;
+    this.wrapper = undefined;
+    try {
+      parseJson(emptied);
+      if (this.listIn(`${emptied.slice(0, list)}{}${emptied.slice(list)}`) !== undefined) return;
+    } catch (error) {
+      throw new FileError(this.startLine, `the object around the list is not valid JSON: ${(error as Error).message}`);
+    }
+    throw new FileError(this.startLine, 'the object around the list has more than this list of items');
+  }
+
+  /** Moves to the beginning of the next value. False if there is none yet. */
+  private begin(): boolean {
     for (; this.at < this.text.length; this.at += 1) {
       const character = this.text.charAt(this.at);
       if (character === '\n') this.line += 1;
-      if (/[\s,`\ufeff]/.test(character)) continue;
-      if (character === ']' && this.around !== '') {
-        if (this.around === 'answer') return this.skipRest();
-        this.around = '';
-        continue;
-      }
-      if (this.around === '' && character === '[') {
-        this.around = 'list';
-        continue;
-      }
-      if (this.around === '' && character === '{') {
-        const length = this.text.length - this.at;
-        if (!isLast && length < MAYBE_CHARACTERS) return false;
-        MAYBE_ANSWER.lastIndex = this.at;
-        if (MAYBE_ANSWER.test(this.text)) {
-          if (!isLast && length < ANSWER_CHARACTERS) return false;
-          const answer = ANSWER.exec(this.text.slice(this.at, this.at + ANSWER_CHARACTERS))?.[0];
-          if (answer !== undefined) {
-            this.around = 'answer';
-            this.line += newlines(answer);
-            this.at += answer.length - 1;
-            continue;
-          }
-        }
+      if (/[\s,]/.test(character)) continue;
+      const isListEnd = this.isInList && character === ']';
+      if (isListEnd || (!this.isInList && character === '[')) {
+        this.isInList = !isListEnd;
+        if (this.wrapper === undefined) continue;
       }
       this.start = this.at;
       this.startLine = this.line;
-      this.depth = 0;
+      this.inString = false;
+      this.isLong = false;
+      // The remainder of a wrapper is scanned like a value.
+      this.open = isListEnd ? ['{', '['] : [];
       return true;
     }
     return false;
   }
 
-  /** Behind its items, an answer says how many there are. This is read as a value that nobody gets. */
-  private skipRest(): boolean {
-    this.around = '';
-    this.start = this.at;
-    this.startLine = this.line;
-    this.at += 1;
-    this.depth = 1;
-    this.isRest = true;
-    return true;
-  }
-
-  /** Where the value under way ends; undefined if that has not come yet. */
-  private finish(isLast: boolean): number | undefined {
-    if (this.depth === 0 && !this.inString && !/["{[]/.test(this.text.charAt(this.start))) {
-      SCALAR_END.lastIndex = this.start;
-      return SCALAR_END.exec(this.text)?.index ?? (isLast ? this.text.length : undefined);
+  /** Where the current value ends; undefined if that has not arrived yet. A broken value ends where the next line begins another. */
+  private finish(): number | undefined {
+    if (this.open.length === 0 && !/["{[]/.test(this.text.charAt(this.start))) {
+      const end = this.isInList ? ELEMENT_END : STRAY_END;
+      end.lastIndex = this.start + 1;
+      return end.exec(this.text)?.index;
     }
     for (;;) {
       const next = this.inString ? INSIDE : OUTSIDE;
@@ -134,19 +151,28 @@ export class JsonValues {
         this.at = this.text.length;
         return undefined;
       }
-      const { index } = match;
-      const [character] = match;
-      // What is escaped may be in the next piece.
-      if (character === '\\' && index + 1 >= this.text.length) {
+      const { index, 0: character } = match;
+      if (character === '\\') {
+        // The escaped character may be in the next chunk.
         this.at = index;
-        return undefined;
+        if (index + 1 >= this.text.length) return undefined;
+        this.at += this.text.charAt(index + 1) === '\n' ? 1 : 2;
+        continue;
       }
-      this.at = index + (character === '\\' ? 2 : 1);
+      if (character === '\n' ? this.inString : character === '{' && this.isNextValue(index)) return index;
+      this.at = index + 1;
       if (character === '\n') this.line += 1;
       else if (character === '"') this.inString = !this.inString;
-      else if (character === '{' || character === '[') this.depth += 1;
-      else if (character === '}' || character === ']') this.depth -= 1;
-      if (this.depth === 0 && !this.inString && character !== '\n') return this.at;
+      else if (character === '{' || character === '[') this.open.push(character);
+      else this.open.pop();
+      if (this.open.length === 0 && !this.inString) return this.at;
     }
+  }
+
+  /** Whether a brace begins a line at a point where the current value cannot continue with one. */
+  private isNextValue(index: number): boolean {
+    if (this.open.length === 0 || this.isInList || this.text.charAt(index - 1) !== '\n') return false;
+    const before = this.text.slice(this.start, index).trimEnd().at(-1);
+    return before !== ':' && before !== '[' && !(before === ',' && this.open.at(-1) === '[');
   }
 }

@@ -5,8 +5,7 @@ import { type CsvHints, layoutOf } from './csv-layout.js';
 import { CsvRows, type Row } from './csv-rows.js';
 import { FileError } from './file-error.js';
 import type { Item } from './item.js';
-import { type JsonForm, jsonItems } from './json-items.js';
-import { JsonValues } from './json-values.js';
+import { type JsonEntry, type JsonForm, JsonItems } from './json-items.js';
 import { TextReader } from './text.js';
 
 /** What a file is; by default, its content shows it. */
@@ -58,7 +57,7 @@ export async function* readItems(
   head = head.replace(/^(\ufeff?\s*)```.*/, '$1');
   // Something may stand above the first bracket that does not belong there. Its line is then named as a fault in JSON.
   const form = options.form ?? (/^\s*[{[]/m.test(head) ? undefined : 'csv');
-  const batches = form === 'csv' ? csvItems(head, isWhole, texts, table, options) : items(head, texts, form);
+  const batches = form === 'csv' ? csvItems(head, isWhole, texts, table, options) : jsonItems(head, texts, table, form);
   for await (const batch of batches) {
     for (const { item, line } of batch) checkKeys(item, line, table);
     yield batch;
@@ -71,13 +70,20 @@ async function* textsOf(pieces: AsyncIterable<Uint8Array>, encoding: string | un
   yield reader.end();
 }
 
-async function* items(head: string, rest: AsyncGenerator<string>, form: JsonForm): AsyncGenerator<ReadItem[]> {
-  const values = new JsonValues();
-  const read = (found: ReturnType<JsonValues['push']>): ReadItem[] =>
-    found.flatMap((value) => jsonItems(value, form).map((item) => ({ item, line: value.line })));
-  yield read(values.push(head));
-  for await (const text of rest) yield read(values.push(text));
-  yield read(values.end());
+async function* jsonItems(
+  head: string,
+  rest: AsyncGenerator<string>,
+  { keys }: TableKeys,
+  form: JsonForm,
+): AsyncGenerator<ReadItem[]> {
+  const reader = new JsonItems(keys, form);
+  const valid = (entry: JsonEntry): ReadItem => {
+    if ('fault' in entry) throw new FileError(entry.line, entry.fault);
+    return entry;
+  };
+  yield reader.push(head).map(valid);
+  for await (const text of rest) yield reader.push(text).map(valid);
+  yield reader.end().map(valid);
 }
 
 async function* csvItems(

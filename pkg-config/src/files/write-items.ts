@@ -1,6 +1,6 @@
 // Writes items as `readItems` reads them.
 import { cellOf, textCell } from './cells.js';
-import { type Item, plainItem } from './item.js';
+import { exportedItem, type Item } from './item.js';
 
 /** `'json'` is a list, `'jsonl'` an item a line, `'dynamodb'` the lines of AWS's exports. */
 export type WrittenForm = 'json' | 'jsonl' | 'dynamodb';
@@ -22,7 +22,7 @@ export class ItemWriter {
 
   private line(item: Item): string {
     if (this.form === 'dynamodb') return `${JSON.stringify({ Item: item })}\n`;
-    const text = JSON.stringify(plainItem(item));
+    const text = JSON.stringify(exportedItem(item));
     if (this.form === 'jsonl') return `${text}\n`;
     const before = this.isFirst ? '[\n' : ',\n';
     this.isFirst = false;

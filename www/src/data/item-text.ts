@@ -1,7 +1,6 @@
 // An item as a text in plain or in DynamoDB JSON, and back.
 import type { Item } from '../backend/backend.js';
-import { formatJson } from '../backend/json.js';
-import { JsonFault } from '../backend/json-fault.js';
+import { formatJson, JsonFault } from '../backend/json.js';
 import { type Fault, faultOf } from './faults.js';
 import { itemOf, parseObject, plainItem, visible } from './plain-json.js';
 

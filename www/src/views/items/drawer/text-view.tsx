@@ -2,7 +2,7 @@
 import { effect } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Item } from '../../../backend/backend.js';
-import { JsonFault } from '../../../backend/json-fault.js';
+import { JsonFault } from '../../../backend/json.js';
 import { isSameItem } from '../../../data/changes.js';
 import { itemFrom, type TextForm, textOf } from '../../../data/item-text.js';
 import { sentenceOf } from '../../../state/notices.js';

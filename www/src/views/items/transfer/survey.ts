@@ -9,15 +9,16 @@ import {
   foreignFile,
   HEAD_BYTES,
   isItem,
+  type JsonEntry,
+  JsonItems,
   layoutOf,
   type Row,
 } from '../../../data/item-files.js';
 import { visible } from '../../../data/plain-json.js';
 import { definedTypes, keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { CsvReader } from './csv-reader.js';
-import { type Entry, type Reader, UnreadableError } from './entry.js';
+import { type Entry, entryOf, type Reader, UnreadableError } from './entry.js';
 import { textOf } from './file-text.js';
-import { JsonReader } from './json-reader.js';
 
 /** The encodings that are worth a word. */
 const ENCODINGS: Readonly<Record<string, string>> = {
@@ -97,8 +98,14 @@ interface Looking {
   readonly end: () => Omit<Survey, 'encoding'>;
 }
 
+function jsonReader(table: TableDescription): Reader {
+  const items = new JsonItems(keyNamesOf(table));
+  const checked = (entry: JsonEntry): Entry => ('item' in entry ? entryOf(table, entry.line, entry.item) : entry);
+  return { push: (text) => items.push(text).map(checked), end: () => items.end().map(checked) };
+}
+
 function jsonSurvey(table: TableDescription): Looking {
-  const reader = new JsonReader(table);
+  const reader = jsonReader(table);
   let count = 0;
   return {
     see: (text) => {
@@ -106,7 +113,7 @@ function jsonSurvey(table: TableDescription): Looking {
     },
     end: () => {
       count += reader.end().length;
-      return { kind: 'JSON', count, doubt: undefined, notes: [], reader: () => new JsonReader(table) };
+      return { kind: 'JSON', count, doubt: undefined, notes: [], reader: () => jsonReader(table) };
     },
   };
 }

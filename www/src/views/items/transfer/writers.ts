@@ -1,8 +1,8 @@
 // Items as text in the formats that other programs read.
 import type { Item } from '../../../backend/backend.js';
 import { formatJson } from '../../../backend/json.js';
-import { csvCells, csvHeader } from '../../../data/item-files.js';
-import { plainItem, visible } from '../../../data/plain-json.js';
+import { csvCells, csvHeader, exportedItem } from '../../../data/item-files.js';
+import { visible } from '../../../data/plain-json.js';
 import { definedTypes, keyFirst, keyNamesOf, type TableDescription } from '../../../data/table.js';
 
 export const FORMATS = { json: 'JSON', lines: 'JSON lines', typed: 'DynamoDB JSON', csv: 'CSV' };
@@ -19,7 +19,7 @@ export interface Writer {
 export function writerOf(format: Format, table: TableDescription): Writer {
   if (format === 'csv') return new CsvWriter(table);
   if (format === 'json') return new ListWriter();
-  return new LineWriter(format === 'lines' ? plainItem : (item) => ({ Item: item }));
+  return new LineWriter(format === 'lines' ? exportedItem : (item) => ({ Item: item }));
 }
 
 /** An object a line. DynamoDB's own exports are written so, and its imports read it. */
@@ -45,7 +45,7 @@ class ListWriter implements Writer {
 
   add(items: readonly Item[]): void {
     if (items.length === 0) return;
-    const texts = items.map((item) => visible(formatJson(plainItem(item), 2)).replace(/^/gm, '  '));
+    const texts = items.map((item) => visible(formatJson(exportedItem(item), 2)).replace(/^/gm, '  '));
     this.#parts.push(`${this.#parts.length === 0 ? '[' : ','}\n${texts.join(',\n')}`);
   }
 
