@@ -12,6 +12,7 @@
 //! The same shows where the host's memory ends. The eighth is asked for again once half of it may be written, so the end is found while
 //! there is room. Then every database of the process looks before it grows.
 
+use super::budget::Budget;
 use crate::region::{Need, Room};
 use core::arch::wasm32::memory_size;
 use std::cell::Cell;
@@ -24,6 +25,10 @@ const SHARE: usize = 8;
 /// The reserve is an eighth of the limit, within these bounds: a reply of 16 MB takes some 100 MB until it is JSON over HTTP.
 const RESERVE_BYTES_MIN: usize = 16 * 1024 * 1024;
 const RESERVE_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The reserve under a limit that is above the budget. That limit is the isolate's: an allocation beyond it does not trap.
+const ISOLATE_RESERVE_BYTES: usize = 4 * 1024 * 1024;
+/// Other databases are freed so far below the size at which writes are rejected. That keeps the reserve in one piece.
+const EVICTION_MARGIN_BYTES: usize = 2 * 1024 * 1024;
 /// Room is looked for in pieces as large as an item, since what a full memory has left lies between items.
 const PIECE_BYTES: usize = 400 * 1024;
 
@@ -77,6 +82,7 @@ pub struct Memory {
     /// From this size on, the limit is near.
     near_pages: usize,
     reserve_bytes: usize,
+    budget: Option<Budget>,
 }
 
 impl Memory {
@@ -89,7 +95,25 @@ impl Memory {
             limit_pages,
             near_pages: limit_pages.saturating_sub(2 * reserve_bytes / PAGE_BYTES),
             reserve_bytes,
+            budget: None,
         }
+    }
+
+    /// The same memory for a database that has others freed before it grows beyond the budget. An empty database takes memory, too, so
+    /// this may free some at once.
+    pub fn with_budget(mut self, budget: Budget) -> Self {
+        self.near_pages = match budget.bytes {
+            Some(bytes) => {
+                self.reserve_bytes = ISOLATE_RESERVE_BYTES;
+                (bytes as usize).saturating_sub(RESERVE_BYTES_MIN) / PAGE_BYTES
+            }
+            None => self.near_pages.saturating_sub(EVICTION_MARGIN_BYTES / PAGE_BYTES),
+        };
+        if memory_size(0) >= self.near_pages {
+            budget.reclaim(0, bytes_of(self.near_pages));
+        }
+        self.budget = Some(budget);
+        self
     }
 
     /// Makes room to grow if memory has grown since that was last done, or if `growth` may take what there was.
@@ -113,9 +137,23 @@ impl Memory {
         left.min(self.reserve_bytes)
     }
 
-    /// Whether what is needed can be had, and the reserve beside it.
+    /// Whether what is needed can be had, if necessary from other databases. `bytes` is all that the request takes.
     #[cold]
-    fn finds(&self, need: Need) -> bool {
+    fn finds(&self, need: Need, bytes: usize) -> bool {
+        let Some(budget) = &self.budget else {
+            return self.fits(need);
+        };
+        budget.reclaim(bytes, bytes_of(self.near_pages));
+        while !self.fits(need) {
+            if !budget.evict() {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Whether what is needed can be had, and the reserve beside it.
+    fn fits(&self, need: Need) -> bool {
         // A full database can be emptied, and an emptied one be read: each goes deeper into the reserve.
         let whole = self.reserve_bytes();
         let (reserve, growth) = match need {
@@ -162,7 +200,7 @@ impl Room for Memory {
         let has_room = SHARED.with(|shared| {
             shared.spend(growth, gathered) || is_plenty && shared.make_room(growth.saturating_add(gathered))
         });
-        is_plenty && has_room || self.finds(need)
+        is_plenty && has_room || self.finds(need, growth.saturating_add(gathered))
     }
     fn limit_bytes(&self) -> u64 {
         let ends_early = SHARED.with(|shared| shared.end_pages.get()) < PAGES_MAX;
@@ -172,6 +210,11 @@ impl Room for Memory {
             self.limit_pages
         })
     }
+}
+
+/// The size of wasm memory.
+pub fn size_bytes() -> u64 {
+    bytes_of(memory_size(0))
 }
 
 /// In 64 bits, since the end of all memory is more than 32 hold.

@@ -1,5 +1,6 @@
 //! The only code that knows JavaScript: the exported engine, its snapshots, its journal, faults, metrics and the conversion of options.
 
+mod budget;
 mod cluster;
 pub mod engine;
 mod faults;

@@ -1,5 +1,6 @@
 //! Reads a database's options from a JS object.
 
+use super::budget::Budget;
 use super::memory::Memory;
 use crate::cluster::{BadNetwork, Network};
 use crate::http::{DEFAULT_ACCOUNT, Edge};
@@ -28,6 +29,8 @@ pub struct EngineOptions {
     history: Option<u32>,
     /// How large wasm memory may become.
     memory_limit_bytes: Option<f64>,
+    /// Set if the host can free other databases.
+    budget: Option<Budget>,
     clock: ClockOptions,
     cluster: ClusterOptions,
 }
@@ -116,7 +119,11 @@ impl EngineOptions {
 
     /// The memory that the database sees.
     pub fn memory(&self) -> Memory {
-        Memory::new(self.memory_limit_bytes)
+        let memory = Memory::new(self.memory_limit_bytes);
+        match &self.budget {
+            Some(budget) => memory.with_budget(budget.clone()),
+            None => memory,
+        }
     }
 
     /// The region's options.
