@@ -2,20 +2,29 @@
 
 use crate::expression::ast::{Element, NameId, Operand, Path, ValueId, number};
 use crate::value::flat::ValueRef;
+use std::fmt;
 
 /// Room for the names and values of most expressions.
 const BOUND_BYTES_USUAL: usize = 64;
 
 /// The names and values of a bound expression, by their numbers in its arena.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Bindings {
     bytes: Vec<u8>,
     names: Vec<Span>,
     values: Vec<Span>,
 }
 
+/// Shows the names and values, not their offsets: those depend on the order of binding, and cached plans are compared by this output.
+impl fmt::Debug for Bindings {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let bound = self.names.iter().chain(&self.values).map(|span| self.get(Some(span)));
+        formatter.debug_list().entries(bound).finish()
+    }
+}
+
 /// Where a name or a value lies in the bytes of its bindings.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Default)]
 struct Span {
     start: usize,
     end: usize,
