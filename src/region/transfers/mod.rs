@@ -13,6 +13,7 @@ use super::reading::Reading;
 use super::{Answer, Need, Region};
 use crate::error::Error;
 use crate::error::SerializationFault;
+use crate::expression::ExpressionCache;
 use crate::request::plan::export_query;
 use crate::request::{Context, Operation, dispatch};
 use crate::table::{Catalog, Ending, Progress, Table, Transfer, TransferId, settled};
@@ -34,18 +35,18 @@ impl Region {
     pub fn export_lines(&mut self, id: TransferId) -> Option<ExportLines> {
         let transfer = Rc::clone(self.cluster.catalog().transfer(id)?);
         let (table, rows) = self.cluster.take_export(id)?;
-        let filter = self.export_filter(&transfer, &table);
+        let filter = Self::export_filter(&transfer, &table);
         Some(ExportLines::new(&transfer, table, rows, filter))
     }
 
     /// What a filter leaves of an export. It was planned before, when the export was asked for.
-    fn export_filter(&mut self, transfer: &Transfer, table: &Table) -> Option<Reading> {
+    fn export_filter(transfer: &Transfer, table: &Table) -> Option<Reading> {
         let (operation, request) = export_query(&transfer.request, table.name.as_str())?;
         // The table may be gone by now.
         let mut catalog = Catalog::new();
         catalog.insert(Rc::new(settled(table)));
         let context = Context {
-            expressions: &mut self.expressions.borrow_mut(),
+            expressions: &mut ExpressionCache::default(),
             catalog: &catalog,
             origin: &transfer.origin,
         };

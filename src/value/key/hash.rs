@@ -65,7 +65,11 @@ pub(super) fn remembered(ordered: &[u8], make: impl FnOnce() -> PartitionHash) -
         *place = *byte;
     }
     let place = u64::from_le_bytes(last).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - KNOWN_KEYS.ilog2());
-    KNOWN.with_borrow_mut(|known| {
+    KNOWN.with(|known| {
+        // A trap in another database may have left the cache borrowed for good.
+        let Ok(mut known) = known.try_borrow_mut() else {
+            return make();
+        };
         if known.is_empty() {
             let none = Known {
                 key: [0; KNOWN_BYTES_MAX],
