@@ -1,0 +1,222 @@
+// An audit ends all faults, lets the database catch up, and compares everything in it with the model.
+
+import { difference, readStreams, sameItems, scan } from './contents.mjs';
+import { host } from './host.mjs';
+import { observe } from './observers.mjs';
+import { tick } from './register.mjs';
+import { Client, INDEX, PLAINTEXT } from './requests.mjs';
+
+/** Long enough for an election, a backfill, a split and a TTL sweep. */
+const CATCH_UP_MS = 15_000;
+/** The last five minutes cannot be restored. */
+const RESTORABLE_AFTER_MS = 301_000;
+
+export async function audit(world) {
+  const instance = await recover(world);
+  const startMs = host.now;
+  if (world.has.observers) observe(world, instance);
+  for (let round = 0; round < 2; round += 1) {
+    await instance.must('replicated', () => instance.regions?.replicated());
+    await host.sleep(CATCH_UP_MS);
+  }
+  for (const table of world.tables) {
+    for (const register of table.registers) register.settle();
+    const descriptions = await auditDefinition(world, instance, table);
+    let home;
+    for (const region of table.regions) {
+      const contents = await readContents(world, instance, table, region, descriptions.get(region));
+      home ??= contents;
+      sameItems(world, `${table.name} in ${region} differs from ${table.home}`, contents.items, home.items);
+      auditItems(world, table, region, contents, startMs);
+      auditStreams(world, table, region, contents, descriptions.get(region));
+    }
+    if (table.isArchived) await auditArchive(world, instance, table, home);
+  }
+  await world.flush(instance);
+  if (world.isAlwaysEncrypted) world.check(!world.disk.contains(PLAINTEXT), 'an encrypted database has stored plaintext');
+}
+
+/** Ends all faults, and returns the only process, which has all regions open. */
+export async function recover(world) {
+  world.disk.outages.clear();
+  world.disk.fuse = undefined;
+  for (const { databases, regions, needsReopening } of world.instances) {
+    if (needsReopening) continue;
+    regions?.heal();
+    for (const db of databases.values()) db.cluster.restart();
+  }
+  await world.joinTasks();
+  if (world.instances.some(({ needsReopening }) => needsReopening)) await world.closeAll();
+  const instance = world.instances[0] ?? (await world.open());
+  // A storage call that began during an outage may still fail.
+  if (instance.isDisturbed) await host.sleep(1_000);
+  const { isDone, error } = await world.flush(instance);
+  world.check(isDone, `flush failed after all faults had ended: ${error?.message}`);
+  if (instance.isDisturbed) await host.sleep(CATCH_UP_MS);
+  instance.isDisturbed = false;
+  return instance;
+}
+
+/** Checks status, settings and replicas. Returns the table's description by region. */
+async function auditDefinition(world, instance, table) {
+  const { name: TableName, home } = table;
+  const describe = async (region) =>
+    (await instance.must(`${region} describe ${TableName}`, () => instance.db(region).describeTable({ TableName }))).Table;
+  const start = tick();
+  const replicasOf = ({ Replicas = [] }, region) =>
+    [...new Set([region, ...Replicas.map(({ RegionName }) => RegionName)])].sort();
+  const first = await describe(home);
+  const replicas = replicasOf(first, home);
+  const added = table.settings.replica.versions
+    .filter(({ isAcknowledged }) => isAcknowledged)
+    .flatMap(({ label }) => label ?? []);
+  const lost = [...table.regions, ...added].find((region) => !replicas.includes(region));
+  world.check(lost === undefined, `${TableName} has lost its replica in ${lost}`);
+  table.regions = [home, ...replicas.filter((region) => region !== home)];
+
+  const descriptions = new Map();
+  for (const region of table.regions) {
+    const description = await describe(region);
+    descriptions.set(region, description);
+    const { TableStatus, GlobalSecondaryIndexes = [], Replicas = [], MultiRegionConsistency } = description;
+    const what = `${TableName} in ${region}`;
+    const statuses = [
+      TableStatus,
+      ...GlobalSecondaryIndexes.map((one) => one.IndexStatus),
+      ...Replicas.map((one) => one.ReplicaStatus),
+    ];
+    world.check(
+      statuses.every((status) => status === 'ACTIVE'),
+      `${what}, its indexes and replicas stay ${statuses}`,
+    );
+    world.check(
+      `${replicasOf(description, region)}` === `${replicas}`,
+      `${what} has the replicas ${replicasOf(description, region)}, expected ${replicas}`,
+    );
+    world.check((MultiRegionConsistency === 'STRONG') === (table.kind === 'STRONG'), `${what} is ${MultiRegionConsistency}`);
+    world.check(hasIndex(description) === hasIndex(first), `${what} and in ${home} have different indexes`);
+  }
+
+  const backups = await instance.must('describe PITR', () => instance.db(home).describeContinuousBackups({ TableName }));
+  const { PointInTimeRecoveryStatus } = backups.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
+  table.hasPitr = PointInTimeRecoveryStatus === 'ENABLED';
+  const settings = { index: hasIndex(first), stream: first.StreamSpecification?.StreamEnabled, pitr: table.hasPitr };
+  for (const [setting, isOn] of Object.entries(settings)) {
+    // The option `history` enables PITR for every table.
+    if (setting === 'pitr' && world.history) continue;
+    const wrong = table.settings[setting].read(isOn ? 'on' : undefined, 0, start);
+    world.check(wrong === undefined, `the setting ${setting} of ${TableName}: ${wrong}`);
+  }
+  return descriptions;
+}
+
+const hasIndex = ({ GlobalSecondaryIndexes = [] }) => GlobalSecondaryIndexes.length > 0;
+
+/** Reads items, index and streams in a time in which TTL deletes nothing. */
+async function readContents(world, instance, table, region, description) {
+  const { name: TableName } = table;
+  const [db, doc] = [instance.db(region), instance.doc(region)];
+  const scanTable = () => scan(instance, doc, { TableName, ConsistentRead: true });
+  for (;;) {
+    const start = tick();
+    const items = await scanTable();
+    await host.sleep(1_500);
+    const { now: ms } = db.cluster.describe();
+    const indexed = hasIndex(description) ? await scan(instance, doc, { TableName, IndexName: INDEX }) : undefined;
+    const streams = await readStreams(instance, table, region);
+    const backup = table.isArchived && world.chance(0.4) ? await createBackup(world, instance, table) : undefined;
+    const contents = { start, items, ms, streams, backup };
+    await host.sleep(1_500);
+    if (items.some(({ expires }) => expires !== undefined) && difference(await scanTable(), items) !== undefined) continue;
+    const expected = items.filter(({ category }) => category !== undefined);
+    if (indexed !== undefined) sameItems(world, `the index of ${TableName} in ${region}`, indexed, expected);
+    for (const observer of instance.observers) {
+      if (observer.table === table && observer.region === region) await observer.audit(contents);
+    }
+    return contents;
+  }
+}
+
+function auditItems(world, table, region, { items, start }, startMs) {
+  const found = new Map(items.map((item) => [item.id, item]));
+  for (const id of new Set([...table.items.keys(), ...found.keys()])) table.read('a scan', region, id, found.get(id), start);
+  const overdue = items.find(({ expires }) => expires * 1000 < startMs);
+  world.check(overdue === undefined, `${table.name} ${overdue?.id} has expired, and is not deleted`);
+  for (const versions of table.transactions) {
+    if (!versions.some(({ wasRead }) => wasRead)) continue;
+    // Each other item has the transaction's version, or one that may be later.
+    for (const version of versions) table.register(version.id).observe(version, table.view(region));
+    for (const { id } of versions) table.read('a transaction is applied in part: a scan', region, id, found.get(id), tick());
+  }
+}
+
+function auditStreams(world, table, region, { items, streams }, description) {
+  const current = new Map(items.map(({ id, label }) => [id, label]));
+  for (const { arn, isEnabled, changes } of streams) {
+    const last = new Map();
+    for (const { id, before, after } of changes) {
+      const follows = !last.has(id) || last.get(id) === before;
+      world.check(follows, `${arn} has a gap: ${id} ${before} to ${after} follows on ${last.get(id)}`);
+      last.set(id, after);
+    }
+    for (const [id, label] of isEnabled ? last : []) {
+      world.check(current.get(id) === label, `${arn} ends with ${id} ${label}, but the table has ${current.get(id)}`);
+    }
+  }
+  for (const [arn, records] of table.records) {
+    if (arn.split(':')[3] !== region) continue;
+    const numbers = new Set(streams.find((stream) => stream.arn === arn)?.changes.map(({ number }) => number));
+    for (const [number, { summary }] of records) world.check(numbers.has(number), `${arn} has lost the record ${summary}`);
+  }
+  const versions = [...table.items.values()].flatMap((register) => register.versions);
+  for (const { arn, from, until } of table.streamWindows.filter((window) => window.region === region)) {
+    const recorded = new Set(streams.find((stream) => stream.arn === arn)?.changes.map(({ id, after }) => `${id} ${after}`));
+    for (const { id, label, start, acknowledged, region: origin } of versions) {
+      if (label === undefined || origin !== region || !(from < start && acknowledged < until)) continue;
+      world.check(recorded.has(`${id} ${label}`), `${arn} has no record of the acknowledged write ${id} ${label}`);
+    }
+  }
+  if (description.StreamSpecification?.StreamEnabled) table.noteStream(region, description.LatestStreamArn);
+}
+
+async function createBackup(world, instance, { name: TableName, home }) {
+  const input = { TableName, BackupName: `backup-${world.label()}` };
+  return (await instance.must('create a backup', () => instance.db(home).createBackup(input))).BackupDetails.BackupArn;
+}
+
+/** Restores earlier backups and points in time, and notes the present ones. */
+async function auditArchive(world, instance, table, { items, ms, backup }) {
+  const { name: TableName, home } = table;
+  const [db, doc] = [instance.db(home), instance.doc(home)];
+  const restored = async (what, method, input, expected) => {
+    const TargetTableName = `Restored-${world.label()}`;
+    await instance.must(`restore ${what}`, () => db[method]({ ...input, TargetTableName }));
+    await host.sleep(CATCH_UP_MS);
+    sameItems(
+      world,
+      `the restore of ${what}`,
+      await scan(instance, doc, { TableName: TargetTableName, ConsistentRead: true }),
+      expected,
+    );
+    await instance.must('delete the restored table', () => db.deleteTable({ TableName: TargetTableName }));
+  };
+  for (const { arn, items: expected } of table.backups.slice(-2)) {
+    await restored('a backup', 'restoreTableFromBackup', { BackupArn: arn }, expected);
+  }
+  for (const point of table.points.slice(-3)) {
+    const what = `${TableName} at ${new Date(point.ms).toISOString()}`;
+    const past = await instance.must(`open ${what}`, () => db.at(point.ms));
+    await host.sleep(world.random.pick([0, 6_000]));
+    sameItems(world, what, await scan(instance, past.documentClient(), { TableName, ConsistentRead: true }), point.items);
+    await instance.must(`close ${what}`, () => past.close());
+    if (table.hasPitr && ms - point.ms > RESTORABLE_AFTER_MS) {
+      const input = { SourceTableName: TableName, RestoreDateTime: new Date(point.ms) };
+      await restored(what, 'restoreTableToPointInTime', input, point.items);
+    }
+  }
+  if (backup !== undefined) table.backups.push({ arn: backup, items, at: tick() });
+  if (!table.hasPitr && !world.history) return;
+  // The database's time is stored with a write. Without one, a clock that is set back could return to this second.
+  await new Client(world, instance, table, home).put();
+  table.points.push({ ms, items, at: tick() });
+}

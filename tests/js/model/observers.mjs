@@ -1,0 +1,106 @@
+// Live queries and subscriptions. What they deliver must survive a crash, and at an audit they must have caught up.
+
+import { sameItems } from './contents.mjs';
+
+/** Starts those observers of a process that are not running. */
+export function observe(world, instance) {
+  instance.observers = instance.observers.filter((observer) => !observer.hasEnded);
+  for (const table of world.tables.filter(({ isObserved }) => isObserved)) {
+    for (const region of table.regions.filter((name) => instance.databases.has(name))) {
+      for (const Observer of [LiveScan, Subscriber]) {
+        const isRunning = instance.observers.some(
+          (one) => one instanceof Observer && one.table === table && one.region === region,
+        );
+        if (!isRunning) instance.observers.push(new Observer(world, instance, table, region));
+      }
+    }
+  }
+}
+
+class LiveScan {
+  hasEnded = false;
+  #world;
+  #items;
+
+  constructor(world, instance, table, region) {
+    this.#world = world;
+    this.table = table;
+    this.region = region;
+    const seen = new WeakSet();
+    const update = ({ Items }) => {
+      if (!instance.isAlive) return;
+      this.#items = Items;
+      for (const item of Items.filter((one) => !seen.has(one))) {
+        seen.add(item);
+        guarded(world, () => table.observe('a live query', region, item));
+      }
+    };
+    instance.doc(region).live({ TableName: table.name }, update, (error) => {
+      this.hasEnded = true;
+      if (instance.isAlive && !instance.isDisturbed) world.report(`a live query failed: ${error.message}`, error);
+    });
+  }
+
+  async audit({ items }) {
+    sameItems(this.#world, `a live query of ${this.table.name} in ${this.region}`, this.#items ?? [], items);
+  }
+}
+
+/** Reads the current stream from its beginning. */
+class Subscriber {
+  #world;
+  #instance;
+  #subscription;
+  #arn;
+  /** The sequence numbers that were delivered, and the last one for each item. */
+  #delivered = new Set();
+  #last = new Map();
+
+  constructor(world, instance, table, region) {
+    this.#world = world;
+    this.#instance = instance;
+    this.table = table;
+    this.region = region;
+    const handler = ({ Records }) => {
+      if (instance.isAlive) for (const record of Records) guarded(world, () => this.#take(record));
+    };
+    const options = { startingPosition: 'TRIM_HORIZON', batchSize: world.random.pick([3, 100]) };
+    try {
+      this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
+    } catch (error) {
+      if (!/has no stream/.test(error.message) && !instance.isDisturbed) throw error;
+    }
+  }
+
+  get hasEnded() {
+    return this.#subscription?.isClosed ?? true;
+  }
+
+  #take(record) {
+    this.#arn = record.eventSourceARN;
+    const { id, before, after, number } = this.table.observeRecord('a subscription', this.region, this.#arn, record);
+    const isNext = !this.#delivered.has(number) && (!this.#last.has(id) || this.#last.get(id) === before);
+    this.#world.check(isNext, `a subscription got ${id} ${before} to ${after} after ${this.#last.get(id)}`);
+    this.#delivered.add(number);
+    this.#last.set(id, after);
+  }
+
+  async audit({ streams }) {
+    if (this.hasEnded) return;
+    await this.#instance.must('drained', () => this.#subscription.drained());
+    const stream = streams.find(({ arn }) => arn === this.#arn);
+    const missed = stream?.changes.find(({ number }) => !this.#delivered.has(number));
+    this.#world.check(missed === undefined, `a subscription to ${this.#arn} missed ${JSON.stringify(missed)}`);
+    // The next one reads the current stream.
+    if (!stream?.isEnabled) this.#subscription.close();
+  }
+}
+
+/** A failed check must not look like a failed handler to the package. */
+function guarded(world, work) {
+  try {
+    work();
+  } catch (error) {
+    world.report(error.message, error);
+  }
+}

@@ -1,0 +1,112 @@
+// Runs one seed.
+
+import { audit } from './audit.mjs';
+import { host } from './host.mjs';
+import { loadPackage } from './instance.mjs';
+import { observe } from './observers.mjs';
+import { tick } from './register.mjs';
+import { createTables } from './schema.mjs';
+import { armCrash, reopen, STEPS } from './steps.mjs';
+import { World } from './world.mjs';
+
+const STEP_COUNT = 40;
+/** A request that takes longer than this hangs. */
+const TIMEOUT_MS = 10 * 60_000;
+
+await loadPackage();
+
+/** Returns `{ failure, config, trace }`. `failure` is undefined if all checks held. */
+export async function runSeed(seed, without = []) {
+  host.reset(seed);
+  const world = new World(seed, without);
+  const restore = intercept(world);
+  let isDone = false;
+  play(world)
+    .catch((error) => world.report(error.message, error))
+    .finally(() => {
+      isDone = true;
+    });
+  void watch(world);
+  await host
+    .run(() => isDone || world.failure !== undefined)
+    .catch((error) => world.report(`a timer threw: ${error.message}`, error));
+  const { failure, config } = world;
+  const trace = world.trace.slice(0, failure?.traced);
+  // Lets the databases close, so that their memory is free for the next seed.
+  world.stop();
+  let isOver = false;
+  void host.sleep(10_000).then(() => {
+    isOver = true;
+  });
+  await host.run(() => isOver).catch(() => {});
+  restore();
+  return { failure, config, trace };
+}
+
+async function play(world) {
+  const { has, random } = world;
+  await begin(world);
+  let steps = Object.entries(STEPS).filter(([, { needs }]) => needs === undefined || has[needs]);
+  for (let count = 0; count < STEP_COUNT; count += 1) {
+    while (world.instances.length === 0) await reopen(world);
+    const [name, step] = random.pick(steps.flatMap((entry) => Array(entry[1].weight).fill(entry)));
+    if (step.once) steps = steps.filter(([other]) => other !== name);
+    world.log(name);
+    await step.run(world, random.pick(world.instances));
+    await host.sleep(random.next() * random.pick([0, 10, 60, 400]));
+  }
+  // What the last audit has seen must also be there after a crash.
+  for (let round = 0; round < 2; round += 1) {
+    world.log('audit');
+    await audit(world);
+    world.crash(world.instances[0]);
+  }
+}
+
+/** The first opening may crash, or race with another one. */
+async function begin(world) {
+  const { has } = world;
+  world.isAlwaysEncrypted = has.encryption && world.chance(0.7);
+  if (world.isAlwaysEncrypted) world.keys = [world.newKey()];
+  if (has.crashes && world.chance(0.2)) {
+    armCrash(world, world.random.below(12));
+    await world.open();
+    world.disk.fuse = undefined;
+  }
+  if (has.fencing && world.instances.length === 0 && world.chance(0.5)) await Promise.all([world.open(), world.open()]);
+  if (world.instances.length === 0) await world.open();
+  const instance = world.random.pick(world.instances);
+  await createTables(world, instance);
+  await instance.must('replicated', () => instance.regions?.replicated());
+  await host.sleep(1_000);
+  await instance.must('flush', () => Promise.all([...instance.databases.values()].map((db) => db.flush())));
+  world.noteStored(tick());
+  if (has.observers) observe(world, instance);
+}
+
+async function watch(world) {
+  while (!world.isStopped) {
+    await host.sleep(60_000);
+    for (const instance of world.instances) {
+      const what = instance.overdue(TIMEOUT_MS);
+      if (what !== undefined) world.report(`${what} has had no response for ten minutes`);
+    }
+  }
+}
+
+/** Sends the package's log to the trace, and takes an unhandled error for a failure of this seed. Returns what undoes that. */
+function intercept(world) {
+  const { warn, error } = console;
+  console.warn = console.error = (...parts) => world.detail(`log: ${parts.join(' ')}`);
+  const events = ['unhandledRejection', 'uncaughtException'];
+  const listeners = events.map((event) => process.listeners(event));
+  for (const event of events)
+    process.removeAllListeners(event).on(event, (cause) => world.report(`${event}: ${cause?.message}`, cause));
+  return () => {
+    Object.assign(console, { warn, error });
+    for (const [at, event] of events.entries()) {
+      process.removeAllListeners(event);
+      for (const listener of listeners[at]) process.on(event, listener);
+    }
+  };
+}

@@ -1,0 +1,286 @@
+// The steps that a run is made of: traffic, faults, changes of definitions, and the life cycle of processes.
+
+import { audit, recover } from './audit.mjs';
+import { host } from './host.mjs';
+import { tick } from './register.mjs';
+import { Client } from './requests.mjs';
+import { addReplica, toggle } from './schema.mjs';
+
+const MB = 1024 * 1024;
+/** `Blobs` has so many items of this size: eight pages. */
+const BLOBS = 40;
+const BLOB_BYTES = 50_000;
+
+const range = (count, first = 0) => Array.from({ length: count }, (_, at) => first + at);
+const busyTables = (world) => world.tables.filter(({ name }) => name !== 'Blobs');
+
+function clientOf(world, instance, table) {
+  const region = world.random.pick(table.regions.filter((name) => instance.databases.has(name)));
+  return region && new Client(world, instance, table, region);
+}
+
+/** Starts a few clients, which run while the next steps happen. */
+function traffic(world) {
+  const { random, has } = world;
+  for (let count = 1 + random.below(3); count > 0; count -= 1) {
+    const table = random.pick(busyTables(world));
+    const client = clientOf(world, random.pick(world.instances), table);
+    const methods = ['put', 'put', 'putIfAbsent', 'update', 'delete', 'batch', 'get', 'get', 'get', 'queryIndex'];
+    if (has.transactions && table.kind === 'LOCAL') methods.push('transact', 'transactWithToken', 'retryTransaction');
+    const pauseMs = random.pick([0, 5, 100]);
+    world.spawn(async () => {
+      for (let left = 2 + random.below(8); left > 0 && client?.isConnected; left -= 1) {
+        await client[random.pick(methods)]();
+        if (pauseMs > 0) await host.sleep(random.next() * pauseMs);
+      }
+    });
+  }
+}
+
+/** Overwrites blobs without a pause. Returns false if a write fails. */
+async function writeBlobs(world, client, bytes, batchSize) {
+  for (let at = world.random.below(BLOBS), left = bytes; left > 0; at += batchSize, left -= batchSize * BLOB_BYTES) {
+    const ids = range(batchSize, at).map((number) => `b${number % BLOBS}`);
+    if (!client?.isConnected || !(await client.batch(ids, BLOB_BYTES))) return false;
+  }
+  return true;
+}
+
+/**
+ * Checks that storage stays bounded while `work` overwrites `writtenBytes` of blobs. It may grow by three copies of the data (two
+ * checkpoints and one in progress), and by the journal since the older checkpoint.
+ */
+async function bounded(world, what, writtenBytes, work) {
+  const { disk } = world;
+  const table = world.table('Blobs');
+  await writeBlobs(world, clientOf(world, await recover(world), table), 4.5 * MB, 10);
+  const before = disk.bytes;
+  disk.peakBytes = before;
+  await work(table);
+  const versions = world.tables.flatMap((one) =>
+    one === table ? [] : [...one.items.values()].flatMap((item) => item.versions),
+  );
+  // Other tables keep each version in a stream, as an old and a new image, in every region.
+  const otherBytes = versions.reduce((sum, { item }) => sum + 6 * (100 + (item?.padding?.length ?? 0)), 0);
+  const allowed = 3 * (BLOBS * BLOB_BYTES + otherBytes) + Math.min(2 * writtenBytes, 24 * MB);
+  const sizes = [before, disk.peakBytes, before + allowed].map((bytes) => (bytes / MB).toFixed(1));
+  world.check(
+    disk.peakBytes <= before + allowed,
+    `${what}: storage grew from ${sizes[0]} to ${sizes[1]} MB, expected at most ${sizes[2]} MB: ${disk.summary()}`,
+  );
+}
+
+/** Changes what can only change between two processes, and opens the database. */
+export async function reopen(world) {
+  const { has, random, config } = world;
+  if (has.clockChanges && world.chance(0.4)) moveClock(world);
+  if (has.history && world.chance(0.4)) world.history = 35;
+  if (has.encryption && world.keys[0] === undefined && world.chance(0.4)) world.keys = [world.newKey()];
+  const isPartial = has.partialOpenings && config.regions.length === 3 && world.chance(0.4);
+  const absent = isPartial ? random.pick(config.regions) : undefined;
+  if (await world.open(config.regions.filter((region) => region !== absent))) return;
+  await host.sleep(1_000);
+}
+
+function moveClock(world) {
+  const ms = world.random.pick([-3_600_000, -60_000, -5_000, -5_000, 5_000, 600_000]);
+  world.log(`the clock moves by ${ms} ms`);
+  host.moveClock(ms);
+}
+
+export function armCrash(world, calls) {
+  const crash = (where) => {
+    world.disk.fuse = undefined;
+    for (const instance of [...world.instances]) world.crash(instance, where);
+  };
+  world.disk.fuse = { calls, crash };
+}
+
+/** Lets the storage of one region, or of all, fail. Returns what ends that. */
+function beginOutage(world, kinds) {
+  const { random, config, disk } = world;
+  const prefix = config.regions.length > 1 && world.chance(0.8) ? `db@${random.pick(config.regions)}/` : 'db';
+  const outage = { prefix, kind: random.pick(kinds) };
+  world.log(`storage ${prefix} is ${outage.kind}`);
+  world.disturb();
+  disk.outages.add(outage);
+  return () => disk.outages.delete(outage) && world.detail(`storage ${prefix} is not ${outage.kind} any more`);
+}
+
+/** Writes enough for a checkpoint, in the background. */
+function fillJournal(world, instance) {
+  const client = clientOf(world, instance, world.table('Blobs'));
+  world.spawn(() => writeBlobs(world, client, 4.5 * MB, world.random.pick([5, 20])));
+}
+
+/** Once per run, writes more keys than the engine tracks before it begins to prune, and enough for a checkpoint. */
+async function manyItems(world, instance) {
+  const table = world.table('Carts') ?? world.table('Orders');
+  if (table.items.has('m100')) return;
+  const client = clientOf(world, instance, table);
+  const [bytes, pauseMs] = [world.random.pick([20, 1_000, 1_000, 1_000]), world.random.pick([5, 40])];
+  for (let first = 0; first < 2_200 && client?.isConnected; first += 25) {
+    const ids = range(25, first).map((number) => `m${number}`);
+    await client.batch(ids, bytes);
+    await host.sleep(pauseMs);
+  }
+}
+
+/** A random partition of a table that has traffic. */
+function partitionOf(world, instance) {
+  const db = world.random.pick([...instance.databases.values()]);
+  return { db, partition: world.random.pick(db.cluster.describe().partitions.filter(({ table }) => table !== 'Blobs')) };
+}
+
+/** Each step has a weight, may need a feature, and gets one of the processes. `once` limits an expensive step to one use per run. */
+export const STEPS = {
+  traffic: { weight: 28, run: traffic },
+  audit: { weight: 3, run: audit },
+  flush: { weight: 2, run: (world, instance) => world.flush(instance) },
+  wait: {
+    weight: 2,
+    async run(world, instance) {
+      const start = tick();
+      await host.sleep(world.random.pick([6_000, 6_000, 310_000]));
+      // Relaxed durability stores a write within 0.1 seconds.
+      if (instance.isAlive && !instance.isDisturbed) world.noteStored(start);
+    },
+  },
+  restart: { weight: 4, needs: 'restarts', run: (world, instance) => world.close(instance) },
+  crash: { weight: 3, needs: 'crashes', run: (world, instance) => world.crash(instance) },
+  crashAtStorageCall: {
+    weight: 4,
+    needs: 'crashes',
+    run: (world) => armCrash(world, world.random.below(world.random.pick([4, 40]))),
+  },
+  outage: {
+    weight: 5,
+    needs: 'outages',
+    run(world) {
+      const end = beginOutage(world, ['full', 'down', 'flaky', 'flaky', 'slow']);
+      void host.sleep(world.random.pick([30, 500, 20_000])).then(end);
+    },
+  },
+  // Whatever the process does in memory while its storage fails, none of it is ever stored.
+  fatalOutage: {
+    weight: 3,
+    needs: 'fatalOutages',
+    async run(world, instance) {
+      const end = beginOutage(world, ['full', 'down']);
+      traffic(world);
+      if (world.has.checkpoints && world.chance(0.5)) fillJournal(world, instance);
+      if (world.has.manyItems) await manyItems(world, instance);
+      await host.sleep(world.random.next() * 2_000);
+      world.crash(instance);
+      end();
+    },
+  },
+  secondProcess: { weight: 4, needs: 'fencing', run: (world) => world.instances.length === 1 && world.open() },
+  changeKey: {
+    weight: 3,
+    needs: 'keyChanges',
+    async run(world, instance) {
+      if (world.keys[0] === undefined || instance.needsReopening) return;
+      const key = world.newKey();
+      world.keys = world.chance(0.5) ? [key, ...world.keys] : [...world.keys, key];
+      const db = world.random.pick([...instance.databases.values()]);
+      if ((await instance.request('changeKey', () => db.changeKey(key))).isDone) world.keys = [key];
+    },
+  },
+  moveClock: { weight: 1, needs: 'clockChanges', run: moveClock },
+  cut: {
+    weight: 3,
+    needs: 'cuts',
+    run(world, { regions, databases }) {
+      const names = [...databases.keys()];
+      const alone = world.random.pick(names);
+      world.log(`${alone} is cut off`);
+      world.disturb();
+      regions?.cut(
+        [alone],
+        names.filter((name) => name !== alone),
+      );
+    },
+  },
+  heal: { weight: 3, needs: 'cuts', run: (_, { regions }) => regions?.heal() },
+  closeRegion: {
+    weight: 1,
+    needs: 'partialOpenings',
+    async run(world, instance) {
+      if (instance.databases.size < 2) return;
+      const region = world.random.pick([...instance.databases.keys()]);
+      await instance.closeRegion(region);
+    },
+  },
+  failover: {
+    weight: 3,
+    needs: 'failovers',
+    run(world, instance) {
+      const { db, partition } = partitionOf(world, instance);
+      if (!partition?.replicas.every(({ role }) => role !== 'down') || partition.leader === null) return;
+      world.log(`the leader of partition ${partition.id} of ${partition.table} is killed`);
+      world.disturb();
+      db.cluster.kill(partition.leader);
+      world.spawn(async () => {
+        await host.sleep(world.random.pick([100, 8_000]));
+        await instance.request('restart replicas', () => db.cluster.restart());
+      });
+    },
+  },
+  split: {
+    weight: 4,
+    needs: 'splits',
+    run(world, instance) {
+      const { db, partition } = partitionOf(world, instance);
+      // A partition with a single partition key cannot be split.
+      return (
+        partition &&
+        instance.request(`split ${partition.id} of ${partition.table}`, () => db.cluster.split(partition.id), ['TypeError'])
+      );
+    },
+  },
+  toggleIndex: {
+    weight: 4,
+    needs: 'indexChanges',
+    run: (world, instance) => toggle(instance, world.random.pick(busyTables(world)), 'index'),
+  },
+  toggleStream: {
+    weight: 4,
+    needs: 'streamChanges',
+    run: (world, instance) => toggle(instance, world.table('Orders'), 'stream'),
+  },
+  togglePitr: {
+    weight: 3,
+    needs: 'backups',
+    async run(world, instance) {
+      const table = world.table('Orders');
+      // Mostly leaves it enabled.
+      await toggle(instance, table, 'pitr');
+      if (table.settings.pitr.versions.at(-1).label === undefined && world.chance(0.8)) await toggle(instance, table, 'pitr');
+    },
+  },
+  addReplica: { weight: 2, needs: 'regions', run: (world, instance) => addReplica(world, instance, world.table('Carts')) },
+  fillJournal: { weight: 4, needs: 'checkpoints', run: fillJournal },
+  manyItems: { weight: 1, needs: 'manyItems', run: manyItems },
+  steadyWrites: {
+    weight: 6,
+    needs: 'steadyWrites',
+    once: true,
+    run: (world) =>
+      bounded(world, 'steady writes', 48 * MB, (table) =>
+        writeBlobs(world, clientOf(world, world.instances[0], table), 48 * MB, 10),
+      ),
+  },
+  shortOpenings: {
+    weight: 6,
+    needs: 'shortOpenings',
+    once: true,
+    run: (world) =>
+      bounded(world, 'short openings', 4.5 * MB + 50 * BLOB_BYTES, async (table) => {
+        for (const bytes of [...Array(9).fill(MB / 2), ...Array(50).fill(1)]) {
+          await world.closeAll();
+          await writeBlobs(world, clientOf(world, await world.open(), table), bytes, bytes === 1 ? 1 : 11);
+        }
+      }),
+  },
+};

@@ -1,0 +1,122 @@
+// The model of a table: a register per item and per setting, and what is known of its streams, backups and history.
+
+import { isDeepStrictEqual } from 'node:util';
+import { host } from './host.mjs';
+import { Register, tick } from './register.mjs';
+
+export class TableModel {
+  items = new Map();
+  /** Each is `'on'` or absent, except `replica`: the region of a replica that was added later. */
+  settings = { index: new Register(), stream: new Register(), pitr: new Register(), replica: new Register() };
+  /** Times in which a stream is known to have been enabled: `{ region, arn, from, until }`. */
+  streamWindows = [];
+  /** Stream records that were read, by ARN and sequence number: `{ summary, at }`. */
+  records = new Map();
+  /** Known contents: `{ ms, items }` for PITR, `{ arn, items }` for backups. */
+  points = [];
+  backups = [];
+  /** The versions of each transaction. */
+  transactions = [];
+  #world;
+
+  /** `kind` is `'LOCAL'`, `'EVENTUAL'` or `'STRONG'`. `regions` have a replica for sure; the first one is the table's home. */
+  constructor(world, name, kind, regions) {
+    this.#world = world;
+    this.name = name;
+    this.kind = kind;
+    this.regions = regions;
+    this.home = regions[0];
+  }
+
+  get registers() {
+    return [...this.items.values(), ...Object.values(this.settings)];
+  }
+
+  view(region) {
+    return this.kind === 'EVENTUAL' ? this.#world.config.regions.indexOf(region) : 0;
+  }
+
+  register(id) {
+    if (!this.items.has(id)) this.items.set(id, new Register(this.kind === 'EVENTUAL' ? this.#world.config.regions.length : 1));
+    return this.items.get(id);
+  }
+
+  /** To be called before a write is sent. Without an item, it is a delete. */
+  begin(region, id, item) {
+    return this.register(id).begin(item?.label, { id, item, region, startMs: host.elapsed });
+  }
+
+  acknowledge(version) {
+    const register = this.register(version.id);
+    register.acknowledge(version, this.view(version.region));
+    version.acknowledgedMs = host.elapsed;
+    // The last writer wins, as long as the clock tells who that is. Deleting an absent item writes nothing.
+    if (this.kind !== 'EVENTUAL' || host.wasSetBack || version.item === undefined) return;
+    for (const earlier of register.versions) {
+      if (earlier.isAcknowledged && earlier.acknowledgedMs + 1 < version.startMs) {
+        earlier.outdated = Math.min(earlier.outdated, tick());
+      }
+    }
+  }
+
+  reject(version) {
+    this.#world.check(!version.wasRead, `${this.name} ${version.id}: ${version.label} was read, but its write was rejected`);
+    version.isRejected = true;
+  }
+
+  /** Takes in a consistent read that began at `start`. */
+  read(source, region, id, item, start) {
+    if (item !== undefined) this.#versionOf(source, item);
+    const mayExpire = (version) => version.item?.expires * 1000 <= host.latest;
+    const wrong = this.register(id).read(item?.label, this.view(region), start, mayExpire);
+    this.#world.check(wrong === undefined, `${source} of ${this.name} ${id} in ${region}: ${wrong}`);
+  }
+
+  /** Takes in an item from a source that may be stale. */
+  observe(source, region, item) {
+    if (item !== undefined) this.register(item.id).observe(this.#versionOf(source, item), this.view(region));
+  }
+
+  /** Takes in a stream record. A sequence number names the same change for ever. */
+  observeRecord(source, region, arn, { eventID, eventName, dynamodb }) {
+    const { Keys, OldImage, NewImage, SequenceNumber } = dynamodb;
+    const change = { id: Keys.id.S, before: OldImage?.label.S, after: NewImage?.label.S, number: SequenceNumber };
+    const summary = `${eventName} ${change.id} ${change.before} to ${change.after} (${eventID})`;
+    if (!this.records.has(arn)) this.records.set(arn, new Map());
+    const known = this.records.get(arn).get(SequenceNumber);
+    if (known === undefined) this.records.get(arn).set(SequenceNumber, { summary, at: tick() });
+    else this.#world.check(known.summary === summary, `${source} of ${arn}: record ${known.summary} became ${summary}`);
+    this.observe(source, region, NewImage && plain(NewImage));
+    return change;
+  }
+
+  /** A stream is enabled from now on. */
+  noteStream(region, arn) {
+    const isKnown = this.streamWindows.some((window) => window.arn === arn && window.until === Number.POSITIVE_INFINITY);
+    if (!isKnown) this.streamWindows.push({ region, arn, from: tick(), until: Number.POSITIVE_INFINITY });
+  }
+
+  /** Forgets what became known after a moment: see `Register.forgetAfter`. */
+  forgetAfter(moment) {
+    for (const register of this.registers) register.forgetAfter(moment);
+    this.streamWindows = this.streamWindows.filter(({ from }) => from <= moment);
+    this.backups = this.backups.filter(({ at }) => at <= moment);
+    this.points = this.points.filter(({ at }) => at <= moment);
+    for (const records of this.records.values()) {
+      for (const [number, { at }] of records) if (at > moment) records.delete(number);
+    }
+  }
+
+  #versionOf(source, item) {
+    const version = this.register(item.id).versions.findLast(({ label }) => label === item.label);
+    const what = `${source} of ${this.name} ${item.id}`;
+    this.#world.check(version !== undefined, `${what}: ${item.label} was never written`);
+    this.#world.check(!version.isRejected, `${what}: got ${item.label}, whose write was rejected`);
+    if (!isDeepStrictEqual(item, version.item))
+      this.#world.fail(`${what}: got ${shown(item)}, written as ${shown(version.item)}`);
+    return version;
+  }
+}
+
+const plain = (image) => Object.fromEntries(Object.entries(image).map(([name, { S, N }]) => [name, S ?? Number(N)]));
+const shown = (item) => JSON.stringify(item, (name, value) => (name === 'padding' ? `${value.length} bytes` : value));

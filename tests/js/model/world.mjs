@@ -1,0 +1,190 @@
+// One run: the disk, the processes that use it, the model, and the life cycle of opening, closing and crashing.
+
+import { generator } from '../support/random.mjs';
+import { configOf } from './config.mjs';
+import { Disk } from './disk.mjs';
+import { host } from './host.mjs';
+import { Instance } from './instance.mjs';
+import { observe } from './observers.mjs';
+import { tick } from './register.mjs';
+
+class ModelFailure extends Error {}
+
+export class World {
+  /** The processes that are alive, the oldest first. */
+  instances = [];
+  tables = [];
+  /** Transactions that a client may send again. */
+  retries = [];
+  /** The keys of which one opens the database. `undefined` stands for no encryption. */
+  keys = [undefined];
+  /** Whether the database had a key from its first opening on. */
+  isAlwaysEncrypted = false;
+  /** The option `history`. */
+  history;
+  /** The first thing that went wrong. */
+  failure;
+  isStopped = false;
+  trace = [];
+  #seed;
+  #opened = 0;
+  #labels = 0;
+  #tasks = new Set();
+  /** With relaxed durability, what was known at this moment is stored. */
+  #flushed = 0;
+
+  constructor(seed, without) {
+    this.#seed = seed;
+    this.random = generator(Math.imul(seed + 1, 0x9e3779b1));
+    this.config = configOf(this.random, without);
+    this.has = this.config.has;
+    this.disk = new Disk(this);
+  }
+
+  /** Ends the run: processes die, and whatever is still running throws at its next step. */
+  stop() {
+    for (const instance of [...this.instances]) this.#end(instance);
+    this.isStopped = true;
+  }
+
+  log(line) {
+    if (this.isStopped) throw new ModelFailure('the run has ended');
+    this.#note(line);
+  }
+
+  #note(line) {
+    this.trace.push(`${(host.elapsed / 1000).toFixed(4)} ${line}`);
+  }
+
+  detail(line) {
+    this.#note(`    ${line}`);
+  }
+
+  /** Ends the run with a failure. */
+  report(message, cause) {
+    this.failure ??= { message, cause, traced: this.trace.length };
+  }
+
+  fail(message) {
+    this.report(message);
+    throw new ModelFailure(message);
+  }
+
+  check(holds, message) {
+    if (!holds) this.fail(message);
+  }
+
+  chance(share) {
+    return this.random.next() < share;
+  }
+
+  /** A label that no other write has. */
+  label() {
+    return `w${++this.#labels}`;
+  }
+
+  newKey() {
+    return crypto.getRandomValues(new Uint8Array(32));
+  }
+
+  table(name) {
+    return this.tables.find((table) => table.name === name);
+  }
+
+  /** Runs work in the background. */
+  spawn(work) {
+    const task = work()
+      .catch((error) => this.report(error.message, error))
+      .finally(() => this.#tasks.delete(task));
+    this.#tasks.add(task);
+  }
+
+  async joinTasks() {
+    while (this.#tasks.size > 0) await Promise.all(this.#tasks);
+  }
+
+  /** From now on requests may fail. */
+  disturb() {
+    for (const instance of this.instances) instance.isDisturbed = true;
+  }
+
+  /** Starts a process, with options that may differ from the last one's. Returns undefined if a fault prevents that. */
+  async open(regions = this.config.regions) {
+    const { has, random } = this;
+    const latencyMs = has.latency ? random.pick([undefined, [1, 20], [10, 10]]) : undefined;
+    const options = {
+      name: 'db',
+      seed: this.#seed,
+      durability: has.relaxed ? 'relaxed' : 'strict',
+      ...(latencyMs && { cluster: { network: { latencyMs } } }),
+      ...(this.history && { history: this.history }),
+    };
+    for (const encryptionKey of this.keys) {
+      const instance = new Instance(this, ++this.#opened);
+      this.log(`open ${instance.name} ${regions} ${JSON.stringify(options)}${encryptionKey ? ' with a key' : ''}`);
+      this.instances.push(instance);
+      const isShared = this.instances.length > 1;
+      if (isShared || regions.length < this.config.regions.length) {
+        for (const one of this.instances) one.isDisturbed = one.needsReopening = true;
+      }
+      instance.isDisturbed ||= this.disk.outages.size > 0;
+      const { isDone, error } = await instance.open(regions, { ...options, ...(encryptionKey && { encryptionKey }) });
+      if (isDone) {
+        this.keys = [encryptionKey];
+        instance.regions?.setNetwork({
+          latencyMs: random.pick([
+            [0, 0],
+            [5, 40],
+            [100, 300],
+          ]),
+        });
+        if (has.observers) observe(this, instance);
+        return instance;
+      }
+      this.#end(instance);
+      if (error?.reason === 'key') continue;
+      const isExcused = error === undefined || (instance.isDisturbed && !['damaged', 'newer'].includes(error.reason));
+      this.check(isExcused, `open failed with ${error?.reason}: ${error?.message}`);
+      return undefined;
+    }
+    this.fail(`none of the ${this.keys.length} possible keys opens the database`);
+  }
+
+  async flush(instance) {
+    const start = tick();
+    const outcome = await instance.flush();
+    if (outcome.isDone && !instance.needsReopening) this.noteStored(start);
+    return outcome;
+  }
+
+  noteStored(moment) {
+    this.#flushed = Math.max(this.#flushed, moment);
+  }
+
+  async close(instance) {
+    this.log(`close ${instance.name}`);
+    const { isDone } = await instance.close();
+    if (isDone) this.noteStored(tick());
+    this.#end(instance);
+  }
+
+  async closeAll() {
+    for (const instance of [...this.instances]) await this.close(instance);
+  }
+
+  crash(instance, where = '') {
+    this.log(`crash ${instance.name} ${where}`);
+    this.#end(instance);
+  }
+
+  #end(instance) {
+    if (!instance.isAlive) return;
+    instance.kill();
+    this.instances = this.instances.filter((other) => other !== instance);
+    for (const table of this.tables) {
+      if (this.has.relaxed) table.forgetAfter(this.#flushed);
+      // A write to a global table may be stored in one region only, and reach the others at any later time.
+      if (this.instances.length === 0 && table.kind === 'LOCAL') for (const register of table.registers) register.settle();
+    }
+  }
+}
