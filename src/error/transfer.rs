@@ -102,10 +102,10 @@ pub enum NoTransfer {
         /// Its ARN, as sent.
         arn: String,
     },
-    /// A moment in the future, or before what is kept.
+    /// A time in the future, or before the table was created.
     Time,
-    /// A moment that cannot be exported yet.
-    TooRecent,
+    /// A time before the PITR window.
+    BeforeWindow,
     /// Changes from before there was a table.
     FromBeforeTable {
         /// The moment asked for.
@@ -131,7 +131,9 @@ impl fmt::Display for NoTransfer {
             // Built like the sentence about exports.
             NoTransfer::Import { arn } => write!(f, "Import not found: Import not found: {arn}"),
             NoTransfer::Time => f.write_str("Export Time is invalid"),
-            NoTransfer::TooRecent => f.write_str("Point in Time Recovery is not available for specified export time"),
+            NoTransfer::BeforeWindow => {
+                f.write_str("Point in Time Recovery is not available for specified export time")
+            }
             NoTransfer::FromBeforeTable { from } => write!(
                 f,
                 "Incremental export period from time cannot be less than the table creation time : {from}"

@@ -167,10 +167,6 @@ fn what_an_export_is_refused_for_comes_in_order() {
     for (time, message) in [
         (START + 2 * HOUR, "Export Time is invalid"),
         (START - 1, "Export Time is invalid"),
-        (
-            START + HOUR,
-            "Point in Time Recovery is not available for specified export time",
-        ),
     ] {
         refused(
             &mut engine,
@@ -235,6 +231,26 @@ fn what_an_export_is_refused_for_comes_in_order() {
         "ValidationException",
         r"1 validation error detected: Value '-x' at 's3Bucket' failed to satisfy constraint: Member must satisfy regular expression pattern: ^[a-z0-9A-Z]+[\.\-\w]*[a-z0-9A-Z]+$",
     );
+}
+
+#[test]
+fn an_export_time_lies_between_the_enabling_of_pitr_and_now() {
+    let mut engine = shop();
+    engine.now = engine.now + Span::from_ms(HOUR * 1000);
+    let on = r#"{"TableName":"shop","PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":true}}"#;
+    engine.ok(UpdateContinuousBackups, on);
+    engine.now = engine.now + Span::from_ms(2000);
+    let at = |seconds: f64| export(json!({"ExportTime": (START + HOUR) as f64 + seconds}));
+    for (asked, shown) in [(0.0, 0.0), (1.1236, 1.124), (2.0, 2.0)] {
+        let answer = engine.ok(ExportTableToPointInTime, &at(asked));
+        let shown = (START + HOUR) as f64 + shown;
+        assert_eq!(answer["ExportDescription"]["ExportTime"].as_f64(), Some(shown));
+    }
+    let unavailable = "Point in Time Recovery is not available for specified export time";
+    for (asked, message) in [(-1.0, unavailable), (2.5, "Export Time is invalid")] {
+        let refusal = engine.refusal(ExportTableToPointInTime, &at(asked));
+        assert_eq!(refusal, ("InvalidExportTimeException", message.to_owned()));
+    }
 }
 
 #[test]

@@ -25,11 +25,13 @@ const CANCELLED_SENTENCE: &str = "The bulk operation was cancelled";
 /// Changes are exported of so much time, at least and at most.
 const INCREMENT_MS_MIN: u64 = 15 * 60 * 1000;
 const INCREMENT_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+/// A caller's "now" is rounded to milliseconds and the clock's is truncated, so the former can be ahead by this much.
+const ROUNDING_MS: u64 = 1;
 
 /// The seconds of a table's past that an export is about, counted from the epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exported {
-    /// The table at the end of a second.
+    /// The table at the end of a second, or as it is now if that second has not ended.
     At(u64),
     /// What has changed from the beginning of one second to that of another.
     Between(u64, u64),
@@ -264,7 +266,7 @@ fn exported(
             return refused(NoTransfer::FromBeforeTable { from });
         }
         if let Some(to_ms) = to_ms {
-            if to_ms > now_ms {
+            if to_ms > now_ms + ROUNDING_MS {
                 let to = Second(to_ms / 1000).to_string();
                 return refused(NoTransfer::ToInFuture { to });
             }
@@ -277,22 +279,26 @@ fn exported(
             table,
         }));
     };
-    let window = recovery.window(now_ms);
-    let second = |asked_ms: u64| match asked_ms / 1000 {
-        second if asked_ms > now_ms || second < window.earliest => {
-            Err(Error::InvalidExportTimeException(NoTransfer::Time))
-        }
-        second if second > window.latest => Err(Error::InvalidExportTimeException(NoTransfer::TooRecent)),
-        second => Ok(second),
+    // Unlike a restore, an export reaches the present.
+    let second = |asked_ms: u64| match asked_ms.min(now_ms) / 1000 {
+        _ if asked_ms > now_ms + ROUNDING_MS => Err(NoTransfer::Time),
+        second if second >= recovery.earliest(now_ms) => Ok(second),
+        _ if asked_ms < table.created_ms => Err(NoTransfer::Time),
+        _ => Err(NoTransfer::BeforeWindow),
     };
+    let second = |asked_ms| second(asked_ms).map_err(Error::InvalidExportTimeException);
     Ok(match span {
-        // AWS shows the time of the request, and exports what can be had by then.
-        ExportSpan::Full(None) => (Exported::At(window.latest), now_ms),
-        ExportSpan::Full(Some(asked_ms)) => (Exported::At(second(asked_ms)?), asked_ms),
+        ExportSpan::Full(asked_ms) => {
+            let at_ms = asked_ms.unwrap_or(now_ms);
+            (Exported::At(second(at_ms)?), at_ms)
+        }
         ExportSpan::Incremental { from_ms, to_ms } => {
-            let to_ms = to_ms.unwrap_or(window.latest * 1000);
-            check_length(from_ms, to_ms)?;
-            (Exported::Between(second(from_ms)?, second(to_ms)?), to_ms)
+            let until_ms = to_ms.unwrap_or(now_ms);
+            check_length(from_ms, until_ms)?;
+            let (from, to) = (second(from_ms)?, second(until_ms)?);
+            // History has whole seconds. A period that ends in the current one includes it, so that no acknowledged write is missing.
+            let reaches_present = to == now_ms / 1000 && to_ms != Some(to * 1000);
+            (Exported::Between(from, to + u64::from(reaches_present)), until_ms)
         }
     })
 }

@@ -23,8 +23,21 @@ impl Cluster {
         let Some(past) = self.archive.pasts.get(&table.id) else {
             return;
         };
+        let now = self.now().whole_ms() / 1000;
+        let first = self
+            .recoveries()
+            .get(&table.id)
+            .map(|recovery| recovery.since_ms / 1000);
         let rows = match exported {
+            Exported::At(second) if second >= now => ExportRows::Whole(self.rows(table)),
+            // The history counts the writes of its first second as the next one's.
+            Exported::At(second) if Some(second) == first => ExportRows::Whole(past.at(second + 1, table)),
             Exported::At(second) => ExportRows::Whole(past.at(second, table)),
+            Exported::Between(from, to) if to > now => {
+                let mut past = past.clone();
+                past.change(now, table, self.rows(table));
+                ExportRows::Changed(past.between(from, to, table))
+            }
             Exported::Between(from, to) => ExportRows::Changed(past.between(from, to, table)),
         };
         self.archive.exports.insert(id, (Rc::clone(table), rows));

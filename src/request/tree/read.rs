@@ -336,8 +336,8 @@ impl<'a> FromTree<'a> for Time {
         if !seconds.is_finite() {
             return Err(TreeFault::Malformed);
         }
-        // A double of seconds is near the millisecond that was written, and may be just below it.
-        self.epoch_ms = time::Time::from_ms(seconds * 1000.0).whole_ms();
+        // AWS rounds to the nearest millisecond.
+        self.epoch_ms = time::Time::from_ms((seconds * 1000.0).round()).whole_ms();
         Ok(())
     }
 }

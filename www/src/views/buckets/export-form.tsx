@@ -1,5 +1,4 @@
 import { useEffect, useState } from 'preact/hooks';
-import { dateAndTime } from '../../data/words.js';
 import { Field } from '../../parts/field.js';
 import { useLatest } from '../../state/latest.js';
 import { sentenceOf } from '../../state/notices.js';
@@ -9,20 +8,19 @@ import { type FormProps, Submit, TableField, useJob, useTableChoice } from './fo
 import { FORMATS } from './sample.js';
 import { BucketField } from './source.js';
 
-/** Until which second a table can be exported; false if it does not remember its past. */
-type Latest = number | false | undefined;
-
 /** Writes a table to a bucket. It reads the table, and changes nothing. */
 export function ExportForm({ buckets, onBegun }: FormProps) {
   const [table, chooseTable] = useTableChoice();
   const [bucket, setBucket] = useState(buckets[0] ?? '');
   const [S3Prefix, setPrefix] = useState('');
   const [ExportFormat, setFormat] = useState('DYNAMODB_JSON');
-  const [known, setKnown] = useState<{ readonly table: string; readonly latest: Latest }>();
-  const latest = known?.table === table ? known.latest : undefined;
+  const [known, setKnown] = useState<{ readonly table: string; readonly hasRecovery: boolean }>();
+  const hasRecovery = known?.table === table ? known.hasRecovery : undefined;
   const take = useLatest();
   const read = () =>
-    take(call('DescribeContinuousBackups', { TableName: table }), (answer) => setKnown({ table, latest: latestIn(answer) }));
+    take(call('DescribeContinuousBackups', { TableName: table }), (answer) =>
+      setKnown({ table, hasRecovery: hasRecoveryIn(answer) }),
+    );
   useEffect(() => {
     if (table !== '') read().catch(() => undefined);
   }, [table]);
@@ -61,7 +59,7 @@ export function ExportForm({ buckets, onBegun }: FormProps) {
           <option value="ION">{FORMATS.ION}</option>
         </select>
       </Field>
-      {latest === false ? (
+      {hasRecovery === false ? (
         <div class="advice">
           <p>An export is made of the past of a table, and {table} does not remember its own yet.</p>
           <button type="button" onClick={() => void remember()}>
@@ -70,20 +68,18 @@ export function ExportForm({ buckets, onBegun }: FormProps) {
           {problem !== undefined && <small class="problem">{problem}</small>}
         </div>
       ) : (
-        latest !== undefined && (
-          <small>The table as it was on {dateAndTime(latest * 1_000)}. Later changes are not in it.</small>
-        )
+        hasRecovery && <small>The table as it is when the export begins.</small>
       )}
-      <Submit job={job} isReady={table !== '' && latest !== undefined && latest !== false}>
+      <Submit job={job} isReady={table !== '' && hasRecovery === true}>
         Export {table}
       </Submit>
     </form>
   );
 }
 
-function latestIn({ ContinuousBackupsDescription }: Record<string, unknown>): Latest {
+function hasRecoveryIn({ ContinuousBackupsDescription }: Record<string, unknown>): boolean {
   const { PointInTimeRecoveryDescription: told } = ContinuousBackupsDescription as {
     readonly PointInTimeRecoveryDescription: { readonly LatestRestorableDateTime?: number };
   };
-  return told.LatestRestorableDateTime ?? false;
+  return told.LatestRestorableDateTime !== undefined;
 }
