@@ -45,10 +45,7 @@ impl Edge {
 
 fn identity(principal: &Principal, request_id: &str) -> String {
     let account = principal.account();
-    // A root has its account's number. The ids of others are made up by AWS, and the ARN is as unique.
-    let is_root = principal.arn.ends_with(":root");
-    let user = if is_root { account } else { &principal.arn };
-    let [arn, user, account] = [&principal.arn, user, account].map(escaped);
+    let [arn, user, account] = [&principal.arn, principal.user_id(), account].map(escaped);
     format!(
         "<GetCallerIdentityResponse xmlns=\"{NAMESPACE}\"><GetCallerIdentityResult><Arn>{arn}</Arn><UserId>{user}</UserId>\
          <Account>{account}</Account></GetCallerIdentityResult><ResponseMetadata><RequestId>{request_id}</RequestId>\

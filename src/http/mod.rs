@@ -3,14 +3,17 @@
 //! [`Edge::route`] takes a request that a host has received. It answers it (health, preflight, refusals), or says which operation
 //! to run on which request tree. [`Exchange`] then makes the response of the result. Nothing here opens a socket, reads a clock
 //! or runs an operation. Requests and responses are flat trees: `{method, path, headers: {name: value}, body}` and `{status,
-//! headers, body}`.
+//! headers, body}`. A host can add the client's address as `sourceIp`, and ask for an access check instead (`check`).
 
+mod check;
 mod identity;
 mod response;
 
+pub use check::Check;
+
 use crate::checksum::crc32;
 use crate::error::Error;
-use crate::request::policy::Principal;
+use crate::request::policy::{Environment, Principal};
 use crate::request::wire::{BODY_BYTES_MAX, read_body, write_body, write_error};
 use crate::request::{Operation, Service};
 use crate::sigv4::{self, Credentials, Signed};
@@ -90,6 +93,8 @@ pub enum Routed {
     Answer(Vec<u8>),
     /// An operation is to be run.
     Call(Call),
+    /// The policies are to decide on a request that the host serves itself.
+    Check(Box<Check>),
 }
 
 /// An operation that a request asks for.
@@ -105,6 +110,8 @@ pub struct Call {
     pub account: String,
     /// Whom the request was proven to be from: the account's root, unless the key belongs to somebody else.
     pub principal: Option<Principal>,
+    /// When and from where it was received.
+    pub environment: Environment,
     /// Makes the response.
     pub exchange: Exchange,
 }
@@ -129,6 +136,8 @@ struct Request<'a> {
     headers: Map<'a>,
     body: &'a [u8],
     is_summed_by_host: bool,
+    source_ip: Option<&'a str>,
+    check: Option<Map<'a>>,
 }
 
 impl<'a> Request<'a> {
@@ -150,6 +159,12 @@ impl<'a> Request<'a> {
                 Some(_) => return Err(Malformed),
             },
             is_summed_by_host: members.get(b"isSummedByHost").is_some(),
+            source_ip: members.get(b"sourceIp").and_then(as_text),
+            check: match members.get(b"check").map(|check| check.view()) {
+                None => None,
+                Some(Ok(View::M(check))) => Some(check),
+                Some(_) => return Err(Malformed),
+            },
         })
     }
 
@@ -199,16 +214,28 @@ impl Edge {
     /// [`Malformed`] for a tree that is no request.
     pub fn route(&self, tree: &[u8], now: impl Into<Now>, draw: &mut dyn FnMut() -> u64) -> Result<Routed, Malformed> {
         let request = Request::read(tree)?;
+        let now = now.into();
         let content_type = media_type(request.header("content-type"));
         let exchange = Exchange {
-            request_id: request_id(draw),
+            // A check is no request of a client, and must not change the ids that a seed gives.
+            request_id: match request.check {
+                Some(_) => String::new(),
+                None => request_id(draw),
+            },
             content_type: content_type.unwrap_or(JSON_1_0),
             is_cross_origin: request.header("origin").is_some(),
             is_silent: false,
             is_summed_by_host: request.is_summed_by_host,
         };
+        if let Some(check) = request.check {
+            return Ok(match self.check(&request, check, now, &exchange) {
+                Ok(Some(check)) => Routed::Check(Box::new(check)),
+                Ok(None) => Routed::Answer(exchange.empty()),
+                Err(error) => Routed::Answer(exchange.fail(&error)),
+            });
+        }
         Ok(match request.method {
-            "POST" if content_type.is_some() => match self.call(&request, now.into()) {
+            "POST" if content_type.is_some() => match self.call(&request, now) {
                 Ok((operation, tree)) => {
                     let (region, account, principal) = self.place(&request);
                     let exchange = Exchange {
@@ -221,12 +248,13 @@ impl Edge {
                         region,
                         account,
                         principal,
+                        environment: self.environment(&request, now),
                         exchange,
                     })
                 }
                 Err(error) => Routed::Answer(exchange.fail(&error)),
             },
-            "POST" if identity::is_asked(&request) => Routed::Answer(self.identify(&request, now.into(), &exchange)),
+            "POST" if identity::is_asked(&request) => Routed::Answer(self.identify(&request, now, &exchange)),
             "GET" | "HEAD" if request.path == "/" => Routed::Answer(exchange.health(&self.region, request.method)),
             "OPTIONS" if exchange.is_cross_origin => Routed::Answer(exchange.preflight(&request)),
             _ => Routed::Answer(exchange.unknown()),
@@ -236,14 +264,36 @@ impl Edge {
     /// Where a request is at home, by its credential scope.
     fn place(&self, request: &Request<'_>) -> (String, String, Option<Principal>) {
         let scope = request.header("authorization").and_then(sigv4::scope);
-        let region = scope.map(|scope| scope.region).filter(|region| !region.is_empty());
-        let of_key = scope.and_then(|scope| scope.account());
+        self.place_of(scope.map(|scope| (scope.access_key, scope.region)))
+    }
+
+    /// The same by an access key and the region that it is used for, which may be empty.
+    fn place_of(&self, key_and_region: Option<(&str, &str)>) -> (String, String, Option<Principal>) {
+        let (access_key, region) = key_and_region.unzip();
+        let region = region.filter(|region| !region.is_empty());
+        let of_key = access_key.and_then(sigv4::account_of);
         let account = self.account.as_deref().or(of_key).unwrap_or(DEFAULT_ACCOUNT);
         let principal = self.credentials.as_ref().map(|credentials| {
-            let arn = scope.and_then(|scope| credentials.principal(scope.access_key));
+            let arn = access_key.and_then(|access_key| credentials.principal(access_key));
             arn.map_or_else(|| Principal::root(account), |arn| Principal { arn: arn.to_owned() })
         });
         (region.unwrap_or(&self.region).to_owned(), account.to_owned(), principal)
+    }
+
+    fn environment(&self, request: &Request<'_>, now: Now) -> Environment {
+        // Without keys, no policy is evaluated.
+        let header = |name| {
+            self.credentials
+                .as_ref()
+                .and_then(|_| request.header(name))
+                .map(str::to_owned)
+        };
+        Environment {
+            time_ms: now.region_ms,
+            source_ip: request.source_ip.map(str::to_owned),
+            user_agent: header("user-agent"),
+            referer: header("referer"),
+        }
     }
 
     /// The operation that a request asks for, and its request tree.
@@ -315,7 +365,7 @@ impl Exchange {
     /// The response tree of an operation's response tree.
     pub fn succeed(&self, tree: &[u8]) -> Vec<u8> {
         if self.is_silent {
-            return self.respond(200, self.content_type, &[]);
+            return self.empty();
         }
         let mut body = Vec::with_capacity(tree.len() * 2);
         match write_body(tree, &mut body) {
@@ -330,6 +380,10 @@ impl Exchange {
     /// The response tree of a refusal or failure.
     pub fn fail(&self, error: &Error) -> Vec<u8> {
         self.respond(error.http_status(), self.content_type, &write_error(error))
+    }
+
+    fn empty(&self) -> Vec<u8> {
+        self.respond(200, self.content_type, &[])
     }
 
     fn health(&self, region: &str, method: &str) -> Vec<u8> {

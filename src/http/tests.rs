@@ -65,7 +65,7 @@ fn response(tree: &[u8]) -> (String, Vec<(String, String)>, String) {
 fn answer(edge: &Edge, tree: &[u8]) -> (String, Vec<(String, String)>, String) {
     match route(edge, tree) {
         Routed::Answer(tree) => response(&tree),
-        Routed::Call(call) => panic!("not answered: {call:?}"),
+        other => panic!("not answered: {other:?}"),
     }
 }
 
@@ -86,6 +86,7 @@ fn call(tree: &[u8]) -> Call {
     match route(&edge(), tree) {
         Routed::Call(call) => call,
         Routed::Answer(tree) => panic!("answered: {:?}", response(&tree)),
+        Routed::Check(check) => panic!("a check: {check:?}"),
     }
 }
 

@@ -7,6 +7,7 @@
 
 use super::memory::{self, Memory};
 use super::options::EngineOptions;
+use super::policy;
 use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
 use crate::error::{Error, Unavailable};
 use crate::http::{Edge, Exchange, Now, Routed};
@@ -148,6 +149,9 @@ impl Engine {
     pub fn call(&mut self, operation: usize, length: usize, now_ms: f64) -> u32 {
         let now = Time::from_ms(now_ms);
         let answer = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
+            (Some(operation), Some(tree)) if policy::is_attached_by(operation) => {
+                policy::call(&mut self.region, now, None, operation, tree)
+            }
             (Some(operation), Some(tree)) => self.region.call(now, operation, tree),
             (None, _) | (_, None) => Answer::Failed(Error::UnknownOperationException),
         };
@@ -167,12 +171,14 @@ impl Engine {
         let request_ids = &mut self.request_ids;
         let status = match self.edge.route(tree, clocks, &mut || request_ids.bits()) {
             Ok(Routed::Answer(response)) => self.load_response(response),
+            Ok(Routed::Check(check)) => self.load_response(check.decide(self.region.catalog())),
             Ok(Routed::Call(call)) => {
                 let caller = Caller {
                     origin: Origin::new(&call.region, &call.account),
                     principal: call.principal,
+                    environment: call.environment,
                 };
-                match self.region.call_as(now, Some(&caller), call.operation, &call.tree) {
+                match policy::call(&mut self.region, now, Some(&caller), call.operation, &call.tree) {
                     Answer::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
                     Answer::Failed(error) => self.load_response(call.exchange.fail(&error)),
                     Answer::Pending(ticket) => {

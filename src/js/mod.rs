@@ -8,6 +8,7 @@ pub mod journal;
 mod memory;
 mod metrics;
 mod options;
+mod policy;
 mod regions;
 pub mod shaken;
 pub mod snapshot;

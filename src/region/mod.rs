@@ -32,9 +32,9 @@ use crate::error::{Error, Unavailable};
 use crate::expression::ExpressionCache;
 use crate::ordered::OrderedMap;
 use crate::replica::HEARTBEAT;
-use crate::request::authorize::{Question, authorize};
+use crate::request::authorize::{self, authorize};
 use crate::request::plan::{KnownPlans, Plan, Work};
-use crate::request::policy::Principal;
+use crate::request::policy::{Environment, Principal};
 use crate::request::respond::{Reply, respond};
 use crate::request::{Context, Operation, dispatch};
 use crate::store::snapshot::RegionImage;
@@ -103,6 +103,8 @@ pub struct Caller {
     pub origin: Origin,
     /// Who it has proven to be; where nobody proves anything, nobody is refused anything.
     pub principal: Option<Principal>,
+    /// When and from where its request was received.
+    pub environment: Environment,
 }
 
 /// What came of a call so far.
@@ -385,14 +387,17 @@ impl Region {
             }
             None => planned_anew(&mut known, operation, tree, context)?,
         };
-        if let Some(principal) = caller.and_then(|caller| caller.principal.as_ref()) {
-            let question = Question {
+        if let Some(caller) = caller
+            && let Some(principal) = &caller.principal
+        {
+            let request = authorize::Request {
                 principal,
+                environment: &caller.environment,
                 origin,
                 operation,
                 tree,
             };
-            authorize(&question, &plan, catalog)?;
+            authorize(&request, &plan, catalog)?;
         }
         self.check_unitable(&plan)?;
         Ok(plan)

@@ -1,5 +1,7 @@
 //! Dates of signatures: `YYYYMMDD'T'HHMMSS'Z'` and seconds since the epoch, both ways.
 
+use crate::time::days_since_epoch;
+
 const SECONDS_A_DAY: i64 = 86_400;
 
 /// Seconds since the epoch of a date in ISO 8601's basic format, or `None` if it is none.
@@ -19,7 +21,8 @@ pub fn parse(text: &str) -> Option<i64> {
     let (hour, minute, second) = (number(9..11)?, number(11..13)?, number(13..15)?);
     let is_date = (1..=12).contains(&month) && (1..=31).contains(&day);
     let is_time = hour < 24 && minute < 60 && second <= 60;
-    (is_date && is_time).then(|| days_before(year, month, day) * SECONDS_A_DAY + hour * 3600 + minute * 60 + second)
+    (is_date && is_time)
+        .then(|| days_since_epoch(year, month, day) * SECONDS_A_DAY + hour * 3600 + minute * 60 + second)
 }
 
 /// A date in ISO 8601's basic format.
@@ -30,18 +33,7 @@ pub fn format(epoch_seconds: i64) -> String {
     format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
 }
 
-/// Days from 1970-01-01 to a date of the Gregorian calendar. Years are counted from March, so that the leap day is a year's
-/// last, in eras of 400 years, which have 146,097 days each.
-fn days_before(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
-/// The inverse of [`days_before`].
+/// The inverse of [`days_since_epoch`].
 fn date_of(days: i64) -> (i64, i64, i64) {
     let days = days + 719_468;
     let era = days.div_euclid(146_097);

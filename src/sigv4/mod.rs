@@ -10,7 +10,7 @@ use crate::error::access::{AccessFault, MissingPart, ScopeFault};
 use crate::ordered::OrderedMap;
 use crate::sort;
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest, Sha256};
 
@@ -45,6 +45,20 @@ impl Credentials {
     /// The ARN of whom a key belongs to, if that was said.
     pub fn principal(&self, access_key: &str) -> Option<&str> {
         self.0.get(access_key)?.principal.as_deref()
+    }
+
+    /// The access key of an HTTP Basic `Authorization` header, if the password is its secret.
+    pub fn verify_basic(&self, header: &str) -> Option<&str> {
+        let (_, encoded) = header
+            .split_once(' ')
+            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("Basic"))?;
+        let decoded = STANDARD_NO_PAD.decode(encoded.trim().trim_end_matches('=')).ok()?;
+        let (name, password) = std::str::from_utf8(&decoded).ok()?.split_once(':')?;
+        let (access_key, secret) = self.0.iter().find(|(access_key, _)| *access_key == name)?;
+        // Comparing two MACs takes the same time wherever the secrets differ.
+        let given = keyed(b"", password.as_bytes()).ok()?.finalize().into_bytes();
+        let is_secret = keyed(b"", secret.key.as_bytes()).ok()?.verify_slice(&given).is_ok();
+        is_secret.then_some(access_key.as_str())
     }
 }
 
@@ -108,12 +122,12 @@ impl<'a> Scope<'a> {
         };
         parts.next().is_none().then_some(scope)
     }
+}
 
-    /// The account of the access key: emulators' clients use an account id for one; any other key belongs to no account.
-    pub fn account(&self) -> Option<&'a str> {
-        let is_account = self.access_key.len() == 12 && self.access_key.bytes().all(|byte| byte.is_ascii_digit());
-        is_account.then_some(self.access_key)
-    }
+/// The account of an access key: emulators' clients use an account id for one; any other key belongs to no account.
+pub fn account_of(access_key: &str) -> Option<&str> {
+    let is_account = access_key.len() == 12 && access_key.bytes().all(|byte| byte.is_ascii_digit());
+    is_account.then_some(access_key)
 }
 
 /// The parameters of an `Authorization` header.

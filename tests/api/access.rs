@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use snowglobe::error::Error;
 use snowglobe::region::{Answer, Caller, Region, RegionOptions};
-use snowglobe::request::policy::Principal;
+use snowglobe::request::policy::{Environment, Principal};
 use snowglobe::request::{Operation, wire};
 use snowglobe::table::Origin;
 use snowglobe::time::Time;
@@ -37,12 +37,20 @@ impl Guarded {
     }
 
     fn call(&mut self, who: &str, operation: Operation, body: Value) -> Result<(), Error> {
+        self.call_in("us-east-1", who, operation, body)
+    }
+
+    fn call_in(&mut self, region: &str, who: &str, operation: Operation, body: Value) -> Result<(), Error> {
+        let now = Time::from_ms(1_893_456_000_000.0);
         let caller = Caller {
-            origin: Origin::new("us-east-1", "123456789012"),
+            origin: Origin::new(region, "123456789012"),
             principal: Some(Principal { arn: who.to_owned() }),
+            environment: Environment {
+                time_ms: now.whole_ms(),
+                ..Environment::default()
+            },
         };
         let tree = wire::read_body(operation, body.to_string().as_bytes())?;
-        let now = Time::from_ms(1_893_456_000_000.0);
         match self.0.call_as(now, Some(&caller), operation, &tree) {
             Answer::Done(_) => Ok(()),
             Answer::Failed(error) => Err(error),
@@ -201,4 +209,234 @@ fn whoever_would_lock_themselves_out_has_to_say_so() {
     guarded.ok(ROOT, PutResourcePolicy, put.clone());
     guarded.denied(ROOT, PutResourcePolicy, put);
     guarded.ok(ROOT, DeleteResourcePolicy, json!({"ResourceArn": ARN}));
+}
+
+/// A table whose policy denies everybody everything under a condition.
+fn denying_if(condition: Value) -> Guarded {
+    let mut guarded = Guarded::new();
+    let policy =
+        json!({"Version": "2012-10-17", "Statement": statement("Deny", json!("*"), json!("dynamodb:*"), condition)});
+    let put = json!({"ResourceArn": ARN, "Policy": policy.to_string(), "ConfirmRemoveSelfResourceAccess": true});
+    guarded.ok(ROOT, PutResourcePolicy, put);
+    guarded
+}
+
+/// A statement by itself, in a batch and in a transaction.
+fn in_every_form(text: &str) -> [(Operation, Value); 3] {
+    let one = json!({"Statement": text});
+    [
+        (ExecuteStatement, one.clone()),
+        (BatchExecuteStatement, json!({"Statements": [one]})),
+        (ExecuteTransaction, json!({"TransactStatements": [one]})),
+    ]
+}
+
+impl Guarded {
+    /// Other errors count as allowed: a condition can fail only after authorization.
+    fn allows(&mut self, who: &str, operation: Operation, body: Value) -> bool {
+        match self.call(who, operation, body) {
+            Err(Error::AccessDeniedException(_)) => false,
+            Err(error @ Error::ValidationException(_)) => panic!("{operation:?}: {error:?}"),
+            Ok(()) | Err(_) => true,
+        }
+    }
+}
+
+#[test]
+fn a_statement_has_the_leading_keys_of_its_where_clause() {
+    let own = json!({"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["${aws:username}", "7"]},
+        "Null": {"dynamodb:LeadingKeys": "false"}});
+    let mut guarded = Guarded::under(json!([statement(
+        "Allow",
+        json!({"AWS": BOB}),
+        json!("dynamodb:*"),
+        own
+    )]));
+    for text in [
+        "SELECT * FROM films WHERE pk = 'KEY'",
+        "INSERT INTO films VALUE {'pk': 'KEY'}",
+        "UPDATE films SET n = 1 WHERE pk = 'KEY'",
+        "DELETE FROM films WHERE pk = 'KEY'",
+    ] {
+        for (key, is_allowed) in [("bob", true), ("alice", false)] {
+            for (operation, body) in in_every_form(&text.replace("KEY", key)) {
+                assert_eq!(
+                    guarded.allows(BOB, operation, body),
+                    is_allowed,
+                    "{operation:?} {text} {key}"
+                );
+            }
+        }
+    }
+    for (from, is_allowed) in [
+        ("films WHERE pk IN ['bob', '7']", true),
+        ("films WHERE pk IN ['bob', 'alice']", false),
+        ("films WHERE pk = 'bob' OR pk = 'alice'", false),
+        ("films WHERE pk = 'bob' OR n = 1", false),
+        ("films WHERE pk = 'alice' AND n = 1", false),
+        ("films WHERE pk > 'bob'", false),
+        ("films", false),
+        (r#""films"."by-g" WHERE g = 7.0"#, true),
+        (r#""films"."by-g" WHERE g = 8"#, false),
+        (r#""films"."by-g" WHERE g IN [7, 8]"#, false),
+        (r#""films"."by-g" WHERE pk = 'bob'"#, false),
+    ] {
+        let body = json!({"Statement": format!("SELECT * FROM {from}")});
+        assert_eq!(guarded.allows(BOB, ExecuteStatement, body), is_allowed, "{from}");
+    }
+    let by_parameter = |key: &str| json!({"Statement": "SELECT * FROM films WHERE pk = ?", "Parameters": [{"S": key}]});
+    guarded.ok(BOB, ExecuteStatement, by_parameter("bob"));
+    guarded.denied(BOB, ExecuteStatement, by_parameter("alice"));
+    // A statement that fails by itself must not shift the others.
+    let batch = json!({"Statements": [{"Statement": "SELECT * FROM absent WHERE pk = 'bob'"}, by_parameter("alice")]});
+    guarded.denied(BOB, BatchExecuteStatement, batch);
+}
+
+#[test]
+fn a_select_without_a_partition_key_is_a_full_table_scan() {
+    let mut guarded = denying_if(json!({"Bool": {"dynamodb:FullTableScan": "true"}}));
+    for (from, is_scan) in [
+        ("films", true),
+        ("films WHERE g = 7", true),
+        ("films WHERE pk = 'a' OR g = 7", true),
+        (r#""films"."by-g""#, true),
+        ("films WHERE pk = 'a'", false),
+        ("films WHERE pk IN ['a', 'b']", false),
+        (r#""films"."by-g" WHERE g = 7"#, false),
+    ] {
+        let body = json!({"Statement": format!("SELECT * FROM {from}")});
+        assert_eq!(guarded.allows(ALICE, ExecuteStatement, body), !is_scan, "{from}");
+    }
+}
+
+#[test]
+fn a_statement_has_the_attributes_that_it_names() {
+    let mut guarded = denying_if(json!({"ForAnyValue:StringEquals": {"dynamodb:Attributes": "secret"}}));
+    for text in [
+        "SELECT NAME.part FROM films WHERE pk = 'a'",
+        "INSERT INTO films VALUE {'pk': 'a', 'NAME': 1}",
+        "UPDATE films SET NAME = 1 WHERE pk = 'a'",
+        "UPDATE films SET copy = NAME WHERE pk = 'b'",
+        "UPDATE films REMOVE NAME WHERE pk = 'a'",
+        "DELETE FROM films WHERE pk = 'a' AND NAME = 1",
+    ] {
+        for (name, is_allowed) in [("title", true), ("secret", false)] {
+            for (operation, body) in in_every_form(&text.replace("NAME", name)) {
+                assert_eq!(
+                    guarded.allows(ALICE, operation, body),
+                    is_allowed,
+                    "{operation:?} {text} {name}"
+                );
+            }
+        }
+    }
+    guarded.denied(
+        ALICE,
+        ExecuteStatement,
+        json!({"Statement": "SELECT pk FROM films WHERE secret = 1"}),
+    );
+    let get = json!({"Keys": [{"pk": {"S": "a"}}], "ProjectionExpression": "title, secret.inner"});
+    guarded.denied(ALICE, BatchGetItem, json!({"RequestItems": {ARN: get}}));
+    let item = json!({"pk": {"S": "a"}, "secret": {"N": "1"}});
+    guarded.denied(
+        ALICE,
+        BatchWriteItem,
+        json!({"RequestItems": {"films": [{"PutRequest": {"Item": item}}]}}),
+    );
+    guarded.denied(
+        ALICE,
+        TransactWriteItems,
+        json!({"TransactItems": [{"Put": {"TableName": "films", "Item": item}}]}),
+    );
+}
+
+#[test]
+fn an_omitted_parameter_has_its_default_value() {
+    let mut guarded = denying_if(json!({"StringEquals": {"dynamodb:Select": "ALL_ATTRIBUTES"}}));
+    guarded.denied(ALICE, GetItem, key("a"));
+    guarded.denied(ALICE, Scan, json!({"TableName": "films"}));
+    guarded.denied(ALICE, TransactGetItems, json!({"TransactItems": [{"Get": key("a")}]}));
+    guarded.denied(
+        ALICE,
+        BatchGetItem,
+        json!({"RequestItems": {"films": {"Keys": [{"pk": {"S": "a"}}]}}}),
+    );
+    guarded.ok(ALICE, Scan, json!({"TableName": "films", "ProjectionExpression": "pk"}));
+    guarded.ok(ALICE, Scan, json!({"TableName": "films", "IndexName": "by-g"}));
+    for (columns, is_allowed) in [("*", false), ("pk", true)] {
+        for (operation, body) in in_every_form(&format!("SELECT {columns} FROM films WHERE pk = 'a'")) {
+            assert_eq!(
+                guarded.allows(ALICE, operation, body),
+                is_allowed,
+                "{operation:?} {columns}"
+            );
+        }
+    }
+    let defaults =
+        json!({"StringEquals": {"dynamodb:ReturnValues": "NONE", "dynamodb:ReturnConsumedCapacity": "NONE"}});
+    denying_if(defaults).denied(ALICE, DeleteItem, key("a"));
+}
+
+#[test]
+fn every_way_to_return_an_item_counts_as_return_values() {
+    let mut guarded = denying_if(json!({"StringLike": {"dynamodb:ReturnValues": "ALL_*"}}));
+    let update = |returning: &str| json!({"Statement": format!("UPDATE films SET n = 1 WHERE pk = 'a' RETURNING {returning} *")});
+    guarded.denied(ALICE, ExecuteStatement, update("ALL NEW"));
+    assert!(guarded.allows(ALICE, ExecuteStatement, update("MODIFIED NEW")));
+    let mut delete = key("a");
+    guarded.ok(ALICE, DeleteItem, delete.clone());
+    delete["ConditionExpression"] = "attribute_not_exists(pk)".into();
+    delete["ReturnValuesOnConditionCheckFailure"] = "ALL_OLD".into();
+    guarded.denied(ALICE, DeleteItem, delete.clone());
+    guarded.denied(
+        ALICE,
+        TransactWriteItems,
+        json!({"TransactItems": [{"ConditionCheck": delete}]}),
+    );
+}
+
+#[test]
+fn conditions_see_tags_and_time() {
+    let tag = |value: &str| json!({"ResourceArn": ARN, "Tags": [{"Key": "stage", "Value": value}]});
+    let mut guarded = denying_if(json!({"StringEquals": {"aws:ResourceTag/stage": "live"}}));
+    guarded.ok(ALICE, GetItem, key("a"));
+    guarded.ok(ALICE, TagResource, tag("live"));
+    guarded.denied(ALICE, GetItem, key("a"));
+    guarded.denied(ALICE, Scan, json!({"TableName": "films", "IndexName": "by-g"}));
+
+    let mut guarded = denying_if(json!({"StringEquals": {"aws:RequestTag/stage": "live"}}));
+    guarded.ok(ALICE, TagResource, tag("test"));
+    guarded.denied(ALICE, TagResource, tag("live"));
+
+    let mut guarded = denying_if(json!({"ForAnyValue:StringEquals": {"aws:TagKeys": "stage"}}));
+    guarded.denied(ALICE, TagResource, tag("test"));
+    guarded.denied(ALICE, UntagResource, json!({"ResourceArn": ARN, "TagKeys": ["stage"]}));
+    guarded.ok(ALICE, UntagResource, json!({"ResourceArn": ARN, "TagKeys": ["owner"]}));
+
+    let after = |time: &str| denying_if(json!({"DateGreaterThan": {"aws:CurrentTime": time}}));
+    after("2020-01-01T00:00:00Z").denied(ALICE, GetItem, key("a"));
+    after("2040-01-01T00:00:00Z").ok(ALICE, GetItem, key("a"));
+}
+
+#[test]
+fn a_signature_for_another_region_does_not_evade_a_deny() {
+    let mut guarded = denying_if(Value::Null);
+    let result = guarded.call_in("eu-west-1", ALICE, GetItem, key("a"));
+    assert!(matches!(result, Err(Error::AccessDeniedException(_))), "{result:?}");
+}
+
+#[test]
+fn another_account_cannot_change_a_policy() {
+    let all = json!([statement(
+        "Allow",
+        json!({"AWS": BOB}),
+        json!("dynamodb:*"),
+        Value::Null
+    )]);
+    let put = json!({"ResourceArn": ARN, "Policy": json!({"Statement": all}).to_string()});
+    Guarded::new().denied(BOB, PutResourcePolicy, put.clone());
+    let mut guarded = Guarded::under(all);
+    guarded.ok(BOB, DescribeTable, json!({"TableName": ARN}));
+    guarded.denied(BOB, PutResourcePolicy, put);
+    guarded.denied(BOB, DeleteResourcePolicy, json!({"ResourceArn": ARN}));
 }

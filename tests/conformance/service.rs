@@ -76,6 +76,7 @@ impl Service {
             .expect("a well-formed request tree");
         let tree = match routed {
             Routed::Answer(tree) => tree,
+            Routed::Check(check) => check.decide(self.region.catalog()),
             Routed::Call(call) => match self.region.call(self.now, call.operation, &call.tree) {
                 Answer::Done(tree) => call.exchange.succeed(&tree),
                 Answer::Failed(error) => call.exchange.fail(&error),

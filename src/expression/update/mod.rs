@@ -88,6 +88,15 @@ impl Update {
         targets.map(|path| self.0.bindings.top_level_name(path))
     }
 
+    /// Top-level attributes that the update reads or changes, in no particular order.
+    pub fn top_level_names(&self) -> impl Iterator<Item = &str> {
+        let read = self.0.ast.arena.operands.iter().filter_map(|operand| match operand {
+            Operand::Path(path) => Some(self.0.bindings.top_level_name(path)),
+            Operand::Value(_) | Operand::Call(..) | Operand::Sum(..) => None,
+        });
+        self.touched().chain(read)
+    }
+
     /// Top-level attributes that the update sets to values as the caller gave them, clause by clause.
     pub fn given(&self) -> impl Iterator<Item = (&str, ValueRef<'_>)> {
         let bound = &self.0;

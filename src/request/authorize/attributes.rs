@@ -1,11 +1,15 @@
-//! The attributes that a request names: `dynamodb:Attributes`.
+//! The attributes that an action names: `dynamodb:Attributes`.
 //!
-//! Top-level names of items, keys, legacy conditions and expressions. A nested path counts by its first name.
+//! These are the top-level names in items, keys, legacy parameters, expressions and statements. A nested path counts by its first name.
 
+use super::parameters::{string, strings};
+use super::targets::{member, structure, structures};
+use crate::expression::{Condition, Paths};
 use crate::ordered::OrderedSet;
-use crate::value::flat::{Map, View};
+use crate::partiql::{Statement, Where};
+use crate::value::flat::Map;
 
-/// Members that are maps from attribute names, or hold such maps.
+/// Members that are maps with attribute names as keys.
 const MAPS: &[&str] = &[
     "Item",
     "Key",
@@ -21,124 +25,73 @@ const EXPRESSIONS: &[&str] = &[
     "ConditionExpression",
     "FilterExpression",
     "KeyConditionExpression",
+    "SearchConditionExpression",
 ];
-/// What looks like a name in an expression and is none.
-const WORDS: &[&str] = &[
-    "and",
-    "or",
-    "not",
-    "between",
-    "in",
-    "set",
-    "remove",
-    "add",
-    "delete",
-    "attribute_exists",
-    "attribute_not_exists",
-    "attribute_type",
-    "begins_with",
-    "contains",
-    "size",
-    "if_not_exists",
-    "list_append",
-];
+const KEYWORDS: &[&str] = &["and", "or", "not", "between", "in", "set", "remove", "add", "delete"];
 
-/// The names, each once.
-pub(super) fn of(tree: &[u8]) -> Vec<String> {
+/// The distinct names in the parameters of a native operation.
+pub(super) fn of_members(all: &[Map<'_>]) -> Vec<String> {
     let mut names = OrderedSet::new();
-    if let Ok(members) = Map::read(tree) {
-        collect(members, &mut names);
-        let inside = |name: &[u8]| members.get(name).and_then(|value| value.view().ok());
-        if let Some(View::M(tables)) = inside(b"RequestItems") {
-            tables
-                .iter()
-                .for_each(|(_, value)| batch(value.view().ok(), &mut names));
+    for &members in all {
+        let maps = MAPS.iter().filter_map(|name| structure(member(members, name)));
+        for map in maps.chain(structures(member(members, "Keys"))) {
+            names.extend(names_of(map).map(str::to_owned));
         }
-        batch(inside(b"TransactItems"), &mut names);
+        names.extend(strings(member(members, "AttributesToGet")));
+        let placeholders = structure(member(members, "ExpressionAttributeNames"));
+        for expression in EXPRESSIONS.iter().filter_map(|name| string(member(members, name))) {
+            let resolved = path_heads(expression).filter_map(|word| match word.starts_with('#') {
+                true => string(member(placeholders?, word)),
+                false => Some(word),
+            });
+            names.extend(resolved.map(str::to_owned));
+        }
     }
     names.into_iter().collect()
 }
 
-fn text(bytes: &[u8]) -> Option<String> {
-    std::str::from_utf8(bytes).ok().map(str::to_owned)
+/// The distinct names in a PartiQL statement.
+pub(super) fn of_statement(statement: &Statement) -> Vec<String> {
+    fn filtered(filter: &Where) -> impl Iterator<Item = &str> {
+        filter.condition().into_iter().flat_map(Condition::top_level_names)
+    }
+    let mut names = OrderedSet::new();
+    match statement {
+        Statement::Select(select) | Statement::Exists(select) => {
+            names.extend(select.paths.iter().flat_map(Paths::top_level_names));
+            names.extend(select.order.iter().map(|order| order.attribute.as_str()));
+            names.extend(filtered(&select.filter));
+        }
+        Statement::Insert(insert) => names.extend(names_of(insert.item.item.attributes())),
+        Statement::Update(update) => names.extend(update.update.top_level_names().chain(filtered(&update.filter))),
+        Statement::Delete(delete) => names.extend(filtered(&delete.filter)),
+        Statement::Faulty(..) => {}
+    }
+    names.into_iter().map(str::to_owned).collect()
 }
 
-/// One table's part of a batch (requests of a write, or keys and what to show of a get), or the actions of a transaction.
-fn batch(part: Option<View<'_>>, names: &mut OrderedSet<String>) {
-    match part {
-        Some(View::M(block)) => {
-            collect(block, names);
-            if let Some(Ok(View::L(keys))) = block.get(b"Keys").map(|keys| keys.view()) {
-                for key in keys.iter() {
-                    if let Ok(View::M(key)) = key.view() {
-                        names.extend(key.iter().filter_map(|(name, _)| text(name)));
-                    }
-                }
-            }
-        }
-        Some(View::L(requests)) => {
-            for request in requests.iter() {
-                let Ok(View::M(request)) = request.view() else { continue };
-                for (_, write) in request.iter() {
-                    if let Ok(View::M(write)) = write.view() {
-                        collect(write, names);
-                    }
-                }
-            }
-        }
-        Some(_) | None => {}
-    }
+fn names_of(map: Map<'_>) -> impl Iterator<Item = &str> {
+    map.iter().filter_map(|(name, _)| std::str::from_utf8(name).ok())
 }
 
-fn collect(members: Map<'_>, names: &mut OrderedSet<String>) {
-    for name in MAPS {
-        if let Some(Ok(View::M(map))) = members.get(name.as_bytes()).map(|value| value.view()) {
-            names.extend(map.iter().filter_map(|(name, _)| text(name)));
-        }
-    }
-    if let Some(Ok(View::L(listed))) = members.get(b"AttributesToGet").map(|value| value.view()) {
-        for name in listed.iter() {
-            if let Ok(View::S(name)) = name.view() {
-                names.extend(text(name));
-            }
-        }
-    }
-    let placeholders = match members.get(b"ExpressionAttributeNames").map(|value| value.view()) {
-        Some(Ok(View::M(placeholders))) => Some(placeholders),
-        Some(_) | None => None,
-    };
-    for expression in EXPRESSIONS {
-        if let Some(Ok(View::S(expression))) = members.get(expression.as_bytes()).map(|value| value.view())
-            && let Ok(expression) = std::str::from_utf8(expression)
-        {
-            expressed(expression, placeholders, names);
-        }
-    }
-}
-
-fn expressed(expression: &str, placeholders: Option<Map<'_>>, names: &mut OrderedSet<String>) {
-    let is_inner = |character: char| character.is_alphanumeric() || matches!(character, '_' | '#' | ':');
-    let mut behind_point = false;
-    for token in expression.split_inclusive(|character| !is_inner(character)) {
-        let word = token.trim_end_matches(|character| !is_inner(character));
-        let nested = behind_point;
-        behind_point = token.ends_with('.');
+/// The first name or placeholder of each path in a valid expression.
+fn path_heads(expression: &str) -> impl Iterator<Item = &str> {
+    let is_in_word = |character: char| character.is_alphanumeric() || matches!(character, '_' | '#' | ':');
+    let mut end = 0;
+    let words = std::iter::from_fn(move || {
+        let start = end + expression.get(end..)?.find(is_in_word)?;
+        let (before, rest) = expression.split_at_checked(start)?;
+        let (word, after) = rest.split_at(rest.find(|character| !is_in_word(character)).unwrap_or(rest.len()));
+        end = start + word.len();
+        Some((before, word, after))
+    });
+    words.filter_map(|(before, word, after)| {
         let is_name = word.starts_with(|first: char| first.is_alphabetic() || first == '#');
-        if nested || !is_name || WORDS.contains(&word.to_ascii_lowercase().as_str()) {
-            continue;
-        }
-        let resolved = match word.strip_prefix('#') {
-            None => Some(word.to_owned()),
-            Some(_) => match placeholders
-                .and_then(|map| map.get(word.as_bytes()))
-                .map(|value| value.view())
-            {
-                Some(Ok(View::S(name))) => text(name),
-                Some(_) | None => None,
-            },
-        };
-        names.extend(resolved);
-    }
+        let is_keyword = KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(word));
+        let is_nested = before.trim_end().ends_with('.');
+        let is_function = after.trim_start().starts_with('(');
+        (is_name && !is_keyword && !is_nested && !is_function).then_some(word)
+    })
 }
 
 #[cfg(test)]
@@ -148,7 +101,7 @@ mod tests {
 
     fn names(operation: Operation, body: &str) -> String {
         let tree = wire::read_body(operation, body.as_bytes()).unwrap_or_default();
-        of(&tree).join(" ")
+        of_members(Map::read(&tree).ok().as_slice()).join(" ")
     }
 
     #[test]
@@ -176,18 +129,8 @@ mod tests {
             "k x"
         );
         assert_eq!(
-            names(
-                Operation::BatchWriteItem,
-                r#"{"RequestItems":{"t-1":[{"PutRequest":{"Item":{"a":{"S":"1"}}}},{"DeleteRequest":{"Key":{"b":{"S":"1"}}}}]}}"#
-            ),
-            "a b"
-        );
-        assert_eq!(
-            names(
-                Operation::BatchGetItem,
-                r#"{"RequestItems":{"t-1":{"Keys":[{"k":{"S":"1"}}],"ProjectionExpression":"p, q.r"}}}"#
-            ),
-            "k p q"
+            names(Operation::Scan, r#"{"ProjectionExpression":"contains, a . b"}"#),
+            "a contains"
         );
         assert_eq!(names(Operation::ListTables, "{}"), "");
     }

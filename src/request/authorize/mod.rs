@@ -1,55 +1,126 @@
-//! Whether a principal may do what it asks for: the resource policies of the tables that a plan touches.
+//! Authorization: evaluates the resource policy of everything that a plan touches.
 //!
-//! A principal of the tables' own account may do everything that no policy denies, since nothing is known here of policies that
-//! principals carry. A principal of another account may do what a table's policy allows it. Every action on every table is asked
-//! about, with the condition keys that the request has: `dynamodb:LeadingKeys`, `dynamodb:Attributes`, `dynamodb:Select`,
-//! `dynamodb:ReturnValues`, `dynamodb:ReturnConsumedCapacity`, `dynamodb:EnclosingOperation`.
+//! There are no identity policies here. A principal of the tables' own account may do everything that no resource policy denies. A
+//! principal of another account may do what one allows, if AWS supports the action across accounts. `targets` finds the actions and
+//! resources of a plan, `parameters` their condition keys.
 
 mod attributes;
-mod touched;
+mod parameters;
+mod targets;
 
-use super::plan::{Plan, Source};
-use super::policy::{Access, Decision, Policy, Principal};
+use super::plan::Plan;
+use super::policy::{Access, Decision, Environment, Parameters, Policy, Principal};
 use super::{Operation, named};
 use crate::error::Error;
 use crate::error::access::{AccessFault, Refusal};
-use crate::table::{Catalog, Origin, PolicySlot};
+use crate::table::{Catalog, Origin};
 use crate::value::flat::{Map, View};
-use touched::{Touched, touched};
+use targets::{Resource, Target, targets};
 
-/// What is asked, and by whom.
+/// A request of an authenticated caller.
 #[derive(Clone, Copy, Debug)]
-pub struct Question<'a> {
-    /// Who asks.
+pub struct Request<'a> {
+    /// The caller.
     pub principal: &'a Principal,
-    /// Where the tables are, and whose.
+    /// When and from where it was received.
+    pub environment: &'a Environment,
+    /// The region and account of the tables.
     pub origin: &'a Origin,
-    /// What is to be done.
+    /// The operation.
     pub operation: Operation,
     /// The request's members.
     pub tree: &'a [u8],
 }
 
-/// Asks the policies of everything that a plan touches.
+/// Evaluates the policies of everything that a plan touches.
 ///
 /// # Errors
 /// AccessDeniedException
-pub fn authorize(question: &Question<'_>, plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
-    let touched = touched(question, &plan.work, catalog);
-    if touched.is_empty() && !question.is_at_home() {
-        // The account as a whole, or a table that is not there: no policy allows it.
-        return Err(question.denied(
-            question.operation.name(),
-            &question.named_resource(),
-            Refusal::NotAllowed,
-        ));
+pub fn authorize(request: &Request<'_>, plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
+    let targets = targets(request, plan, catalog);
+    if targets.is_empty() && !request.is_same_account() {
+        // The account as a whole, or a table that does not exist: no policy allows it.
+        return Err(request.denied(request.operation.name(), &request.named_resource(), Refusal::NotAllowed));
     }
-    touched.iter().try_for_each(|touched| question.ask(touched))
+    let mut parsed = ParsedPolicy::default();
+    for target in &targets {
+        let policy = target.policy().map(|document| parsed.of(document)).transpose()?;
+        request.check(target, policy)?;
+    }
+    request.check_lockout(&targets)
 }
 
-impl<'a> Question<'a> {
-    fn is_at_home(&self) -> bool {
+/// The policy that was parsed last: the actions of a transaction mostly share one.
+#[derive(Default)]
+struct ParsedPolicy<'a>(Option<(&'a str, Policy)>);
+
+impl<'a> ParsedPolicy<'a> {
+    fn of(&mut self, document: &'a str) -> Result<&Policy, Error> {
+        let known = self.0.take().filter(|(known, _)| std::ptr::eq(*known, document));
+        let entry = known.or_else(|| Some((document, Policy::read(document).ok()?)));
+        // Stored policies were validated. If one cannot be read all the same, it must not grant access.
+        let (_, policy) = self.0.insert(entry.ok_or(Error::InternalServerError)?);
+        Ok(policy)
+    }
+}
+
+impl<'a> Request<'a> {
+    fn is_same_account(&self) -> bool {
         self.principal.account() == &*self.origin.account
+    }
+
+    fn member(&self, name: &str) -> Option<&'a str> {
+        named::member(self.tree, name)
+    }
+
+    fn check(&self, target: &Target<'_>, policy: Option<&Policy>) -> Result<(), Error> {
+        let refusal = match policy.map_or(Decision::Nothing, |policy| self.decide(target, policy)) {
+            Decision::Deny => Refusal::Denied,
+            Decision::Allow | Decision::Nothing if self.is_same_account() => return Ok(()),
+            Decision::Allow if is_cross_account(self.operation) && target.resource.owns_policy() => return Ok(()),
+            Decision::Allow | Decision::Nothing => Refusal::NotAllowed,
+        };
+        Err(self.denied(target.action, &target.arn(self.origin), refusal))
+    }
+
+    fn decide(&self, target: &Target<'_>, policy: &Policy) -> Decision {
+        let parameters: Parameters = parameters::of(self, target);
+        let access = Access {
+            principal: self.principal,
+            action: &qualified(target.action),
+            resource: &target.arn(self.origin),
+            resource_tags: target.tags(),
+            origin: self.origin,
+            environment: self.environment,
+            parameters: &parameters,
+        };
+        match (policy.decide(&access), target.resource) {
+            // A backup has the table's items, so a statement about the table covers it too.
+            (Decision::Allow | Decision::Nothing, Resource::Backup(_)) => policy.decide(&Access {
+                resource: &self.origin.table(&target.table.name),
+                ..access
+            }),
+            (decision, _) => decision,
+        }
+    }
+
+    /// A new policy must let its author replace it, unless the request confirms the lockout. It grants nothing before it is attached.
+    fn check_lockout(&self, targets: &[Target<'_>]) -> Result<(), Error> {
+        if self.operation != Operation::PutResourcePolicy || self.confirms_lockout() {
+            return Ok(());
+        }
+        let policy = self.member("Policy").and_then(|text| Policy::read(text).ok());
+        match (targets.first(), policy) {
+            (Some(target), Some(policy)) => self.check(target, Some(&policy)),
+            (None, _) | (_, None) => Ok(()),
+        }
+    }
+
+    fn confirms_lockout(&self) -> bool {
+        let confirmed = Map::read(self.tree)
+            .ok()
+            .and_then(|map| map.get(b"ConfirmRemoveSelfResourceAccess"));
+        matches!(confirmed.map(|value| value.view()), Some(Ok(View::Bool(true))))
     }
 
     fn denied(&self, action: &str, resource: &str, refusal: Refusal) -> Error {
@@ -59,10 +130,6 @@ impl<'a> Question<'a> {
             resource: resource.to_owned(),
             refusal,
         })
-    }
-
-    fn member(&self, name: &str) -> Option<&'a str> {
-        named::member(self.tree, name)
     }
 
     /// The resource as far as the request names one.
@@ -79,100 +146,20 @@ impl<'a> Question<'a> {
             None => "*".to_owned(),
         }
     }
+}
 
-    fn ask(&self, touched: &Touched<'_>) -> Result<(), Error> {
-        let slot = if touched.stream.is_some() {
-            &touched.table.stream_policy
-        } else {
-            &touched.table.policy
-        };
-        let resource = self.resource(touched);
-        let decision = self.decide(slot, touched, &resource);
-        match decision {
-            Decision::Deny => Err(self.denied(touched.action, &resource, Refusal::Denied)),
-            Decision::Allow => Ok(()),
-            Decision::Nothing if self.is_at_home() => Ok(()),
-            Decision::Nothing => Err(self.denied(touched.action, &resource, Refusal::NotAllowed)),
-        }
-    }
-
-    fn resource(&self, touched: &Touched<'_>) -> String {
-        let table = self.origin.table(&touched.table.name);
-        let index = match touched.source {
-            Source::Table => None,
-            Source::Local(position) => touched.table.local_indexes.get(position).map(|index| &index.name),
-            Source::Global(id) | Source::Vector(id) => {
-                let mut indexes = touched.table.fed_indexes();
-                indexes.find(|index| index.id == id).map(|index| index.name)
-            }
-        };
-        match (index, touched.stream) {
-            (Some(name), _) => self.origin.index(&touched.table.name, name),
-            (None, Some(label)) => format!("{table}/stream/{label}"),
-            (None, None) => table,
-        }
-    }
-
-    fn decide(&self, slot: &PolicySlot, touched: &Touched<'_>, resource: &str) -> Decision {
-        // A policy that is to be put is asked whether its author will still be able to replace it.
-        let given = match (self.operation, self.member("Policy")) {
-            (Operation::PutResourcePolicy, Some(given)) if !self.confirms_lockout() => Some(given),
-            _ => None,
-        };
-        let documents = slot.document.as_deref().into_iter().chain(given);
-        let mut decision = Decision::Nothing;
-        for document in documents {
-            let Ok(policy) = Policy::read(document) else { continue };
-            let action = qualified(touched.action);
-            let keys = self.keys(touched);
-            let said = policy.decide(&Access {
-                principal: self.principal,
-                action: &action,
-                resource,
-                region: &self.origin.region,
-                keys: &keys,
-            });
-            match said {
-                Decision::Deny => return Decision::Deny,
-                Decision::Allow => decision = Decision::Allow,
-                Decision::Nothing => {}
-            }
-        }
-        decision
-    }
-
-    /// The operation, where an action is a part of it.
-    fn enclosing(&self, touched: &Touched<'_>) -> Vec<String> {
-        let whole = self.operation.name();
-        if touched.action == whole {
-            Vec::new()
-        } else {
-            vec![whole.to_owned()]
-        }
-    }
-
-    fn confirms_lockout(&self) -> bool {
-        let confirmed = Map::read(self.tree)
-            .ok()
-            .and_then(|map| map.get(b"ConfirmRemoveSelfResourceAccess"));
-        matches!(confirmed.map(|value| value.view()), Some(Ok(View::Bool(true))))
-    }
-
-    /// The condition keys of DynamoDB's own; those that a request does not have are absent.
-    fn keys(&self, touched: &Touched<'_>) -> Vec<(&'static str, Vec<String>)> {
-        let named = |member: &str| self.member(member).map(str::to_owned).into_iter().collect();
-        let keys = [
-            ("dynamodb:LeadingKeys", touched.leading.clone()),
-            ("dynamodb:EnclosingOperation", self.enclosing(touched)),
-            ("dynamodb:Attributes", attributes::of(self.tree)),
-            ("dynamodb:Select", named("Select")),
-            ("dynamodb:ReturnValues", named("ReturnValues")),
-            ("dynamodb:ReturnConsumedCapacity", named("ReturnConsumedCapacity")),
-        ];
-        keys.into_iter()
-            .filter(|(_, values): &(_, Vec<String>)| !values.is_empty())
-            .collect()
-    }
+/// The operations that a policy can open to another account: those of AWS's list "DynamoDB API operations supported by resource-based
+/// policies", and the other reads and writes of items.
+fn is_cross_account(operation: Operation) -> bool {
+    use Operation::*;
+    let reads = [GetItem, BatchGetItem, TransactGetItems, Query, Scan, SearchVectors];
+    let writes = [PutItem, UpdateItem, DeleteItem, BatchWriteItem, TransactWriteItems];
+    let statements = [ExecuteStatement, BatchExecuteStatement, ExecuteTransaction];
+    let tables = [DescribeTable, UpdateTable, DeleteTable];
+    let tags = [ListTagsOfResource, TagResource, UntagResource];
+    let streams = [DescribeStream, GetShardIterator, GetRecords];
+    let groups: [&[Operation]; 6] = [&reads, &writes, &statements, &tables, &tags, &streams];
+    groups.iter().any(|group| group.contains(&operation))
 }
 
 fn qualified(action: &str) -> String {

@@ -33,7 +33,7 @@ pub(in crate::request) fn create(input: &CreateBackup<'_>, catalog: &Catalog, or
 }
 
 /// The backup that an ARN names. The region in it does not matter: AWS was seen to look at its own backups only.
-pub(super) fn named<'c>(arn: &str, catalog: &'c Catalog, origin: &Origin) -> Result<&'c Rc<Backup>, Error> {
+pub(in crate::request) fn named<'c>(arn: &str, catalog: &'c Catalog, origin: &Origin) -> Result<&'c Rc<Backup>, Error> {
     let absent = || Error::BackupNotFoundException(NoBackup::Absent { arn: arn.to_owned() });
     let BackupArn { table, id } = BackupArn::parse(arn, origin)?;
     let id = BackupId::parse(id).ok_or_else(absent)?;

@@ -1,10 +1,13 @@
-//! Conditions of policy statements: operators on the keys that a request has.
+//! Conditions of policy statements: all of IAM's operators, with `ForAllValues:`, `ForAnyValue:` and `IfExists`.
 //!
-//! The string, ARN, `Bool` and `Null` operators work, with `ForAllValues:`, `ForAnyValue:` and `IfExists`. The numeric, date and
-//! address operators are read and kept, but no request has keys of their kinds, so their key is always absent. As on AWS, an
-//! absent key fails an operator, and satisfies one that negates or that ends in `IfExists`.
+//! As on AWS, an absent key fails an operator, and satisfies one that negates or that ends in `IfExists`.
 
-use super::evaluate::{Access, wildcard};
+use super::context::equal_ignoring_case;
+use super::operand::{IpRange, compare_dates, compare_numbers};
+use super::pattern::Pattern;
+use super::{Access, Effect};
+use crate::request::wire::decode_base64;
+use std::cmp::Ordering;
 
 /// A test of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,83 +131,134 @@ impl Operator {
     }
 }
 
+/// How an operator compares a value of the request with one of the policy.
+#[derive(Clone, Copy)]
+enum Comparison {
+    String,
+    StringIgnoringCase,
+    Wildcard,
+    Arn,
+    Bool,
+    Presence,
+    Number(fn(Ordering) -> bool),
+    Date(fn(Ordering) -> bool),
+    Binary,
+    IpRange,
+}
+
 impl Test {
-    /// True for operators that hold where their opposite does not.
-    fn is_negated(self) -> bool {
-        matches!(
-            self,
-            Test::StringNotEquals
-                | Test::StringNotEqualsIgnoreCase
-                | Test::StringNotLike
-                | Test::ArnNotEquals
-                | Test::ArnNotLike
-                | Test::NumericNotEquals
-                | Test::DateNotEquals
-                | Test::NotIpAddress
-        )
+    /// The comparison, and whether the operator negates it.
+    fn meaning(self) -> (Comparison, bool) {
+        match self {
+            Test::StringEquals => (Comparison::String, false),
+            Test::StringNotEquals => (Comparison::String, true),
+            Test::StringEqualsIgnoreCase => (Comparison::StringIgnoringCase, false),
+            Test::StringNotEqualsIgnoreCase => (Comparison::StringIgnoringCase, true),
+            Test::StringLike => (Comparison::Wildcard, false),
+            Test::StringNotLike => (Comparison::Wildcard, true),
+            Test::ArnEquals | Test::ArnLike => (Comparison::Arn, false),
+            Test::ArnNotEquals | Test::ArnNotLike => (Comparison::Arn, true),
+            Test::Bool => (Comparison::Bool, false),
+            Test::Null => (Comparison::Presence, false),
+            Test::NumericEquals => (Comparison::Number(Ordering::is_eq), false),
+            Test::NumericNotEquals => (Comparison::Number(Ordering::is_eq), true),
+            Test::NumericLessThan => (Comparison::Number(Ordering::is_lt), false),
+            Test::NumericLessThanEquals => (Comparison::Number(Ordering::is_le), false),
+            Test::NumericGreaterThan => (Comparison::Number(Ordering::is_gt), false),
+            Test::NumericGreaterThanEquals => (Comparison::Number(Ordering::is_ge), false),
+            Test::DateEquals => (Comparison::Date(Ordering::is_eq), false),
+            Test::DateNotEquals => (Comparison::Date(Ordering::is_eq), true),
+            Test::DateLessThan => (Comparison::Date(Ordering::is_lt), false),
+            Test::DateLessThanEquals => (Comparison::Date(Ordering::is_le), false),
+            Test::DateGreaterThan => (Comparison::Date(Ordering::is_gt), false),
+            Test::DateGreaterThanEquals => (Comparison::Date(Ordering::is_ge), false),
+            Test::BinaryEquals => (Comparison::Binary, false),
+            Test::IpAddress => (Comparison::IpRange, false),
+            Test::NotIpAddress => (Comparison::IpRange, true),
+        }
     }
 
-    /// True if `value` is like `wanted`, whichever way round the operator turns it.
-    fn matches(self, value: &str, wanted: &str) -> bool {
-        match self {
-            Test::StringEquals | Test::StringNotEquals => value == wanted,
-            Test::StringEqualsIgnoreCase | Test::StringNotEqualsIgnoreCase | Test::Bool => {
-                value.eq_ignore_ascii_case(wanted)
+    /// True for operators in whose values policy variables are replaced.
+    pub(super) fn takes_variables(self) -> bool {
+        match self.meaning().0 {
+            Comparison::String
+            | Comparison::StringIgnoringCase
+            | Comparison::Wildcard
+            | Comparison::Arn
+            | Comparison::Bool => true,
+            Comparison::Presence
+            | Comparison::Number(_)
+            | Comparison::Date(_)
+            | Comparison::Binary
+            | Comparison::IpRange => false,
+        }
+    }
+
+    /// True if a value of the policy has the operator's type.
+    pub(super) fn accepts(self, value: &str) -> bool {
+        match self.meaning().0 {
+            Comparison::String | Comparison::StringIgnoringCase | Comparison::Wildcard | Comparison::Arn => true,
+            Comparison::Bool | Comparison::Presence => {
+                ["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(value))
             }
-            Test::StringLike
-            | Test::StringNotLike
-            | Test::ArnEquals
-            | Test::ArnNotEquals
-            | Test::ArnLike
-            | Test::ArnNotLike => wildcard(wanted, value),
-            // The key's absence is all that these see.
-            Test::Null
-            | Test::NumericEquals
-            | Test::NumericNotEquals
-            | Test::NumericLessThan
-            | Test::NumericLessThanEquals
-            | Test::NumericGreaterThan
-            | Test::NumericGreaterThanEquals
-            | Test::DateEquals
-            | Test::DateNotEquals
-            | Test::DateLessThan
-            | Test::DateLessThanEquals
-            | Test::DateGreaterThan
-            | Test::DateGreaterThanEquals
-            | Test::BinaryEquals
-            | Test::IpAddress
-            | Test::NotIpAddress => false,
+            Comparison::Number(_) => compare_numbers(value, value).is_some(),
+            Comparison::Date(_) => compare_dates(value, value).is_some(),
+            Comparison::Binary => decode_base64(value).is_some(),
+            Comparison::IpRange => IpRange::parse(value).is_some(),
+        }
+    }
+}
+
+impl Comparison {
+    fn matches(self, value: &str, wanted: &Pattern) -> bool {
+        match self {
+            Comparison::String => value == wanted.text(),
+            Comparison::StringIgnoringCase | Comparison::Bool | Comparison::Presence => {
+                equal_ignoring_case(value, &wanted.text())
+            }
+            Comparison::Wildcard => wanted.matches(value),
+            Comparison::Arn => wanted.matches_arn(value),
+            Comparison::Number(holds) => compare_numbers(value, &wanted.text()).is_some_and(holds),
+            Comparison::Date(holds) => compare_dates(value, &wanted.text()).is_some_and(holds),
+            Comparison::Binary => {
+                decode_base64(value).is_some_and(|bytes| Some(bytes) == decode_base64(&wanted.text()))
+            }
+            Comparison::IpRange => IpRange::parse(&wanted.text()).is_some_and(|range| range.contains(value)),
         }
     }
 }
 
 impl Condition {
-    /// True if the condition holds for a request.
-    pub fn holds(&self, access: &Access<'_>) -> bool {
-        let found = access.values(&self.key);
+    /// True if the condition holds in a statement of this effect. `variables` has the values of policy variables, if the policy has any.
+    pub(super) fn holds(&self, access: &Access<'_>, variables: Option<&Access<'_>>, effect: Effect) -> bool {
         let Operator {
             quantifier,
             test,
             if_exists,
         } = self.operator;
+        let (comparison, is_negated) = test.meaning();
+        let variables = variables.filter(|_| test.takes_variables());
+        let wanted = self
+            .values
+            .iter()
+            .filter_map(|value| Pattern::resolve(value, variables));
+        let wanted: Vec<Pattern> = wanted.collect();
+        let passes = |value: &String| wanted.iter().any(|wanted| comparison.matches(value, wanted)) != is_negated;
+        let found = access.values(&self.key);
         if test == Test::Null {
-            let absent = if found.is_empty() { "true" } else { "false" };
-            return self.values.iter().any(|wanted| wanted.eq_ignore_ascii_case(absent));
+            return passes(&found.is_empty().to_string());
         }
         if found.is_empty() {
             return match quantifier {
                 Quantifier::All => true,
                 Quantifier::Any => if_exists,
-                Quantifier::One => if_exists || test.is_negated(),
+                Quantifier::One => if_exists || is_negated,
             };
         }
-        let passes = |value: &String| {
-            let like = self.values.iter().any(|wanted| test.matches(value, wanted));
-            like != test.is_negated()
-        };
-        match quantifier {
-            Quantifier::One | Quantifier::Any => found.iter().any(passes),
-            Quantifier::All => found.iter().all(passes),
+        // AWS requires a set operator for a key with several values. Without one, the reading that grants less is taken.
+        match (quantifier, effect) {
+            (Quantifier::Any, _) | (Quantifier::One, Effect::Deny) => found.iter().any(passes),
+            (Quantifier::All, _) | (Quantifier::One, Effect::Allow) => found.iter().all(passes),
         }
     }
 }

@@ -1,16 +1,25 @@
 //! Resource policies: documents in AWS's policy language, and their decisions about requests.
 //!
 //! A [`Policy`] is read from JSON text, and written back in one canonical form. AWS does the same, so the stored text is not the
-//! one that was sent. A policy decides about an [`Access`]. [`condition`] says which operators and condition keys work.
+//! one that was sent. A policy decides about an [`Access`]. [`condition`] has the operators, `context` the condition keys.
 
 mod actions;
 pub mod condition;
+mod context;
 mod evaluate;
+mod operand;
+mod pattern;
+mod principal;
 mod read;
+mod warnings;
 mod write;
 
 pub use actions::Subject;
-pub use evaluate::{Access, Decision, Principal, wildcard};
+pub use context::{Access, Environment, Parameters};
+pub use evaluate::Decision;
+pub use pattern::wildcard;
+pub use principal::Principal;
+pub use warnings::warnings;
 
 use condition::Condition;
 

@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::error::annotation::PolicyFault;
+use crate::table::{Origin, Tag};
 
 const TABLE: &str = "arn:aws:dynamodb:us-east-1:123456789012:table/films";
 
@@ -103,15 +104,33 @@ fn actions_must_be_the_subjects_own() {
     }
 }
 
-fn decide(policy: &Policy, who: &str, action: &str, keys: &[(&'static str, Vec<String>)]) -> Decision {
-    let principal = Principal { arn: who.to_owned() };
+/// Decides a request from 192.0.2.7 at 2030-01-01T00:00:00Z on a table with the tag `Stage=live`. `keys` are its partition keys.
+fn decide(policy: &Policy, who: &str, action: &str, keys: &[&str]) -> Decision {
     policy.decide(&Access {
-        principal: &principal,
+        principal: &Principal { arn: who.to_owned() },
         action,
         resource: TABLE,
-        region: "us-east-1",
-        keys,
+        resource_tags: &[Tag {
+            key: "Stage".into(),
+            value: "live".into(),
+        }],
+        origin: &Origin::new("us-east-1", "123456789012"),
+        environment: &Environment {
+            time_ms: 1_893_456_000_000,
+            source_ip: Some("::ffff:192.0.2.7".to_owned()),
+            ..Environment::default()
+        },
+        parameters: &Parameters {
+            partition_keys: keys.iter().map(|key| vec![(*key).to_owned()]).collect(),
+            ..Parameters::default()
+        },
     })
+}
+
+/// A policy with one statement for everybody, under one condition.
+fn conditional(effect: &str, operator: &str, key: &str, value: &str) -> Policy {
+    let rest = format!(r#","Condition":{{"{operator}":{{"{key}":"{value}"}}}}"#);
+    read(&statement(effect, r#""*""#, r#""*""#, &rest))
 }
 
 const ALICE: &str = "arn:aws:iam::123456789012:user/staff/alice";
@@ -144,8 +163,8 @@ fn everything_but_what_is_named() {
 
 #[test]
 fn conditions_look_at_the_keys_of_the_request() {
-    let keys = [("dynamodb:LeadingKeys", vec!["a".to_owned(), "b".to_owned()])];
-    let holds = |condition: &str, keys: &[(&'static str, Vec<String>)]| {
+    let keys = ["a", "b"];
+    let holds = |condition: &str, keys: &[&str]| {
         let rest = format!(r#","Condition":{{{condition}}}"#);
         let policy = read(&statement("Deny", r#""*""#, r#""*""#, &rest));
         decide(&policy, ALICE, "dynamodb:GetItem", keys) == Decision::Deny
@@ -202,7 +221,226 @@ fn wildcards_stand_for_any_characters() {
         ("*b*b", "abab", true),
         ("", "a", false),
         ("a**", "a", true),
+        ("a?c", "aéc", true),
     ] {
         assert_eq!(wildcard(pattern, text), like, "{pattern} {text}");
     }
+}
+
+#[test]
+fn every_operator_compares_values_of_its_type() {
+    const KEYS: &str = "dynamodb:LeadingKeys";
+    const TIME: &str = "aws:CurrentTime";
+    const IP: &str = "aws:SourceIp";
+    // The operator, the key, a value for which it holds, and one for which it does not.
+    for (operator, key, holds, fails) in [
+        ("StringEquals", "aws:ResourceTag/stage", "live", "Live"),
+        ("StringNotEquals", "AWS:resourcetag/STAGE", "prod", "live"),
+        ("StringEqualsIgnoreCase", "aws:PrincipalType", "USER", "Account"),
+        ("StringNotEqualsIgnoreCase", "aws:username", "bob", "ALICE"),
+        ("StringLike", "aws:ResourceAccount", "1234*", "2*"),
+        ("StringNotLike", "aws:RequestedRegion", "eu-*", "us-????-1"),
+        ("ArnEquals", "aws:PrincipalArn", ALICE, BOB),
+        ("ArnNotEquals", "aws:PrincipalArn", BOB, ALICE),
+        (
+            "ArnLike",
+            "aws:PrincipalArn",
+            "arn:aws:iam::*:user/*",
+            "arn:aws:iam::*:role/*",
+        ),
+        ("ArnNotLike", "aws:PrincipalArn", "arn:aws:sts::*:*", "*"),
+        ("Bool", "aws:ViaAWSService", "false", "true"),
+        ("Null", "aws:ResourceTag/owner", "true", "false"),
+        ("NumericEquals", KEYS, "1.20e3", "1201"),
+        ("NumericNotEquals", KEYS, "7", "1200.0"),
+        ("NumericLessThan", KEYS, "10000", "1200"),
+        ("NumericLessThanEquals", KEYS, "1200", "-1300"),
+        ("NumericGreaterThan", "aws:EpochTime", "1893455999", "1893456000"),
+        (
+            "NumericGreaterThanEquals",
+            "aws:EpochTime",
+            "1893456000",
+            "1893456000.5",
+        ),
+        ("DateEquals", TIME, "2030-01-01T01:30+01:30", "2030-01-01T01:30Z"),
+        ("DateEquals", TIME, "2029-12-31T19:00:00-05:00", "2030-13-01"),
+        ("DateEquals", "aws:EpochTime", "2030", "2030-02"),
+        ("DateNotEquals", TIME, "2030-01-02", "1893456000"),
+        ("DateLessThan", TIME, "2030-01-01T00:00:00.001Z", "2030-01-01"),
+        ("DateLessThanEquals", TIME, "2030-01-01", "2029-12-31T23:59:59.9999Z"),
+        ("DateGreaterThan", TIME, "2020-01-01T00:00:00Z", "2030-01-01T00:00:00Z"),
+        ("DateGreaterThanEquals", TIME, "1893456000", "1893456001"),
+        ("BinaryEquals", "dynamodb:FirstPartitionKeyValues", "1200", "1201"),
+        ("IpAddress", IP, "192.0.2.0/29", "192.0.2.0/30"),
+        ("IpAddress", IP, "0.0.0.0/0", "::/0"),
+        ("NotIpAddress", IP, "192.0.2.8", "192.0.2.7"),
+    ] {
+        for (value, decision) in [(holds, Decision::Deny), (fails, Decision::Nothing)] {
+            for name in [
+                operator,
+                &format!("ForAnyValue:{operator}"),
+                &format!("ForAllValues:{operator}"),
+            ] {
+                let policy = conditional("Deny", name, key, value);
+                assert_eq!(
+                    decide(&policy, ALICE, "dynamodb:GetItem", &["1200"]),
+                    decision,
+                    "{name} {key} {value}"
+                );
+            }
+        }
+    }
+    let range = operand::IpRange::parse("2001:DB8::/33").unwrap();
+    assert!(range.contains("2001:db8:7fff::1") && !range.contains("2001:db8:8000::1"));
+}
+
+#[test]
+fn a_multivalued_key_without_a_set_operator_grants_the_least() {
+    let with = |effect| conditional(effect, "StringEquals", "dynamodb:LeadingKeys", "a");
+    assert_eq!(
+        decide(&with("Allow"), BOB, "dynamodb:BatchGetItem", &["a"]),
+        Decision::Allow
+    );
+    assert_eq!(
+        decide(&with("Allow"), BOB, "dynamodb:BatchGetItem", &["a", "b"]),
+        Decision::Nothing
+    );
+    assert_eq!(
+        decide(&with("Deny"), BOB, "dynamodb:BatchGetItem", &["a", "b"]),
+        Decision::Deny
+    );
+}
+
+#[test]
+fn policy_variables_stand_for_the_values_of_their_keys() {
+    const STAR: &str = "arn:aws:iam::123456789012:user/*";
+    const ROLE: &str = "arn:aws:iam::123456789012:role/reader";
+    for (who, operator, value, key, holds) in [
+        (ALICE, "StringEquals", "${aws:username}", "alice", true),
+        (BOB, "StringEquals", "${aws:username}", "alice", false),
+        (
+            ALICE,
+            "StringLike",
+            "${aws:ResourceTag/stage}#${AWS:UserName}#*",
+            "live#alice#1",
+            true,
+        ),
+        (STAR, "StringLike", "${aws:username}", "alice", false),
+        (ALICE, "StringLike", "${*}${?}${$}", "*?$", true),
+        (ALICE, "StringLike", "${*}", "a", false),
+        (ROLE, "StringLike", "${aws:username}*", "a", false),
+        (ROLE, "StringNotEquals", "${aws:username}", "", true),
+        (ROLE, "StringEquals", "${aws:username, 'guest'}", "guest", true),
+        (ALICE, "StringEquals", "${unclosed", "${unclosed", true),
+    ] {
+        let policy = conditional("Deny", operator, "dynamodb:LeadingKeys", value);
+        let decision = decide(&policy, who, "dynamodb:GetItem", &[key]);
+        assert_eq!(decision == Decision::Deny, holds, "{who} {operator} {value}");
+    }
+    let mut old = conditional("Deny", "StringEquals", "dynamodb:LeadingKeys", "${aws:username}");
+    old.version = Some("2008-10-17".to_owned());
+    assert_eq!(decide(&old, ALICE, "dynamodb:GetItem", &["alice"]), Decision::Nothing);
+    assert_eq!(
+        decide(&old, ALICE, "dynamodb:GetItem", &["${aws:username}"]),
+        Decision::Deny
+    );
+    let own = read(
+        r#"{"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:dynamodb:*:*:table/${aws:username}"}"#,
+    );
+    assert_eq!(
+        decide(&own, "arn:aws:iam::111122223333:user/films", "dynamodb:Scan", &[]),
+        Decision::Allow
+    );
+    assert_eq!(decide(&own, BOB, "dynamodb:Scan", &[]), Decision::Nothing);
+}
+
+#[test]
+fn a_role_includes_its_sessions() {
+    const SESSION: &str = "arn:aws:sts::123456789012:assumed-role/reader/nightly";
+    let naming = |role: &str| read(&statement("Deny", &format!(r#"{{"AWS":"{role}"}}"#), r#""*""#, ""));
+    for (role, decision) in [
+        ("arn:aws:iam::123456789012:role/jobs/reader", Decision::Deny),
+        ("arn:aws:iam::123456789012:role/writer", Decision::Nothing),
+        ("arn:aws:iam::111122223333:role/reader", Decision::Nothing),
+    ] {
+        assert_eq!(decide(&naming(role), SESSION, "dynamodb:Scan", &[]), decision, "{role}");
+    }
+    let by_arn = conditional(
+        "Deny",
+        "ArnEquals",
+        "aws:PrincipalArn",
+        "arn:aws:iam::123456789012:role/reader",
+    );
+    assert_eq!(decide(&by_arn, SESSION, "dynamodb:Scan", &[]), Decision::Deny);
+}
+
+#[test]
+fn what_cannot_be_evaluated_is_warned_about() {
+    for (operator, key, value, warning) in [
+        (
+            "StringEquals",
+            "aws:SourceVpc",
+            "vpc-1",
+            "aws:SourceVpc cannot be known",
+        ),
+        (
+            "StringEquals",
+            "aws:PrincipalTag/team",
+            "a",
+            "aws:PrincipalTag/team cannot be known",
+        ),
+        (
+            "StringEquals",
+            "dynamodb:LeadingKey",
+            "a",
+            "dynamodb:LeadingKey cannot be known",
+        ),
+        (
+            "StringEquals",
+            "dynamodb:LeadingKeys",
+            "${www.amazon.com:user_id}",
+            "www.amazon.com:user_id cannot be known",
+        ),
+        ("StringLike", "aws:userid", "AROA*", "their ARN is used"),
+        (
+            "NotIpAddress",
+            "aws:SourceIp",
+            "192.0.2.0/24",
+            "aws:SourceIp is known only",
+        ),
+        (
+            "DateLessThan",
+            "aws:CurrentTime",
+            "tomorrow",
+            "not a valid value for DateLessThan",
+        ),
+        (
+            "NumericEquals",
+            "aws:EpochTime",
+            "${aws:EpochTime}",
+            "not a valid value",
+        ),
+        ("Bool", "dynamodb:FullTableScan", "yes", "not a valid value"),
+    ] {
+        let warnings = conditional("Deny", operator, key, value).warnings(false);
+        assert!(
+            matches!(&warnings[..], [only] if only.contains(warning)),
+            "{warnings:?}"
+        );
+    }
+    assert!(
+        conditional("Deny", "IpAddress", "aws:SourceIp", "192.0.2.0/24")
+            .warnings(true)
+            .is_empty()
+    );
+    assert_eq!(
+        conditional("Deny", "IpAddress", "aws:SourceIp", "192.0.2.0/33")
+            .warnings(true)
+            .len(),
+        1
+    );
+    let mut policy = conditional("Deny", "StringLike", "aws:ResourceTag/owner", "${aws:username}${*}");
+    assert!(policy.warnings(false).is_empty());
+    policy.version = None;
+    assert!(policy.warnings(false)[0].contains("${aws:username} is not replaced"));
 }
