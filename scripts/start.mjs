@@ -18,7 +18,7 @@ await main(async () => {
   // Nobody wants to wait for the last tenth of speed before the first look.
   await build(buildKind(values, 'quick'));
   const place = values.data ? ['--data', values.data] : ['--memory'];
-  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', values.port, '--control', ...place];
+  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', values.port, '--control', '--private', ...place];
   return become(process.execPath, cli, {
     cwd: process.cwd(),
     intercept: LISTENING,

@@ -7,6 +7,7 @@ import { Tag } from './codec/layout.js';
 import { FlatWriter } from './codec/writer.js';
 import { Status } from './engine.js';
 import { AbortError } from './errors.js';
+import { hostMicrotask } from './host-timers.js';
 import type { Session } from './session.js';
 
 /** An HTTP request, taken apart. Header names are in lower case. */
@@ -17,6 +18,24 @@ export interface HttpRequest {
   readonly body: Uint8Array;
   /** If true, most answers come without `x-amz-crc32`: whoever sends them adds it. */
   readonly isSummedByHost?: boolean;
+  /** The client's IP address, for the condition key `aws:SourceIp`. */
+  readonly sourceIp?: string | undefined;
+  /** If set, the request is only authenticated and authorized. The response is an empty 200, or the error. */
+  readonly check?: AccessCheck;
+}
+
+/** An access check for a request that the host serves itself. The request presents its key by HTTP Basic, or by a signature. */
+export interface AccessCheck {
+  /** The service for which a signature is accepted. */
+  readonly service?: 'dynamodb' | 'monitoring' | 'application-autoscaling' | undefined;
+  /** If true, a request without a valid key counts as that of the account's root user. */
+  readonly isKeyOptional?: boolean;
+  /** The DynamoDB operation that the request amounts to. Without one, no policy is evaluated. */
+  readonly operation?: string;
+  /** The operation's input, as JSON. */
+  readonly input?: string;
+  /** The action that policies decide on, if it is not the operation. */
+  readonly action?: string;
 }
 
 /** An answer to an {@link HttpRequest}. */
@@ -45,12 +64,26 @@ class ExchangeWriter extends FlatWriter {
     this.name('body');
     this.tag(Tag.B);
     this.blob(request.body);
-    if (request.isSummedByHost === true) {
-      this.name('isSummedByHost');
-      this.tag(Tag.True);
+    let count = 4 + this.optional('isSummedByHost', request.isSummedByHost) + this.optional('sourceIp', request.sourceIp);
+    if (request.check !== undefined) {
+      this.name('check');
+      const check = this.open(Tag.M);
+      let written = 0;
+      for (const [name, value] of Object.entries(request.check)) written += this.optional(name, value);
+      this.close(check, written);
+      count += 1;
     }
-    this.close(tree, request.isSummedByHost === true ? 5 : 4);
+    this.close(tree, count);
     return this.length;
+  }
+
+  /** Writes a member unless it is undefined or false. Returns how many it has written. */
+  private optional(name: string, value: string | boolean | undefined): number {
+    if (value === undefined || value === false) return 0;
+    this.name(name);
+    if (value === true) this.tag(Tag.True);
+    else this.string(value);
+    return 1;
   }
 }
 
@@ -71,6 +104,23 @@ export class HttpEndpoint {
     return this.session.describe();
   }
 
+  /** A number that changes with the definitions of tables, including their policies and tags. */
+  catalogVersion(): number {
+    return this.session.use((engine) => engine.catalogVersion());
+  }
+
+  /** Calls `listener` soon after {@link catalogVersion} has changed. Returns the function that unsubscribes. */
+  onCatalogChange(listener: () => void): () => void {
+    let seen = this.catalogVersion();
+    const compare = (): void => {
+      const version = this.session.isOpen ? this.catalogVersion() : seen;
+      if (version === seen) return;
+      seen = version;
+      listener();
+    };
+    return this.session.onTouched(() => hostMicrotask(compare));
+  }
+
   /** Answers one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (signal?.aborted === true) throw new AbortError(signal.reason);
@@ -80,6 +130,8 @@ export class HttpEndpoint {
     const length = this.writer.encode(request);
     if (this.session.exchange(length) !== Status.Pending) {
       const response = this.read(this.session.answer);
+      // A check shows no data, and must work while the storage fails.
+      if (request.check !== undefined) return response;
       const stored = this.session.whenStored(response.status >= 400);
       return stored === undefined ? response : this.once(stored, response);
     }

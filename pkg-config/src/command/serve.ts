@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { DatabaseClosedError, type OpenOptions, type RegionNetworkOptions, Snowglobe } from 'snowglobe';
 import type { ServedBuckets } from '../server/buckets.js';
-import { type Endpoint, type RunningServer, serve } from '../server/server.js';
+import type { Endpoint } from '../server/routes.js';
+import { type RunningServer, serve } from '../server/server.js';
 import { accessKey, assignment, integer, UsageError } from './usage.js';
 
 export const serveHelp = `Usage: snowglobe serve [options]
@@ -29,6 +30,8 @@ export const serveHelp = `Usage: snowglobe serve [options]
   --parameter NAME=VALUE   say what the template leaves open; may be given several times
   --buckets DIR     export tables to the folders in this one, and import from there: each is a bucket
   --access-key ID:SECRET   accept only requests signed with this key; may be given several times
+  --private         serve web pages on this machine only; with access keys, require one on every route
+  --cors ORIGINS    serve only web pages of these origins: https://a.example,http://localhost:5173
   -h, --help        print this text
 `;
 
@@ -41,6 +44,9 @@ interface Command {
   readonly console: string | undefined;
   /** Whether programs may control the cluster. */
   readonly control: boolean;
+  readonly private: boolean;
+  /** The allowed origins; undefined for the default. */
+  readonly cors: string[] | undefined;
   /** The seed of the faults; undefined if there are to be none. */
   readonly faults: number | undefined;
   /** Whose tables are to be there. */
@@ -74,6 +80,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
       parameter: { type: 'string', multiple: true, default: [] },
       buckets: { type: 'string' },
       'access-key': { type: 'string', multiple: true },
+      private: { type: 'boolean', default: false },
+      cors: { type: 'string', multiple: true },
       help: { type: 'boolean', short: 'h', default: false },
       version: { type: 'boolean', short: 'v', default: false },
     },
@@ -109,6 +117,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
     host: values.host,
     console: consoleFolder(values.console),
     control: values.control,
+    private: values.private,
+    cors: values.cors?.flatMap((list) => list.split(',')).map(origin),
     faults: values.faults === undefined ? undefined : integer('--faults', values.faults, Number.MAX_SAFE_INTEGER),
     template: values.template,
     parameters: Object.fromEntries(values.parameter.map((text) => assignment('--parameter', text))),
@@ -128,6 +138,17 @@ function regionsOf(values: { region?: string; regions?: string; 'region-latency'
   const areNames = names.every((name) => /^[a-z0-9-]+$/.test(name)) && new Set(names).size === names.length;
   if (!areNames) throw new UsageError(`--regions takes different names such as eu-west-1,us-east-1, not '${regions}'`);
   return { names, network: between === undefined ? {} : { latencyMs: latency('--region-latency', between) } };
+}
+
+/** An origin as browsers send it, or `*`. */
+function origin(given: string): string {
+  const text = given.trim();
+  if (text === '*') return text;
+  const url = /^[a-z][\w+.-]*:\/\/[^/?#@*]+\/?$/i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined)
+    throw new UsageError(`--cors takes origins such as https://app.example,http://localhost:5173, not '${text}'`);
+  // `url.origin` is 'null' for the schemes of extensions and mobile apps.
+  return `${url.protocol}//${url.host}`;
 }
 
 function latency(option: string, text: string): [number, number] {
@@ -200,6 +221,9 @@ async function run(command: Command): Promise<void> {
       past: db,
       buckets: command.buckets,
       credentials: command.open.credentials,
+      private: command.private,
+      cors: command.cors,
+      onForeignOrigin: warnOfOrigin,
     });
   };
   const server = await start().catch(async (error: unknown) => {
@@ -209,12 +233,21 @@ async function run(command: Command): Promise<void> {
   const signalled = new Promise<void>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
   });
-  console.log(`listening on ${server.url}`);
+  const { url, openRoutes } = server;
+  const openNotice = `\nThese routes need no access key: ${openRoutes.join(', ')}. --private requires one on all of them.`;
+  console.log(`listening on ${url}${openRoutes.length > 0 ? openNotice : ''}`);
   if (command.isUndecided) console.log('The data is in memory and is lost when this process ends; --data DIR keeps it.');
   if (command.faults !== undefined) void causeFaults(db, command.faults);
   await signalled;
   await server.stop();
   await opened.close();
+}
+
+function warnOfOrigin(origin: string): void {
+  console.error(
+    `snowglobe: a web page of ${origin} has sent a request. Pages of every site can use this database: ` +
+      '--cors ORIGINS allows only those that you list, and --private only those on this machine.',
+  );
 }
 
 /** One region or several. Of several, the console shows the first. */

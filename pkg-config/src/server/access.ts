@@ -1,22 +1,44 @@
-// Who may read what `snowglobe serve` answers beside AWS's operations. Browsers and Prometheus cannot sign as AWS's clients do: they send an
-// access key as a user name and its secret as the password.
-import { timingSafeEqual } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
-import type { Credentials } from '../options.js';
+// Access keys and resource policies for the routes that the server answers itself. The engine makes both decisions, as it does for operations.
+import type { AccessCheck, HttpRequest, HttpResponse } from '../http.js';
+import type { ServerRequest } from './messages.js';
 
-/** Whether a request has one of the access keys; true if the region has none. */
-export function hasKey({ authorization = '' }: IncomingHttpHeaders, credentials: Credentials | undefined): boolean {
-  if (credentials === undefined) return true;
-  const [, encoded] = /^Basic +([\w+/=-]+)$/i.exec(authorization) ?? [];
-  const given = Buffer.from(encoded ?? '', 'base64').toString();
-  const colon = given.indexOf(':');
-  const id = given.slice(0, colon);
-  if (colon < 0 || !Object.hasOwn(credentials, id)) return false;
-  const secret = credentials[id]!;
-  return isEqual(given.slice(colon + 1), typeof secret === 'string' ? secret : secret.secretAccessKey);
+/** Why a request may not proceed, as one of DynamoDB's errors. */
+export interface Denial {
+  readonly name: string;
+  readonly message: string;
 }
 
-function isEqual(one: string, other: string): boolean {
-  const [a, b] = [Buffer.from(one), Buffer.from(other)];
-  return a.length === b.length && timingSafeEqual(a, b);
+/** Asks the engine about one request, now. Resolves to undefined if it may proceed. */
+export type Authorizer = (check: AccessCheck) => Promise<Denial | undefined>;
+
+/** The authorizer of a request to a database with access keys. `route` says how the request may present its key. */
+export function authorizerOf(
+  exchange: (request: HttpRequest) => Promise<HttpResponse>,
+  request: ServerRequest,
+  route: Pick<AccessCheck, 'service' | 'isKeyOptional'>,
+): Authorizer {
+  return async (check) => {
+    const { status, body } = await exchange({ ...request, check: { ...route, ...check } });
+    if (status === 200) return undefined;
+    const error = JSON.parse(new TextDecoder().decode(body)) as { __type: string; message?: string; Message?: string };
+    return { name: error.__type.slice(error.__type.indexOf('#') + 1), message: error.message ?? error.Message ?? '' };
+  };
+}
+
+/** The authorizer of a database without access keys. */
+export const allowAll: Authorizer = async () => undefined;
+
+/** Evaluates a table's policy for an action that has no parameters. A table that does not exist denies nothing. */
+export async function tableDenial(
+  authorize: Authorizer,
+  action: string,
+  TableName: string,
+  IndexName?: string,
+): Promise<Denial | undefined> {
+  const denial = await authorize({ operation: 'DescribeTable', input: JSON.stringify({ TableName }), action });
+  if (denial?.name === 'AccessDeniedException') return denial;
+  if (IndexName === undefined) return undefined;
+  const input = JSON.stringify({ TableName, IndexName });
+  const ofIndex = await authorize({ operation: 'DescribeContributorInsights', input, action });
+  return ofIndex?.name === 'AccessDeniedException' ? ofIndex : undefined;
 }

@@ -1,11 +1,11 @@
 // Application Auto Scaling for AWS's clients of `snowglobe serve`: the operations that set and tell what moves the provisioned capacity of
 // tables and global indexes.
-import { createHash } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
 import { type ByAccess, type ScaledTable, scalingOf, scalingRequest } from '../autoscale.js';
 import { signedRegion } from '../http.js';
 import type { Snowglobe } from '../snowglobe.js';
 import type { AutoScalingSettingsDescription, AutoScalingSettingsUpdate } from '../types/api.js';
+import { type Authorizer, type Denial, tableDenial } from './access.js';
+import { type BodyReply, json, type ServerRequest } from './messages.js';
 
 /** The methods of a database that this calls. */
 export type ScaledDatabase = Pick<Snowglobe, 'updateTableReplicaAutoScaling' | 'listTables' | 'describeTable'>;
@@ -33,12 +33,6 @@ const OTHERS = [
   'neptune',
   'workspaces',
 ];
-
-export interface ScalingAnswer {
-  readonly status: number;
-  readonly headers: Record<string, string>;
-  readonly body: string;
-}
 
 /** A request that the service refuses. */
 class Refusal extends Error {
@@ -112,8 +106,8 @@ async function registered(db: ScaledDatabase, place: Place): Promise<Settings> {
   );
 }
 
-/** Everything that scales and is asked for, in the order of the tables' names. */
-async function all(db: ScaledDatabase, input: Input): Promise<{ place: Place; settings: Settings }[]> {
+/** The requested targets of the tables that the caller may describe, in the order of the tables' names. */
+async function all({ db, authorize }: Asked, input: Input): Promise<{ place: Place; settings: Settings }[]> {
   const { ServiceNamespace: namespace } = input;
   if (OTHERS.includes(namespace ?? '')) return [];
   if (namespace !== NAMESPACE) throw new Refusal('ValidationException', `There is no service namespace ${namespace}`);
@@ -122,6 +116,7 @@ async function all(db: ScaledDatabase, input: Input): Promise<{ place: Place; se
   do {
     const page = await db.listTables(next === undefined ? {} : { ExclusiveStartTableName: next });
     for (const TableName of page.TableNames ?? []) {
+      if ((await tableDenial(authorize, 'DescribeTable', TableName)) !== undefined) continue;
       const answer = await db.updateTableReplicaAutoScaling(scalingRequest({ TableName }, {}));
       const indexes = answer.TableAutoScalingDescription?.Replicas?.[0]?.GlobalSecondaryIndexes ?? [];
       for (const IndexName of [undefined, ...indexes.map((index) => index.IndexName)]) {
@@ -144,8 +139,8 @@ async function policies(asked: Asked, place: Place, { ScalingPolicies = [] }: Se
   const [, , , own, account] = Table!.TableArn!.split(':');
   // As DynamoDB's own answers do, ARNs name the region that the request was signed for.
   const region = asked.region ?? own;
-  return ScalingPolicies.map(({ PolicyName, TargetTrackingScalingPolicyConfiguration: rule }) => {
-    const id = createHash('sha256').update(`${ResourceId} ${place.access} ${PolicyName}`).digest('hex').slice(0, 32);
+  const described = ScalingPolicies.map(async ({ PolicyName, TargetTrackingScalingPolicyConfiguration: rule }) => {
+    const id = await idOf(`${ResourceId} ${place.access} ${PolicyName}`);
     const metric = `DynamoDB${place.access === 'read' ? 'Read' : 'Write'}CapacityUtilization`;
     return {
       ...named(place),
@@ -156,6 +151,12 @@ async function policies(asked: Asked, place: Place, { ScalingPolicies = [] }: Se
       Alarms: [],
     };
   });
+  return Promise.all(described);
+}
+
+async function idOf(text: string): Promise<string> {
+  const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text)), 0, 16);
+  return Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
 const isAsked = (place: Place, { ResourceIds, ResourceId, ScalableDimension }: Input): boolean => {
@@ -177,26 +178,38 @@ interface Asked {
   readonly db: ScaledDatabase;
   /** The region that it was signed for. */
   readonly region: string | undefined;
+  readonly authorize: Authorizer;
+}
+
+/** The target that a request changes. As on AWS, the caller must be allowed to describe and to update its table. */
+async function changedPlace({ authorize }: Asked, input: Input): Promise<Place> {
+  const place = placeOf(input);
+  for (const action of ['UpdateTable', 'DescribeTable']) {
+    const denial = await tableDenial(authorize, action, place.TableName);
+    if (denial !== undefined) throw new Refusal(denial.name, denial.message);
+  }
+  return place;
 }
 
 const operations: Readonly<Record<string, (asked: Asked, input: Input) => Promise<object>>> = {
-  async RegisterScalableTarget({ db }, input) {
+  async RegisterScalableTarget(asked, input) {
     const { MinCapacity, MaxCapacity, RoleARN } = input;
-    await settingsOf(db, placeOf(input), {
+    await settingsOf(asked.db, await changedPlace(asked, input), {
       MinimumUnits: MinCapacity,
       MaximumUnits: MaxCapacity,
       AutoScalingRoleArn: RoleARN,
     });
     return {};
   },
-  async DeregisterScalableTarget({ db }, input) {
-    const place = placeOf(input);
+  async DeregisterScalableTarget(asked, input) {
+    const { db } = asked;
+    const place = await changedPlace(asked, input);
     await registered(db, place);
     await settingsOf(db, place, { AutoScalingDisabled: true });
     return {};
   },
-  async DescribeScalableTargets({ db }, input) {
-    const targets = await all(db, input);
+  async DescribeScalableTargets(asked, input) {
+    const targets = await all(asked, input);
     const shown = targets.map(({ place, settings: { MinimumUnits, MaximumUnits, AutoScalingRoleArn } }) => ({
       ...named(place),
       MinCapacity: MinimumUnits,
@@ -207,7 +220,7 @@ const operations: Readonly<Record<string, (asked: Asked, input: Input) => Promis
   },
   async PutScalingPolicy(asked, input) {
     const { db } = asked;
-    const place = placeOf(input);
+    const place = await changedPlace(asked, input);
     const { PolicyName, TargetTrackingScalingPolicyConfiguration: rule } = input;
     if (rule === undefined) throw new Refusal('ValidationException', 'Tables are scaled by target tracking only');
     await registered(db, place);
@@ -219,8 +232,9 @@ const operations: Readonly<Record<string, (asked: Asked, input: Input) => Promis
     const [policy] = await policies(asked, place, settings);
     return { PolicyARN: policy?.PolicyARN, Alarms: [] };
   },
-  async DeleteScalingPolicy({ db }, input) {
-    const place = placeOf(input);
+  async DeleteScalingPolicy(asked, input) {
+    const { db } = asked;
+    const place = await changedPlace(asked, input);
     const settings = await registered(db, place);
     if (!settings.ScalingPolicies?.some(({ PolicyName }) => PolicyName === input.PolicyName)) {
       throw new Refusal('ObjectNotFoundException', `No scaling policy found with the name ${input.PolicyName}`);
@@ -230,36 +244,39 @@ const operations: Readonly<Record<string, (asked: Asked, input: Input) => Promis
     return {};
   },
   async DescribeScalingPolicies(asked, input) {
-    const found = await all(asked.db, input);
+    const found = await all(asked, input);
     const shown = await Promise.all(found.map(({ place, settings }) => policies(asked, place, settings)));
     const names = input.PolicyNames;
     return { ScalingPolicies: shown.flat().filter(({ PolicyName }) => names?.includes(PolicyName ?? '') ?? true) };
   },
 };
 
-/** Answers a request for Application Auto Scaling; undefined for any other. `hasKey` says whether its caller may change anything. */
+export function isScaling({ headers }: ServerRequest): boolean {
+  return headers['x-amz-target']?.startsWith(TARGET) === true;
+}
+
+function answer(status: number, value: object): BodyReply {
+  return json(status, value, { 'content-type': 'application/x-amz-json-1.1' });
+}
+
+/** The response to a request without a valid key. */
+export function rejectScaling({ message }: Denial): BodyReply {
+  return answer(400, { __type: 'AccessDeniedException', message });
+}
+
 export async function answerScaling(
   regions: ScaledRegions,
-  headers: IncomingHttpHeaders,
-  body: Uint8Array,
-  hasKey: boolean,
-): Promise<ScalingAnswer | undefined> {
-  const target = headers['x-amz-target'];
-  if (typeof target !== 'string' || !target.startsWith(TARGET)) return undefined;
-  const answer = (status: number, value: object): ScalingAnswer => {
-    return { status, headers: { 'content-type': 'application/x-amz-json-1.1' }, body: JSON.stringify(value) };
-  };
-  const name = target.slice(TARGET.length);
+  { headers, body }: ServerRequest,
+  authorize: Authorizer,
+): Promise<BodyReply> {
+  const name = headers['x-amz-target']!.slice(TARGET.length);
   const operation = Object.hasOwn(operations, name) ? operations[name] : undefined;
   try {
-    if (!hasKey) {
-      throw new Refusal('AccessDeniedException', 'Snowglobe checks no signatures of this service: use db.autoscale()');
-    }
     if (operation === undefined) throw new Refusal('UnknownOperationException', `There is no ${name} here`);
     const input = JSON.parse(new TextDecoder().decode(body)) as Input | null;
     if (typeof input !== 'object' || input === null) throw new Refusal('SerializationException', 'The body is no JSON object');
-    const region = signedRegion(headers.authorization);
-    return answer(200, await operation({ db: regions(region), region }, input));
+    const region = signedRegion(headers['authorization']);
+    return answer(200, await operation({ db: regions(region), region, authorize }, input));
   } catch (error) {
     // What the database refuses has AWS's name, too.
     const { name: kind, message } = error as Error;

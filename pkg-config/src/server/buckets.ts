@@ -1,8 +1,10 @@
 // `GET /_snowglobe/buckets` of `snowglobe serve`: which buckets there are, and `GET /_snowglobe/buckets/NAME?prefix=...`: what an import would
 // read. The console asks for both before somebody begins a job. They only read.
+import { joined } from '../body.js';
 import { unpacked } from '../transfers/compression.js';
 import { FolderBucket } from '../transfers/folder-bucket.js';
 import { piecesOf } from '../transfers/objects.js';
+import { type BodyReply, json } from './messages.js';
 
 export const bucketsPath = '/_snowglobe/buckets';
 
@@ -20,23 +22,18 @@ const NAMED_MAX = 1_000;
 /** As much of an object is shown, and as much is read of one that is packed. */
 const SHOWN_BYTES = 64 * 1_024;
 
-interface BucketsAnswer {
-  readonly status: number;
-  readonly value: unknown;
-}
-
 /** Answers a request for a path that begins with {@link bucketsPath}. */
-export async function answerBuckets(buckets: ServedBuckets | undefined, url: string): Promise<BucketsAnswer> {
+export async function answerBuckets(buckets: ServedBuckets | undefined, url: string): Promise<BodyReply> {
   const { pathname, searchParams } = new URL(url, 'http://local');
   // No bucket's name has a character that would be encoded.
   const name = pathname.slice(bucketsPath.length + 1);
   if (name === '') {
     const value = buckets === undefined ? {} : { folder: buckets.folder, names: await buckets.names() };
-    return { status: 200, value };
+    return json(200, value);
   }
   const directory = buckets?.find(name);
-  if (directory === undefined) return { status: 404, value: { message: `There is no bucket ${name}` } };
-  return { status: 200, value: await shown(await FolderBucket.open(directory), searchParams.get('prefix') ?? '') };
+  if (directory === undefined) return json(404, { message: `There is no bucket ${name}` });
+  return json(200, await shown(await FolderBucket.open(directory), searchParams.get('prefix') ?? ''));
 }
 
 /** The objects below a prefix, and how the first one begins that has something in it. */
@@ -67,7 +64,7 @@ async function beginningOf(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Arra
   } catch (error) {
     if (found.length === 0) throw error;
   }
-  return Buffer.concat(found).subarray(0, SHOWN_BYTES);
+  return joined(found).subarray(0, SHOWN_BYTES);
 }
 
 /** How an object is packed, by its first bytes, in ImportTable's words. */

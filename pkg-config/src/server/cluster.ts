@@ -1,24 +1,12 @@
-// The control interface of `snowglobe serve --control`: methods of `db.cluster` over HTTP, for tests in other languages.
-//
-// It answers programs on this machine only, and no page of another site. A browser would send such a page's request here; but it says in
-// `Origin` where the page is from, and in `Host` under which name the page has found this machine.
-import type { IncomingHttpHeaders } from 'node:http';
+// The cluster over HTTP: its views as server-sent events, and with `snowglobe serve --control` the methods of `db.cluster`, for tests in
+// other languages.
 import type { Cluster } from '../cluster.js';
+import { type Authorizer, tableDenial } from './access.js';
+import { argumentsOf, json, type Reply, type ServerRequest } from './messages.js';
 
-/** What of a request the interface looks at. */
-export interface ControlRequest {
-  readonly method: string;
-  /** The path behind that of the interface. */
-  readonly path: string;
-  readonly headers: IncomingHttpHeaders;
-  readonly remoteAddress: string | undefined;
-  readonly body: Uint8Array;
-}
-
-export interface ControlAnswer {
-  readonly status: number;
-  readonly value: unknown;
-}
+/** The cluster's description; its methods are below this path. */
+export const clusterPath = '/_snowglobe/cluster';
+export const watchPath = '/_snowglobe/watch';
 
 /** The methods that can be called. */
 const METHODS = [
@@ -43,41 +31,28 @@ const METHODS = [
 
 type Method = (typeof METHODS)[number];
 
-const LOOPBACK_ADDRESS = /^(?:::ffff:)?127\.|^::1$/;
-const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/i;
-
-/** Who asks, and from where. */
-type Asker = Pick<ControlRequest, 'remoteAddress' | 'headers'>;
-
-/** Why a request is refused; undefined if it is not. */
-export function refusal({ remoteAddress = '', headers }: Asker): string | undefined {
-  if (!LOOPBACK_ADDRESS.test(remoteAddress)) return 'Only programs on the same machine may control the cluster';
-  const { host = '', origin } = headers;
-  if (!LOOPBACK_HOST.test(host)) return `The cluster is controlled at 127.0.0.1 or localhost, not at '${host}'`;
-  if (origin !== undefined && origin !== `http://${host}`) return 'Pages of other sites may not control the cluster';
-  return undefined;
+/** The views of `db.cluster.watch()`. The first one says whether the client may control the cluster. */
+export function watch(cluster: Cluster, control: boolean): Reply {
+  return {
+    subscribe: ({ send }) => cluster.watch((view) => send(JSON.stringify('control' in view ? { ...view, control } : view))),
+  };
 }
 
-/** The same for somebody who wants to watch. That may be done from other machines, where the server listens to them. */
-export function watchRefusal({ remoteAddress = '', headers }: Asker): string | undefined {
-  const { host = '', origin } = headers;
-  const isNear = LOOPBACK_ADDRESS.test(remoteAddress);
-  if (isNear && !LOOPBACK_HOST.test(host)) return `The cluster is watched at 127.0.0.1 or localhost, not at '${host}'`;
-  const isOwn = origin === undefined || origin === `http://${host}` || origin === `https://${host}`;
-  return isOwn ? undefined : 'Pages of other sites may not watch the cluster';
-}
-
-/** Answers a request to the interface. */
-export async function control(cluster: Cluster, request: ControlRequest): Promise<ControlAnswer> {
-  const refused = refusal(request);
-  if (refused !== undefined) return problem(403, refused);
-  const name = request.path;
-  if (name === 'events') return { status: 200, value: cluster.trace() };
+/** Calls the method that the path names. */
+export async function control(cluster: Cluster, request: ServerRequest, authorize: Authorizer): Promise<Reply> {
+  const name = request.path.slice(clusterPath.length + 1);
+  if (name === 'events') return json(200, cluster.trace());
   if (!isMethod(name)) return problem(404, `There is no '${name}'; use events or one of ${METHODS.join(', ')}`);
   if (request.method !== 'POST') return problem(405, `${name} is called with POST`);
   try {
-    const value = await (cluster[name] as (...given: unknown[]) => unknown)(...argumentsOf(request.body));
-    return { status: 200, value: value ?? null };
+    const given = argumentsOf(request.body);
+    // The only method that returns data of items: their keys.
+    if (name === 'contributors') {
+      const [table, index] = given as Parameters<Cluster['contributors']>;
+      const denial = await tableDenial(authorize, 'DescribeContributorInsights', table, index);
+      if (denial !== undefined) return problem(403, denial.message);
+    }
+    return json(200, (await (cluster[name] as (...given: unknown[]) => unknown)(...given)) ?? null);
   } catch (error) {
     const isMistake = error instanceof TypeError || error instanceof SyntaxError;
     return problem(isMistake ? 400 : 500, error instanceof Error ? error.message : String(error));
@@ -88,14 +63,6 @@ function isMethod(name: string): name is Method {
   return (METHODS as readonly string[]).includes(name);
 }
 
-function problem(status: number, message: string): ControlAnswer {
-  return { status, value: { message } };
-}
-
-/** The method's arguments. JSON has no `undefined`, so `null` stands for one that is left out. @throws TypeError or SyntaxError for other bodies */
-export function argumentsOf(body: Uint8Array): unknown[] {
-  if (body.length === 0) return [];
-  const given: unknown = JSON.parse(new TextDecoder().decode(body));
-  if (Array.isArray(given)) return given.map((value: unknown) => value ?? undefined);
-  throw new TypeError("The body must be a list of the method's arguments, such as [3]");
+function problem(status: number, message: string): Reply {
+  return json(status, { message });
 }

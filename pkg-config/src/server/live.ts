@@ -1,56 +1,63 @@
 // `GET /_snowglobe/live?query=...` of `snowglobe serve`: a live query as server-sent events. Each one has the whole result in DynamoDB JSON.
-import type { ServerResponse } from 'node:http';
+import { liveOperation } from '../live/live-query.js';
 import type { Snowglobe } from '../snowglobe.js';
-import { beginEvents, eventOf, sendText, signsOfLife } from './event-stream.js';
+import type { Authorizer, Denial } from './access.js';
+import { type EventSink, json, type Reply, type ServerRequest } from './messages.js';
 
-/** Where live queries are asked for. */
 export const livePath = '/_snowglobe/live';
 
-/** Answers live queries. */
-export class LiveStreams {
-  readonly #database: Pick<Snowglobe, 'live'>;
-  readonly #responses = new Set<ServerResponse>();
+export type LiveDatabase = Pick<Snowglobe, 'live' | 'httpEndpoint'>;
 
-  constructor(database: Pick<Snowglobe, 'live'>) {
-    this.#database = database;
+export function answerLive(database: LiveDatabase, { path }: ServerRequest, authorize: Authorizer): Reply {
+  const query = parsed(new URL(path, 'http://local').searchParams.get('query') ?? '');
+  if (typeof query !== 'object' || query === null || Array.isArray(query)) {
+    return json(400, { message: 'query must be a request of GetItem, Query or Scan in JSON, such as {"TableName":"Movie"}' });
   }
+  return { subscribe: (sink) => subscribe(database, query, authorize, sink) };
+}
 
-  /** Answers until the client leaves. Returns why a request is refused. */
-  open(url: string, response: ServerResponse): string | undefined {
-    const text = new URL(url, 'http://local').searchParams.get('query');
-    const query = text === null ? undefined : parsed(text);
-    if (typeof query !== 'object' || query === null || Array.isArray(query)) {
-      return 'query must be a request of GetItem, Query or Scan in JSON, such as {"TableName":"Movie"}';
-    }
-    beginEvents(response);
-    const send = (text: string): void => sendText(response, text);
-    const rest = signsOfLife(send);
-    const stop = this.#database.live(
-      query as { TableName: string },
-      (result) => send(eventOf(result, undefined)),
-      ({ name, message }) => {
-        send(eventOf({ name, message }, 'failed'));
-        response.end();
-      },
-    );
-    this.#responses.add(response);
-    response.on('close', () => {
-      this.#responses.delete(response);
-      rest();
-      stop();
-    });
-    return undefined;
-  }
-
-  close(): void {
-    for (const response of this.#responses) response.end();
-  }
+/** The policy is evaluated before each event, because conditions can depend on the time, and whenever a policy or a tag may have changed. */
+function subscribe(database: LiveDatabase, query: object, authorize: Authorizer, sink: EventSink): () => void {
+  const check = { operation: liveOperation(query), input: JSON.stringify(query, toBase64) };
+  const fail = ({ name, message }: Denial): void => {
+    sink.send(JSON.stringify({ name, message }), 'failed');
+    sink.end();
+  };
+  let queue = Promise.resolve();
+  const ifAllowed = (action?: () => void): void => {
+    queue = queue
+      .then(() => authorize(check))
+      .then((denial) => (denial === undefined ? action?.() : fail(denial)))
+      .catch(fail);
+  };
+  const unwatch = database.httpEndpoint().onCatalogChange(ifAllowed);
+  const stop = database.live(
+    query as { TableName: string },
+    (result) => ifAllowed(() => sink.send(JSON.stringify(result, toBase64))),
+    (error) => ifAllowed(() => fail(error)),
+  );
+  return () => {
+    unwatch();
+    stop();
+  };
 }
 
 function parsed(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return JSON.parse(text, fromBase64);
   } catch {
     return undefined;
   }
+}
+
+/** DynamoDB JSON has binary values in base64, and the database's methods have them as bytes. */
+function fromBase64(name: string, value: unknown): unknown {
+  const bytes = (text: unknown): unknown =>
+    typeof text === 'string' ? Uint8Array.from(atob(text), (character) => character.charCodeAt(0)) : text;
+  if (name === 'BS' && Array.isArray(value)) return value.map(bytes);
+  return name === 'B' ? bytes(value) : value;
+}
+
+function toBase64(_: string, value: unknown): unknown {
+  return value instanceof Uint8Array ? btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : value;
 }

@@ -1,14 +1,13 @@
 // Metrics over HTTP, as `snowglobe serve` answers them: in Prometheus's format, by the methods of `db.metrics` for the console, and as
 // CloudWatch for its clients. They only read.
-import type { IncomingHttpHeaders } from 'node:http';
 import type { Metrics } from '../metrics.js';
+import type { Denial } from './access.js';
 import { readCbor, writeCbor } from './cbor.js';
 import { CloudWatchError, callCloudWatch } from './cloudwatch.js';
-import { argumentsOf, watchRefusal } from './cluster.js';
+import { argumentsOf, type BodyReply, json, type ServerRequest } from './messages.js';
 
-/** Where Prometheus asks. */
-export const prometheusPath = '/metrics';
-const methodsPath = '/_snowglobe/metrics/';
+/** The methods of `db.metrics` are below this path. */
+export const methodsPath = '/_snowglobe/metrics/';
 /** CloudWatch's service, by the name that its clients send. */
 const SERVICE = 'GraniteServiceVersion20100801';
 const cborPath = `/service/${SERVICE}/operation/`;
@@ -17,39 +16,13 @@ const jsonTarget = `${SERVICE}.`;
 /** The methods that can be called. */
 const METHODS = ['describe', 'get', 'snapshot', 'heat', 'replay'] as const satisfies readonly (keyof Metrics)[];
 
-/** What of a request is looked at. */
-export interface MetricsRequest {
-  readonly method: string;
-  readonly url: string;
-  readonly headers: IncomingHttpHeaders;
-  readonly remoteAddress: string | undefined;
-  readonly body: Uint8Array;
+export function answerPrometheus(metrics: Metrics): BodyReply {
+  return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }, body: metrics.prometheus() };
 }
 
-export interface MetricsAnswer {
-  readonly status: number;
-  readonly headers: Record<string, string>;
-  readonly body: string | Uint8Array;
-}
-
-/** Answers a request for metrics; undefined for any other. */
-export function answerMetrics(metrics: Metrics, request: MetricsRequest): MetricsAnswer | undefined {
-  const { method, url, headers } = request;
-  if (method === 'GET' && url === prometheusPath) {
-    return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }, body: metrics.prometheus() };
-  }
-  if (url.startsWith(methodsPath)) return callMethod(metrics, url.slice(methodsPath.length), request);
-  if (method !== 'POST') return undefined;
-  if (url.startsWith(cborPath)) return answerCbor(metrics, url.slice(cborPath.length), request.body);
-  const target = headers['x-amz-target'];
-  if (typeof target !== 'string' || !target.startsWith(jsonTarget)) return undefined;
-  return answerJson(metrics, target.slice(jsonTarget.length), request.body);
-}
-
-function callMethod(metrics: Metrics, asked: string, request: MetricsRequest): MetricsAnswer {
-  const { method, body } = request;
-  const refused = watchRefusal(request);
-  if (refused !== undefined) return json(403, { message: refused });
+/** Calls the method that the path names. */
+export function answerMethod(metrics: Metrics, { method, path, body }: ServerRequest): BodyReply {
+  const asked = path.slice(methodsPath.length);
   const name = METHODS.find((known) => known === asked);
   if (name === undefined) return json(404, { message: `There is no '${asked}'; use one of ${METHODS.join(', ')}` });
   if (method !== 'POST') return json(405, { message: `${name} is called with POST` });
@@ -61,43 +34,45 @@ function callMethod(metrics: Metrics, asked: string, request: MetricsRequest): M
   }
 }
 
-function json(status: number, value: unknown, headers: Record<string, string> = {}): MetricsAnswer {
-  return { status, headers: { 'content-type': 'application/x-amz-json-1.0', ...headers }, body: JSON.stringify(value) };
+export function isCloudWatch({ method, path, headers }: ServerRequest): boolean {
+  return method === 'POST' && (path.startsWith(cborPath) || headers['x-amz-target']?.startsWith(jsonTarget) === true);
 }
 
-/** An operation of CloudWatch in AWS's JSON, which has moments in seconds. */
-function answerJson(metrics: Metrics, operation: string, body: Uint8Array): MetricsAnswer {
-  const { status, value, headers } = cloudWatch(metrics, operation, () => JSON.parse(new TextDecoder().decode(body)));
+/** Answers an operation of CloudWatch, in CBOR or in AWS's JSON. */
+export function answerCloudWatch(metrics: Metrics, request: ServerRequest): BodyReply {
+  const { path, headers, body } = request;
+  try {
+    const isCbor = path.startsWith(cborPath);
+    const operation = isCbor ? path.slice(cborPath.length) : headers['x-amz-target']!.slice(jsonTarget.length);
+    const input = isCbor ? (body.length === 0 ? {} : readCbor(body)) : JSON.parse(new TextDecoder().decode(body));
+    return encoded(request, 200, callCloudWatch(metrics, operation, input ?? {}));
+  } catch (error) {
+    if (error instanceof CloudWatchError) return failure(request, 400, error);
+    if (!(error instanceof TypeError || error instanceof SyntaxError)) throw error;
+    return failure(request, 400, { name: 'SerializationException', message: error.message });
+  }
+}
+
+/** The response to a request of CloudWatch without a valid key. */
+export function rejectCloudWatch(denial: Denial, request: ServerRequest): BodyReply {
+  return failure(request, 401, denial);
+}
+
+function failure(request: ServerRequest, status: number, { name, message }: Denial): BodyReply {
+  // Clients of the older protocol know errors by shorter codes.
+  const headers = { 'x-amzn-query-error': `${name.replace(/Exception$/, '')};Sender` };
+  return encoded(request, status, { __type: `com.amazonaws.cloudwatch#${name}`, message }, headers);
+}
+
+/** A response in the request's protocol. AWS's JSON has times in seconds. */
+function encoded({ path }: ServerRequest, status: number, value: unknown, headers: Record<string, string> = {}): BodyReply {
+  if (path.startsWith(cborPath)) {
+    const own = { 'content-type': 'application/cbor', 'smithy-protocol': 'rpc-v2-cbor', ...headers };
+    return { status, headers: own, body: writeCbor(value) };
+  }
   const inSeconds = function (this: Record<string, unknown>, name: string, member: unknown): unknown {
     const own = this[name];
     return own instanceof Date ? own.getTime() / 1000 : member;
   };
   return json(status, JSON.parse(JSON.stringify(value, inSeconds)), headers);
-}
-
-/** The same in CBOR. */
-function answerCbor(metrics: Metrics, operation: string, body: Uint8Array): MetricsAnswer {
-  const { status, value, headers } = cloudWatch(metrics, operation, () => (body.length === 0 ? {} : readCbor(body)));
-  const own = { 'content-type': 'application/cbor', 'smithy-protocol': 'rpc-v2-cbor', ...headers };
-  return { status, headers: own, body: writeCbor(value) };
-}
-
-interface CloudWatchAnswer {
-  readonly status: number;
-  readonly value: unknown;
-  readonly headers: Record<string, string>;
-}
-
-function cloudWatch(metrics: Metrics, operation: string, input: () => unknown): CloudWatchAnswer {
-  try {
-    return { status: 200, value: callCloudWatch(metrics, operation, input() ?? {}), headers: {} };
-  } catch (error) {
-    const isKnown = error instanceof CloudWatchError;
-    if (!isKnown && !(error instanceof TypeError || error instanceof SyntaxError)) throw error;
-    const name = isKnown ? error.name : 'SerializationException';
-    // Clients of the older protocol know errors by shorter codes.
-    const code = name.replace(/Exception$/, '');
-    const value = { __type: `com.amazonaws.cloudwatch#${name}`, message: error.message };
-    return { status: 400, value, headers: { 'x-amzn-query-error': `${code};Sender` } };
-  }
 }

@@ -6,6 +6,8 @@ import type { Snowglobe } from '../snowglobe.js';
 /** Below which path the past is asked for. */
 export const pastPath = '/_snowglobe/at/';
 
+export type PastDatabase = Pick<Snowglobe, 'at' | 'httpEndpoint'>;
+
 /** So many moments are kept open, each until nobody has asked for it for a while: whoever reads a table asks page after page. */
 const OPEN_MAX = 4;
 const IDLE_MS = 30_000;
@@ -17,10 +19,12 @@ interface Moment {
 
 /** Answers requests about the past. */
 export class PastEndpoint {
-  readonly #present: Pick<Snowglobe, 'at'>;
+  readonly #present: PastDatabase;
   readonly #moments = new Map<number, Moment>();
+  /** The version of the table definitions that the open moments were made with. */
+  #catalogVersion: number | undefined;
 
-  constructor(present: Pick<Snowglobe, 'at'>) {
+  constructor(present: PastDatabase) {
     this.#present = present;
   }
 
@@ -49,6 +53,10 @@ export class PastEndpoint {
   }
 
   #kept(second: number): Promise<Snowglobe> {
+    // A moment has the policies and tags of the time when it was opened, and only the current ones may decide.
+    const version = this.#present.httpEndpoint().catalogVersion();
+    if (version !== this.#catalogVersion) this.close();
+    this.#catalogVersion = version;
     const found = this.#moments.get(second);
     clearTimeout(found?.timer);
     const database = found?.database ?? this.#present.at(second * 1_000);

@@ -4,7 +4,13 @@ import type { ClusterWatcher } from './cluster.js';
 import { answer, headersOf, UNSIGNED } from './exchange.js';
 import { formatJson } from './json.js';
 import { type Keys, signed } from './signature.js';
-import { watchStream } from './stream.js';
+import { watchByFetch, watchStream } from './stream.js';
+
+/** Makes the endpoint omit its HTTP Basic challenge, for which the browser would open a password dialog. The page has its own form. */
+const NO_CHALLENGE = { 'x-requested-with': 'fetch' };
+
+/** True if the endpoint needs a key on every route: it was started with `--private` and access keys. */
+let isPrivate = false;
 
 /** The endpoint that served this page. */
 export class EndpointBackend implements Backend {
@@ -23,7 +29,9 @@ export class EndpointBackend implements Backend {
   /** True if a Snowglobe endpoint answers at the page's origin; a static host does not. */
   async isThere(): Promise<boolean> {
     try {
-      return (await fetch(`${this.#origin}/_snowglobe/cluster`)).ok;
+      const { ok, status, headers } = await fetch(`${this.#origin}/_snowglobe/cluster`, { headers: NO_CHALLENGE });
+      isPrivate = status === 401 && headers.get('content-type') === 'application/x-amz-json-1.0';
+      return ok || isPrivate;
     } catch {
       return false;
     }
@@ -58,7 +66,9 @@ export class EndpointBackend implements Backend {
   /** What shows the keys where no signature is looked at. */
   #basic(): Record<string, string> {
     const { accessKeyId, secretAccessKey } = this.#keys ?? {};
-    return accessKeyId === undefined ? {} : { authorization: `Basic ${btoa(`${accessKeyId}:${secretAccessKey}`)}` };
+    if (accessKeyId === undefined) return NO_CHALLENGE;
+    const bytes = new TextEncoder().encode(`${accessKeyId}:${secretAccessKey}`);
+    return { ...NO_CHALLENGE, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` };
   }
 
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
@@ -72,7 +82,11 @@ export class EndpointBackend implements Backend {
   async settle(): Promise<void> {}
 
   watch(watcher: ClusterWatcher): () => void {
-    return watchStream(`${this.#origin}/_snowglobe/watch`, watcher);
+    const address = `${this.#origin}/_snowglobe/watch`;
+    // An `EventSource` cannot send a key.
+    return isPrivate || this.#keys !== undefined
+      ? watchByFetch(address, this.#basic(), watcher)
+      : watchStream(address, watcher);
   }
 
   control(method: string, ...given: readonly unknown[]): Promise<unknown> {
@@ -85,7 +99,8 @@ export class EndpointBackend implements Backend {
 
   /** Calls a method of the database with its arguments as a list. */
   async #post(path: string, given: readonly unknown[]): Promise<unknown> {
-    return answered(await fetch(`${this.#origin}/_snowglobe/${path}`, { method: 'POST', body: JSON.stringify(given) }));
+    const request = { method: 'POST', headers: this.#basic(), body: JSON.stringify(given) };
+    return answered(await fetch(`${this.#origin}/_snowglobe/${path}`, request));
   }
 }
 

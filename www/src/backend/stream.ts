@@ -3,6 +3,7 @@ import type { ClusterView, ClusterWatcher } from './cluster.js';
 
 /** A browser tries again by itself where the connection broke, but not where the endpoint refused. */
 const AGAIN_MS = 2_000;
+const NO_ANSWER = 'The endpoint does not answer.';
 
 /** Tells what the endpoint sends, until the returned function is called. */
 export function watchStream(address: string, { onView, onTrouble }: ClusterWatcher): () => void {
@@ -12,7 +13,7 @@ export function watchStream(address: string, { onView, onTrouble }: ClusterWatch
     source = new EventSource(address);
     source.onmessage = ({ data }: MessageEvent<string>) => onView(JSON.parse(data) as ClusterView);
     source.onerror = () => {
-      onTrouble('The endpoint does not answer.');
+      onTrouble(NO_ANSWER);
       if (source.readyState === EventSource.CLOSED) timer = setTimeout(listen, AGAIN_MS);
     };
   };
@@ -21,4 +22,41 @@ export function watchStream(address: string, { onView, onTrouble }: ClusterWatch
     clearTimeout(timer);
     source.close();
   };
+}
+
+/** The same with request headers. */
+export function watchByFetch(
+  address: string,
+  headers: Record<string, string>,
+  { onView, onTrouble }: ClusterWatcher,
+): () => void {
+  const stopper = new AbortController();
+  const { signal } = stopper;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const listen = async () => {
+    const response = await fetch(address, { headers, signal }).catch(() => undefined);
+    if (response?.ok) await readEvents(response, (data) => onView(JSON.parse(data) as ClusterView));
+    if (signal.aborted) return;
+    // An endpoint that rejects the key does answer, and the page asks for another key.
+    if (response?.status !== 401) onTrouble(NO_ANSWER);
+    timer = setTimeout(listen, AGAIN_MS);
+  };
+  void listen();
+  return () => {
+    clearTimeout(timer);
+    stopper.abort();
+  };
+}
+
+/** Passes on the data of each event, which the endpoint sends in one line, until the stream ends or breaks. */
+async function readEvents({ body }: Response, onData: (data: string) => void): Promise<void> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let unfinished = '';
+  for (;;) {
+    const chunk = await reader?.read().catch(() => undefined);
+    if (chunk?.value === undefined) return;
+    const lines = (unfinished + chunk.value).split('\n');
+    unfinished = lines.pop() ?? '';
+    for (const line of lines) if (line.startsWith('data: ')) onData(line.slice('data: '.length));
+  }
 }

@@ -1,0 +1,43 @@
+// The requests and replies of the server's routes, independent of the host's HTTP server.
+import type { HttpRequest, HttpResponse } from '../http.js';
+
+/** A request whose body has been read. `path` includes the query string. */
+export type ServerRequest = Pick<HttpRequest, 'method' | 'path' | 'headers' | 'body' | 'sourceIp'>;
+
+/** A complete response. */
+export interface BodyReply {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | Uint8Array;
+}
+
+/** A response in DynamoDB's protocol: the host compresses it and adds its checksum. */
+export interface ApiReply {
+  readonly api: HttpResponse;
+}
+
+/** Where server-sent events go. Both methods do nothing once the stream has ended. */
+export interface EventSink {
+  /** `data` is JSON, which has no line breaks. */
+  send(data: string, name?: string): void;
+  end(): void;
+}
+
+/** Server-sent events. `subscribe` returns the function that the host calls when the stream has ended. */
+export interface EventReply {
+  subscribe(sink: EventSink): () => void;
+}
+
+export type Reply = BodyReply | ApiReply | EventReply;
+
+export function json(status: number, value: unknown, headers: Record<string, string> = {}): BodyReply {
+  return { status, headers: { 'content-type': 'application/x-amz-json-1.0', ...headers }, body: JSON.stringify(value) };
+}
+
+/** A method's arguments. JSON has no `undefined`, so `null` stands for an omitted one. @throws TypeError or SyntaxError for other bodies */
+export function argumentsOf(body: Uint8Array): unknown[] {
+  if (body.length === 0) return [];
+  const given: unknown = JSON.parse(new TextDecoder().decode(body));
+  if (Array.isArray(given)) return given.map((value: unknown) => value ?? undefined);
+  throw new TypeError("The body must be a list of the method's arguments, such as [3]");
+}
