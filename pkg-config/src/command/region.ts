@@ -131,6 +131,12 @@ export class Endpoint implements Region {
     return answer(await response.text(), response.status);
   }
 
+  /** Sends a signed request to one of the routes of `snowglobe serve`. */
+  async post(path: string, body: string): Promise<Response> {
+    const headers = signed(await this.identity.keys(), this.identity.region, this.url.host, {}, body, path);
+    return fetch(new URL(path, this.url), { method: 'POST', headers, body });
+  }
+
   async flush(): Promise<void> {}
 
   async close(): Promise<void> {}

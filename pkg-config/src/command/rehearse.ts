@@ -73,14 +73,13 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
 async function servedRegion(address: string): Promise<Recorded> {
   const endpoint = await Endpoint.open('--record', address);
   const ask = async (method: string, ...given: object[]): Promise<unknown> => {
-    const response = await fetch(new URL(`/_snowglobe/metrics/${method}`, endpoint.url), {
-      method: 'POST',
-      body: JSON.stringify(given),
-    }).catch((error: Error) => {
+    const response = await endpoint.post(`/_snowglobe/metrics/${method}`, JSON.stringify(given)).catch((error: Error) => {
       throw new Error(
         `${endpoint.url.origin} does not answer: ${(error.cause as Error | undefined)?.message ?? error.message}`,
       );
     });
+    if (response.status === 401)
+      throw new UsageError('--record needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
     if (!response.ok)
       throw new UsageError(`--record needs a region that snowglobe serves, which ${endpoint.url.origin} is not`);
     return response.json();

@@ -48,6 +48,8 @@ export async function control(cluster: Cluster, request: ServerRequest, authoriz
     const given = argumentsOf(request.body);
     // The only method that returns data of items: their keys.
     if (name === 'contributors') {
+      // The method finds a table even by a malformed ARN, for which DescribeTable would evaluate no policy.
+      if (typeof given[0] === 'string') given[0] = /^arn:.*?:table\/([^/]*)/s.exec(given[0])?.[1] ?? given[0];
       const [table, index] = given as Parameters<Cluster['contributors']>;
       const denial = await tableDenial(authorize, 'DescribeContributorInsights', table, index);
       if (denial !== undefined) return problem(403, denial.message);

@@ -49,7 +49,7 @@ export interface Route {
    * request when the handler passes it on.
    */
   readonly key: 'always' | 'private' | 'never' | 'signature';
-  /** The service that requests may be signed for. Without one, the key is sent by HTTP Basic. */
+  /** The service that requests may be signed for. HTTP Basic is accepted in any case. */
   readonly service?: AccessCheck['service'];
   /** The response to a request without a valid key; by default an HTTP Basic challenge. */
   reject?(denial: Denial, request: ServerRequest): Reply | Promise<Reply>;
@@ -123,6 +123,8 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
       name: `${methodsPath}*`,
       matches: ({ path }) => path.startsWith(methodsPath),
       key: 'private',
+      // `snowglobe rehearse --record` signs: its keys may be real ones, whose secret must not be sent.
+      service: 'dynamodb',
       restriction: sameOriginRejection,
       handle: (request) => answerMethod(metrics, request),
     },

@@ -147,7 +147,9 @@ describe('resource policies', () => {
     for (const [name, route] of ofTable) assert.equal((await withKey(route)).status, 200, name);
     await db.putResourcePolicy(denying(ARN, 'dynamodb:*'));
     for (const [name, route] of ofTable) assert.match((await withKey(route)).text, /with an explicit deny/, name);
-    assert.equal((await send(url, ROUTES['/_snowglobe/cluster/*'])).status, 403);
+    for (const table of [TableName, ARN, 'arn::table/fruit/x']) {
+      assert.equal((await send(url, call('/_snowglobe/cluster/contributors', table))).status, 403, table);
+    }
     await db.deleteResourcePolicy({ ResourceArn: ARN });
     for (const [name, route] of ofTable) assert.equal((await withKey(route)).status, 200, name);
   });
@@ -313,6 +315,18 @@ describe('the command', () => {
       });
       assert.deepEqual([status, String(stderr).startsWith('snowglobe: --cors takes origins')], [2, true], wrong);
     }
+  });
+
+  test('rehearse --record presents its key to a private server', async (t) => {
+    const server = await startServer('--memory', '--private', '--access-key', 'KEY:secret');
+    t.after(() => server.stop());
+    const credentials = { accessKeyId: 'KEY', secretAccessKey: 'secret' };
+    const client = new DynamoDB({ endpoint: server.endpoint, region: 'local-1', credentials });
+    await client.createTable(fruit);
+    await client.putItem({ TableName, Item: { id: { S: 'fig' } } });
+    const env = { ...process.env, AWS_ACCESS_KEY_ID: 'KEY', AWS_SECRET_ACCESS_KEY: 'secret', AWS_SESSION_TOKEN: '' };
+    const { stdout, stderr } = spawnSync(process.execPath, [cli, 'rehearse', '--record', server.endpoint], { env });
+    assert.match(String(stdout), /"request": "put"/, String(stderr));
   });
 
   test('with keys, it lists the routes that need none', async () => {
