@@ -105,8 +105,8 @@ async function inConsole() {
  */
 async function memory() {
   const { Snowglobe } = await import('../target/js/entries/node.js');
-  const { loadGlue } = await import('../target/js/wasm.js');
-  const memoryBytes = async () => (await loadGlue()).linearMemory().buffer.byteLength;
+  const { engineModule } = await import('../target/js/engine.js');
+  const memoryBytes = async () => (await engineModule()).memory.buffer.byteLength;
   const small = await snowglobeSubject(Snowglobe, 1_000, { name: '1,000 items' });
   const before = await memoryBytes();
   const large = await snowglobeSubject(Snowglobe, MEMORY_ITEMS, { name: '100,000 items' });

@@ -23,7 +23,7 @@ import { run } from './lib/run.mjs';
 import { fingerprint, unlessDone } from './lib/stamp.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 import { nodeTool } from './setup/npm.mjs';
-import { buildWasm, glueFile, wasmFile } from './setup/rust-build.mjs';
+import { buildWasm, wasmFile } from './setup/rust-build.mjs';
 import { buildScripts } from './setup/script-build.mjs';
 import { partFiles } from './setup/split-build.mjs';
 
@@ -132,21 +132,28 @@ async function buildConsole() {
   );
 }
 
-function reportSizes() {
-  const row = (name, sizes) => say(`  ${name.padEnd(30)}${sizes.map((size) => String(size).padStart(12)).join('')}`);
-  const measure = (file) => {
-    const bytes = readFileSync(file);
-    return [bytes.length, gzipSync(bytes, { level: 9 }).length, brotliCompressSync(bytes).length];
-  };
+/** The JavaScript of a page that uses the package, as a minifying bundler leaves it. */
+async function pageScript() {
+  const { build: bundle } = await import('esbuild');
+  const entryPoints = [join(dist, 'entries', 'browser.js')];
+  const { outputFiles } = await bundle({ entryPoints, bundle: true, minify: true, format: 'esm', write: false });
+  return outputFiles[0].contents;
+}
+
+async function reportSizes() {
+  const row = (name, sizes) => say(`  ${name.padEnd(34)}${sizes.map((size) => String(size).padStart(12)).join('')}`);
+  const measure = (bytes) => [bytes.length, gzipSync(bytes, { level: 9 }).length, brotliCompressSync(bytes).length];
   row('bytes', ['raw', 'gzip', 'brotli']);
-  const together = (...sizes) => sizes.reduce((sum, size) => sum.map((bytes, n) => bytes + size[n]));
-  const glueSize = measure(glueFile);
-  const wholeSize = measure(wasmFile);
-  row(basename(glueFile), glueSize);
+  const wholeSize = measure(readFileSync(wasmFile));
+  const scriptSize = measure(await pageScript());
   row(basename(wasmFile), wholeSize);
-  row('together', together(glueSize, wholeSize));
-  say('  in parts, which are read when they are needed:');
-  for (const file of Object.values(partFiles)) row(basename(file), measure(file));
+  row('JavaScript of a page, minified', scriptSize);
+  row(
+    'download of a page',
+    wholeSize.map((bytes, n) => bytes + scriptSize[n]),
+  );
+  say('  Node and Bun read the module in parts, when they are needed:');
+  for (const file of Object.values(partFiles)) row(basename(file), measure(readFileSync(file)));
   const scripts = readdirSync(dist, { recursive: true }).filter((name) => name.endsWith('.js'));
   const total = scripts.reduce((sum, name) => sum + statSync(join(dist, name)).size, 0);
   say(`  all JavaScript of the package: ${total} bytes in ${scripts.length} files`);
@@ -163,7 +170,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await main(async () => {
     const { values } = parseArgs({ options: buildOptions });
     await build(buildKind(values));
-    reportSizes();
+    await reportSizes();
     say(`The package is in ${pkg}`);
   });
 }

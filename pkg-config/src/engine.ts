@@ -192,9 +192,11 @@ export interface EngineModule {
   readonly memory: { readonly buffer: ArrayBuffer };
   /** How databases are stored. */
   readonly stored?: StoredFormat<Engine & StoredEngine>;
+  /** A trap may leave state behind that all engines of the module's instance share. */
+  readonly traps?: { noteTrap(): void; hasTrapped(): boolean };
 }
 
-/** Loads the module; called once, when the first database is opened. */
+/** Loads the module; called when the first database is opened, and for the first one after a trap. */
 export type EngineLoader = () => EngineModule | Promise<EngineModule>;
 
 let loader: EngineLoader | undefined;
@@ -206,15 +208,17 @@ export function installEngine(load: EngineLoader): void {
   loaded = undefined;
 }
 
-/** The module. A load that failed is tried again by the next caller. */
-export function engineModule(): Promise<EngineModule> {
-  if (loaded === undefined) {
-    const load = loader;
-    if (load === undefined) throw new Error('No engine is installed: import snowglobe by its package name');
-    loaded = Promise.resolve().then(load);
-    loaded.catch(() => {
-      loaded = undefined;
-    });
-  }
-  return loaded;
+/** The module for a new database. A load that failed is retried by the next caller, and an instance that has trapped is replaced. */
+export async function engineModule(): Promise<EngineModule> {
+  if (loader === undefined) throw new Error('No engine is installed: import snowglobe by its package name');
+  loaded ??= Promise.resolve().then(loader);
+  const loading = loaded;
+  const forget = (): void => {
+    if (loaded === loading) loaded = undefined;
+  };
+  loading.catch(forget);
+  const module = await loading;
+  if (module.traps?.hasTrapped() !== true) return module;
+  forget();
+  return engineModule();
 }

@@ -353,6 +353,16 @@ export class EngineFailedError extends Error {
   }
 }
 
+/** The wasm module could not be found, downloaded or compiled. The next attempt to open a database loads it again. */
+export class ModuleLoadError extends Error {
+  override readonly name = 'ModuleLoadError';
+  readonly code = 'ModuleLoadError';
+
+  constructor(message: string, cause?: unknown) {
+    super(message, { cause });
+  }
+}
+
 /** Bytes that {@link Snowglobe.restore} cannot open. */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError';
@@ -379,5 +389,8 @@ export class AbortError extends Error {
 /** Whether an exception came out of wasm code that stopped where it stood. */
 export function isTrap(error: unknown): boolean {
   const name = error instanceof Error ? error.name : '';
-  return name === 'RuntimeError' || error instanceof RangeError;
+  // An earlier trap has left the engine borrowed, and there was no stack left to report it.
+  const isBorrowed = name === 'Error' && (error as Error).message.startsWith('recursive use of an object');
+  // Firefox reports a stack overflow as an InternalError.
+  return name === 'RuntimeError' || name === 'InternalError' || error instanceof RangeError || isBorrowed;
 }

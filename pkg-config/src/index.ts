@@ -1,16 +1,19 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The package's public surface. An entry per host says where the wasm module is and re-exports this.
 import { type EngineModule, installEngine } from './engine.js';
-import { loadGlue, wholeModule } from './wasm.js';
+import { instantiate } from './wasm.js';
+import './reactivity.js';
 
 installEngine(async () => {
-  const glue = await loadGlue();
+  const instance = await instantiate();
+  const { glue } = instance;
   return {
     Engine: glue.Engine,
     RestoreJob: glue.RestoreJob,
     operations: () => glue.operations().split(' '),
     memory: glue.linearMemory() as WebAssembly.Memory,
-    stored: { ...(glue as unknown as NonNullable<EngineModule['stored']>), whole: wholeModule },
+    stored: { ...(glue as unknown as NonNullable<EngineModule['stored']>), whole: () => instance.prefetched },
+    traps: instance,
   };
 });
 

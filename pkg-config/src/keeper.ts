@@ -3,6 +3,7 @@
 
 import type { EncryptedStorage, OwnKey } from './encryption.js';
 import { type Engine, type EngineModule, engineModule } from './engine.js';
+import { lazyModule } from './lazy-modules.js';
 import { engineOptions, type Settings } from './options.js';
 import { StorageEvents } from './persistence/storage-events.js';
 import type { SessionKeeper } from './session.js';
@@ -37,7 +38,7 @@ export async function openKept(settings: Settings, seed: number | undefined): Pr
   if (storage === 'memory' || (storage === 'auto' && !('indexedDB' in globalThis))) return openInMemory(settings);
   // The module is loaded at the same time. If it cannot be, `openStored` says so.
   engineModule().catch(() => {});
-  const { openStored } = await import('./storing.js');
+  const { openStored } = await lazyModule('storing');
   return openStored(settings, seed);
 }
 

@@ -2,6 +2,7 @@
 // runners that simulate a page run the code for pages in Node. An error appears when the first database is opened, never while
 // the package is imported.
 
+import { ModuleLoadError } from './errors.js';
 import { provideModule, SplitModule } from './module-source.js';
 import { isNode, nodeModule } from './storage/node-modules.js';
 
@@ -13,7 +14,7 @@ type Address = URL | string;
  */
 export interface ModuleAddresses {
   readonly whole: () => Address;
-  /** The module in two parts, for hosts that can read the second in the middle of a call. */
+  /** The module in parts, for Node and Bun, which can read a file in the middle of a call. Browsers ignore it. */
   readonly parts?: Parts;
   /** The code of the entry itself. */
   readonly code: () => Address;
@@ -29,7 +30,6 @@ interface Parts {
 /** The name under which the package exports the module, and the file's name behind it. */
 const PUBLISHED = 'snowglobe/snowglobe_wasm_bg.wasm';
 const FILE = 'snowglobe_wasm_bg.wasm';
-const PAGE_FILE = 'snowglobe_wasm_page.wasm';
 
 /** The folder of a bundle that is CommonJS. */
 declare const __dirname: string | undefined;
@@ -39,7 +39,7 @@ export function provideFiles(addresses: ModuleAddresses): void {
   const { parts, whole, code } = addresses;
   const beside = () => new URL(FILE, code());
   provideModule(async () => {
-    if (!isNode()) return (parts && (await fetchParts(parts, code))) ?? firstFound([whole, beside]);
+    if (!isNode()) return firstFound([whole, beside]);
     return (parts && readParts(parts)) ?? firstFound([whole, beside, besideBundle, () => installed(code)]);
   });
 }
@@ -57,40 +57,6 @@ function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined
   } catch {
     return undefined;
   }
-}
-
-/**
- * The parts in a page or its worker. Undefined where one cannot wait for an address, as in service workers, and where the bundler has not
- * brought the parts along.
- */
-async function fetchParts({ primary, secondary, rest }: Parts, code: () => Address): Promise<SplitModule | undefined> {
-  if (typeof XMLHttpRequest !== 'function') return undefined;
-  try {
-    // A bundler that does not know such addresses leaves them as they are, and puts the code elsewhere.
-    const isPublished = /\/entries\/browser\.js(?:\?|$)/.test(String(code()));
-    if (!isPublished && String(primary()) === String(new URL(`../${PAGE_FILE}`, code()))) return undefined;
-    const parted = (first: SplitModule | ArrayBufferView | Response, behind: () => Address) =>
-      new SplitModule(
-        first,
-        () => readNow(behind()),
-        () => moduleAt(behind()),
-      );
-    const first = await moduleAt(primary());
-    return parted(rest ? parted(first, rest) : first, secondary);
-  } catch {
-    return undefined;
-  }
-}
-
-/** The bytes at an address, while the page stands still. */
-function readNow(address: Address): Uint8Array {
-  const request = new XMLHttpRequest();
-  request.open('GET', address, false);
-  // A page gets nothing but text in this way: with this encoding, a character for each byte.
-  request.overrideMimeType('text/plain; charset=x-user-defined');
-  request.send();
-  if (request.status !== 200) throw new Error(`${address} was answered with ${request.status}`);
-  return Uint8Array.from(request.responseText, (character) => character.charCodeAt(0));
 }
 
 function besideBundle(): string {
@@ -121,13 +87,13 @@ async function firstFound(places: readonly (() => Address | Promise<Address>)[])
   }
   // The first address is the one that should have been right.
   const [first] = failures;
-  throw first instanceof ModuleNotFoundError ? first : new ModuleNotFoundError('the bundler has left no address of it', first);
+  throw first instanceof ModuleLoadError ? first : notFound('the bundler has left no address of it', first);
 }
 
 /**
  * The module at an address, or at a path in Node.
  *
- * @throws Error that says what is there instead, and how to provide the module
+ * @throws ModuleLoadError that says what is there instead, and how to provide the module
  */
 export async function moduleAt(address: Address): Promise<ArrayBufferView | Response> {
   const text = String(address);
@@ -140,7 +106,7 @@ export async function moduleAt(address: Address): Promise<ArrayBufferView | Resp
     if (response.ok && !isPage) return response;
     throw new Error(isPage ? `${text} is a page` : `${text} was answered with ${response.status}`);
   } catch (cause) {
-    throw new ModuleNotFoundError((cause as Error).message, cause);
+    throw notFound((cause as Error).message, cause);
   }
 }
 
@@ -149,12 +115,9 @@ async function readFile(place: string): Promise<ArrayBufferView> {
   return files.readFile(place.startsWith('file:') ? fileURLToPath(place) : place);
 }
 
-/** The wasm module is not where it was looked for. */
-class ModuleNotFoundError extends Error {
-  constructor(reason: string, cause: unknown) {
-    super(
-      `The wasm module of snowglobe was not found: ${reason}. Put the package's file ${PUBLISHED} beside the bundle, or call provideModule(() => '/where/it/is.wasm') before the first database is opened`,
-      { cause },
-    );
-  }
+function notFound(reason: string, cause: unknown): ModuleLoadError {
+  return new ModuleLoadError(
+    `The wasm module of snowglobe was not found: ${reason}. If the network or the server has failed, open the database again. Otherwise put the package's file ${PUBLISHED} beside the bundle, or call provideModule(() => '/where/it/is.wasm') before the first database is opened`,
+    cause,
+  );
 }

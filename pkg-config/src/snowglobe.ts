@@ -19,6 +19,7 @@ import { Faults } from './faults.js';
 import { breather } from './host-timers.js';
 import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from './http.js';
 import { changeKeyOf, type DatabaseKeeper, type Kept, openKept } from './keeper.js';
+import { lazyModule } from './lazy-modules.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from './live/live-query.js';
 import { Metrics } from './metrics.js';
 import { checkedKey, type OpenOptions, type Settings, settingsOf } from './options.js';
@@ -122,7 +123,7 @@ export class Snowglobe {
       isOpen: () => session.isOpen,
       buckets: this.settings.buckets,
     };
-    void import('./transfers.js').then(({ beginTransfers }) => {
+    void lazyModule('transfers').then(({ beginTransfers }) => {
       session.onTransfer = () => this.transfer();
       if (session.isOpen) beginTransfers(host);
     });
@@ -146,7 +147,7 @@ export class Snowglobe {
    * @throws TypeError for wrong options
    */
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
-    const { openRegions } = await import('./regions/joined-regions.js');
+    const { openRegions } = await lazyModule('regions');
     const joined = await openRegions(regions, options, (kept, settings, clock) => {
       const database = new Snowglobe(kept, settings, clock);
       return { name: settings.region, database, session: database.session, endpoint: database.endpoint };
@@ -166,7 +167,7 @@ export class Snowglobe {
     // Bytes of another realm too, such as those that a test runner's file system gives.
     const snapshot = typeof bytes === 'object' && bytes !== null ? binaryBytes(bytes) : undefined;
     if (snapshot === undefined) throw new TypeError('Snowglobe.restore() takes the bytes that db.snapshot() returned');
-    const { restoreKept } = await import('./storing.js');
+    const { restoreKept } = await lazyModule('storing');
     const kept = await restoreKept(settings, options?.seed, snapshot);
     return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
   }
@@ -236,7 +237,7 @@ export class Snowglobe {
    * @throws TypeError for anything but a port; Error if the database is closed there, or if nobody serves one for `timeoutMs`
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<Snowglobe> {
-    const { Connection, keptBy } = await import('./storing.js');
+    const { Connection, keptBy } = await lazyModule('storing');
     const connection = await Connection.open(port, options);
     const { region, account } = connection.known as Pick<OpenOptions, 'region' | 'account'>;
     const settings = settingsOf({ storage: 'memory', ...(region && { region }), ...(account && { account }) });
@@ -256,7 +257,7 @@ export class Snowglobe {
   async fork(): Promise<Snowglobe> {
     const settings: Settings = { ...this.settings, storage: 'memory' };
     if (this.isElsewhere) {
-      const { restoreKept } = await import('./storing.js');
+      const { restoreKept } = await lazyModule('storing');
       const kept = await restoreKept(settings, undefined, await this.snapshot());
       return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
     }
@@ -344,7 +345,7 @@ export class Snowglobe {
       else this.cluster.advance(1_000);
     };
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input, []) as Promise<object>;
-    const { createFrom } = await import('./template.js');
+    const { createFrom } = await lazyModule('template');
     return createFrom({ call, wait }, { region, account }, template, parameters);
   }
 

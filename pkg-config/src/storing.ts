@@ -6,6 +6,7 @@ import { type Engine, type EngineModule, engineModule } from './engine.js';
 import { SnapshotError } from './errors.js';
 import { breather } from './host-timers.js';
 import { type Kept, openInMemory, refuseKey } from './keeper.js';
+import { lazyModule } from './lazy-modules.js';
 import { engineOptions, type Settings, type StorageOption } from './options.js';
 import type { StoredEngine, StoredFormat } from './persistence/format.js';
 import { abandonedStores, Persistence } from './persistence/persistence.js';
@@ -20,6 +21,8 @@ import { sharedOptions } from './tabs/options.js';
 import type { SharedDatabase } from './tabs/shared-database.js';
 import { type LocalDatabase, type OpenHere, type StoredHere, Tab } from './tabs/tab.js';
 
+// For the entry for browsers. An export of the index would be public.
+export { provideLazyModules } from './lazy-modules.js';
 export { Connection } from './tabs/connection.js';
 export { Folder };
 
@@ -78,7 +81,7 @@ export interface Keys {
 async function checkKey({ name, encryptionKey }: Settings, tab: Tab): Promise<void> {
   if (encryptionKey === undefined) return;
   try {
-    const { databaseKey } = await import('./encryption.js');
+    const { databaseKey } = await lazyModule('encryption');
     await IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, encryptionKey));
   } catch (error) {
     await tab.keeper.close();
@@ -239,7 +242,7 @@ async function fromStorage(
 
 async function presentKey({ encryptionKey, formerKey }: Keys, storage: StorageAdapter, name: string) {
   if (encryptionKey === undefined || formerKey === undefined) return encryptionKey;
-  const { databaseKey } = await import('./encryption.js');
+  const { databaseKey } = await lazyModule('encryption');
   const isFormer = await databaseKey(storage, name, formerKey).then(
     () => true,
     () => false,
@@ -255,7 +258,7 @@ async function encrypted(
   storage: StorageAdapter,
 ): Promise<EncryptedStorage | undefined> {
   if (key === undefined) return undefined;
-  const { EncryptedStorage } = await import('./encryption.js');
+  const { EncryptedStorage } = await lazyModule('encryption');
   const stored = await stateKeys(formatOf(module), storage, name);
   return share(await EncryptedStorage.open(storage, name, key, stored, () => release(storage))) as EncryptedStorage;
 }

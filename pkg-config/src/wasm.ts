@@ -1,94 +1,105 @@
-// Loads the compiled module. `Snowglobe.open` and `restore` await `loadGlue`, which does the work at the first call. It returns
-// the exports of the one instance that all databases of this process share. Each engine's state belongs to its own handle.
+// Instantiates the wasm module. All databases of a process share one instance, until a trap damages it: then new databases get a new one, made
+// from the module that is already compiled.
 //
 // The package's public declarations do not import this file, because the generated code names types that not every host declares.
 
-import { hostTimeout } from './host-timers.js';
+import { ModuleLoadError } from './errors.js';
+import { createGlue } from './glue.js';
+import { hostMicrotask } from './host-timers.js';
 import { moduleAt } from './module-files.js';
 import { type ModuleSource, providedModule, SplitModule } from './module-source.js';
-import initialise, * as glue from './snowglobe_wasm.js';
 
 /** The functions and classes that the wasm module exports. */
-export type Glue = typeof glue;
-
-let loading: Promise<Glue> | undefined;
-
-/** Instantiates the module at the first call. A failure (a fetch that was refused, say) is not kept: the next call tries again. */
-export function loadGlue(): Promise<Glue> {
-  loading ??= instantiate().catch((error: unknown) => {
-    loading = undefined;
-    throw error;
-  });
-  return loading;
-}
-
-async function instantiate(): Promise<Glue> {
-  const provided = await providedModule();
-  const isAddress = typeof provided === 'string' || 'href' in provided;
-  const source = isAddress ? await moduleAt(provided as string | URL) : provided;
-  try {
-    await instantiateFrom(source);
-  } catch (cause) {
-    if (!isForbidden(cause)) throw cause;
-    throw new Error("The page's Content-Security-Policy forbids WebAssembly: add 'wasm-unsafe-eval' to its script-src", {
-      cause,
-    });
-  }
-  return glue;
-}
-
-async function instantiateFrom(source: ModuleSource): Promise<void> {
-  if (source instanceof SplitModule) await instantiateSplit(source);
-  else if (source instanceof WebAssembly.Module || source instanceof ArrayBuffer || ArrayBuffer.isView(source)) {
-    glue.initSync({ module: source as WebAssembly.Module | BufferSource });
-  } else {
-    await initialise({ module_or_path: source as Response });
-  }
-}
-
-/** Whether a policy of the page has kept the module from being compiled. Browsers tell it by their sentence only. */
-function isForbidden(error: unknown): boolean {
-  return error instanceof Error && /Content.Security.Policy|blocked by CSP|unsafe-eval/i.test(error.message);
-}
-
-/** Gets the second part ahead of need, where that takes time. */
-let rest: (() => Promise<void>) | undefined;
-
-/** Resolves when all of the module is there, or can be read at once. */
-export async function wholeModule(): Promise<void> {
-  await rest?.();
-}
+export type Glue = ReturnType<typeof createGlue>;
 
 /** The module name of what the parts of a split module import beside the glue. scripts/split/split.mjs, which writes it, says the rest. */
 const PARTS = 'snowglobe:parts';
 
-/**
- * Instantiates the first part now, and another when a function in it is called first: the first part then calls its loader. If a part comes
- * ahead of that, it takes its place by itself. A second time, that changes nothing.
- */
-async function instantiateSplit(whole: SplitModule): Promise<void> {
-  const { primary } = whole;
-  const shared: WebAssembly.ModuleImports = { load: () => load(whole, all) };
-  const all = { ...glue.__wbg_get_imports(), [PARTS]: shared };
-  if (primary instanceof SplitModule) shared.loadRest = () => load(primary, all);
-  const first = primary instanceof SplitModule ? primary.primary : primary;
+/** One instance of the module, with its own memory. */
+export class WasmInstance {
+  private readonly stackTop: number;
+  private isDamaged = false;
+
+  /**
+   * @param moveStack adds to the stack pointer in the instance's memory, and returns the result
+   * @param prefetched resolves when the parts that are fetched ahead of need have arrived
+   */
+  constructor(
+    readonly glue: Glue,
+    private readonly moveStack: (bytes: number) => number,
+    readonly prefetched: Promise<void>,
+  ) {
+    this.stackTop = moveStack(0);
+  }
+
+  /** Notes a trap. The stack is reset later, because wasm code may still be running below the caller. */
+  noteTrap(): void {
+    this.isDamaged = true;
+    hostMicrotask(() => this.hasTrapped());
+  }
+
+  /**
+   * Whether there was a trap, also one that nobody has noted: frames that never returned still take up the stack. They are released, so that the
+   * remaining databases have the whole stack. Must not be called while wasm code runs.
+   */
+  hasTrapped(): boolean {
+    const leaked = this.stackTop - this.moveStack(0);
+    if (leaked !== 0) this.moveStack(leaked);
+    this.isDamaged ||= leaked !== 0;
+    return this.isDamaged;
+  }
+}
+
+/** The module or its first part, once it is compiled, and where the other parts come from. */
+let compiled: { readonly module: WebAssembly.Module; readonly split: SplitModule | undefined } | undefined;
+
+/** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
+export async function instantiate(): Promise<WasmInstance> {
+  const source = compiled === undefined ? await moduleSource() : (compiled.split ?? compiled.module);
+  const split = source instanceof SplitModule ? source : undefined;
+  const inner = split?.primary instanceof SplitModule ? split.primary : undefined;
+  const first = (inner ?? split)?.primary ?? source;
   if (first instanceof SplitModule) throw new TypeError('A module has at most three parts');
-  const { instance, module } = await instantiated(first, all);
-  Object.assign(shared, instance.exports);
+
+  const glue = createGlue();
+  // The first part calls these loaders when it first needs a function of another part.
+  const shared: WebAssembly.ModuleImports = {};
+  const imports = { ...glue.__wbg_get_imports(), [PARTS]: shared };
+  if (split !== undefined) shared.load = () => load(split, imports);
+  if (inner !== undefined) shared.loadRest = () => load(inner, imports);
+  const { instance, module } = await instantiated(compiled?.module ?? first, imports).catch((cause: unknown) => {
+    throw loadError(cause);
+  });
+  if (split !== undefined) Object.assign(shared, instance.exports);
   glue.__wbg_finalize_init(instance, module);
-  const later = [primary, whole].flatMap((part) => (part instanceof SplitModule && part.ahead ? [part.ahead] : []));
-  if (later.length === 0) return;
-  let coming: Promise<void> | undefined;
-  const come = async (): Promise<void> => {
-    for (const ahead of later) {
-      // If that fails, the loader asks again, and says what is wrong.
-      await ahead()
-        .then((part) => instantiated(part, all))
-        .catch(() => {});
-    }
-  };
-  rest = () => (coming ??= come());
-  whenIdle(rest);
+  compiled = { module, split };
+  const moveStack = instance.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number;
+  return new WasmInstance(glue, moveStack, prefetch([inner, split], imports));
+}
+
+async function moduleSource(): Promise<ModuleSource> {
+  const provided = await providedModule();
+  return typeof provided === 'string' || 'href' in provided ? moduleAt(provided as string | URL) : provided;
+}
+
+function loadError(cause: unknown): Error {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  // Browsers report a violation of the page's policy only in the message.
+  if (/Content.Security.Policy|blocked by CSP|unsafe-eval/i.test(reason)) {
+    return new Error("The page's Content-Security-Policy forbids WebAssembly: add 'wasm-unsafe-eval' to its script-src", {
+      cause,
+    });
+  }
+  return new ModuleLoadError(`The wasm module of snowglobe could not be loaded: ${reason}`, cause);
+}
+
+/** Instantiates the parts that the application fetches ahead of need. If that fails, `load` reads the part, and reports what is wrong. */
+async function prefetch(parts: readonly (SplitModule | undefined)[], imports: WebAssembly.Imports): Promise<void> {
+  for (const part of parts) {
+    try {
+      if (part?.ahead !== undefined) await instantiated(await part.ahead(), imports);
+    } catch {}
+  }
 }
 
 /** Instantiates a further part while its caller waits. */
@@ -103,21 +114,26 @@ function load({ secondary }: SplitModule, imports: WebAssembly.Imports): void {
   }
 }
 
-/** Instantiates bytes at once, and what a response brings while it arrives, if its type says that it is wasm. */
+/** Instantiates a module or its bytes synchronously, and a response while it arrives, if its content type allows that. */
 async function instantiated(
-  part: ArrayBufferView | Response,
+  source: ModuleSource,
   imports: WebAssembly.Imports,
 ): Promise<WebAssembly.WebAssemblyInstantiatedSource> {
-  if (ArrayBuffer.isView(part)) {
-    const module = new WebAssembly.Module(part as BufferSource);
+  // These come first: in Node, the mere mention of `Response` loads the code of `fetch`.
+  const isBytes = source instanceof ArrayBuffer || ArrayBuffer.isView(source);
+  if (isBytes || source instanceof WebAssembly.Module) {
+    const module = isBytes ? new WebAssembly.Module(source as BufferSource) : source;
     return { module, instance: new WebAssembly.Instance(module, imports) };
   }
-  if (part.headers.get('content-type') === 'application/wasm') return WebAssembly.instantiateStreaming(part, imports);
-  return WebAssembly.instantiate(await part.arrayBuffer(), imports);
-}
-
-/** Calls a function when the page has nothing else to do. */
-function whenIdle(call: () => unknown): void {
-  if (typeof requestIdleCallback === 'function') requestIdleCallback(call, { timeout: 1000 });
-  else hostTimeout(call, 0);
+  const response: unknown = typeof Request === 'function' && source instanceof Request ? await fetch(source) : source;
+  if (typeof Response === 'function' && response instanceof Response) {
+    if (!response.ok) throw new Error(`${response.url} was answered with ${response.status}`);
+    const canStream = response.headers.get('content-type') === 'application/wasm' && 'instantiateStreaming' in WebAssembly;
+    return canStream
+      ? WebAssembly.instantiateStreaming(response, imports)
+      : WebAssembly.instantiate(await response.arrayBuffer(), imports);
+  }
+  // A module or bytes of another realm.
+  const made = await WebAssembly.instantiate(source as BufferSource, imports);
+  return made instanceof WebAssembly.Instance ? { instance: made, module: source as WebAssembly.Module } : made;
 }

@@ -1,5 +1,4 @@
-// Reads YAML, with the short forms of CloudFormation: `!GetAtt a.b` is `{ "Fn::GetAtt": "a.b" }`. It is a file of its own, which is loaded
-// with the first YAML: nobody else is to wait for the library.
+// Reads YAML, with the short forms of CloudFormation: `!GetAtt a.b` is `{ "Fn::GetAtt": "a.b" }`.
 import {
   defineMappingTag,
   defineScalarTag,

@@ -1,4 +1,4 @@
-// Unpacks Zstandard, which hosts cannot do by themselves. It is a file of its own, which is loaded with the first object that is packed so.
+// Unpacks Zstandard, which hosts cannot do by themselves.
 import { Decompress } from 'fzstd';
 
 /** The pieces of an object, unpacked. @throws TypeError for bytes that are not packed so, as the host's own streams do */

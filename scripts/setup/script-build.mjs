@@ -40,12 +40,21 @@ async function compile() {
   rmSync(compiled, { recursive: true, force: true });
   const [command, args] = nodeTool('typescript/bin/tsc', '--project', inRoot('tsconfig.json'), '--noEmitOnError');
   await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'mend the types above.' });
-  for (const file of [wasmFile, glueFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
+  for (const file of [wasmFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
+  writeFileSync(join(compiled, 'glue.js'), glueFactory(readFileSync(glueFile, 'utf8')));
+  copyInto(compiled, 'glue.d.ts', inRoot('pkg-config', 'src', 'glue.d.ts'));
   // Sources that TypeScript cannot read (Deno's entry) are JavaScript already.
   const sources = inRoot('pkg-config', 'src');
   for (const file of filesUnder('pkg-config/src').filter((name) => /\.jsx?$/.test(name))) {
     copyInto(compiled, relative(sources, file), file);
   }
+}
+
+/** wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/wasm.ts. */
+function glueFactory(source) {
+  const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
+  const body = source.replace(/^export \{.*$/gm, '').replace(/^export /gm, '');
+  return `export function createGlue() {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n}\n`;
 }
 
 /** Stands in for two globals in the bundle. */
@@ -89,7 +98,8 @@ async function writeEntries(dist) {
   const all = "export * from '../index.js';";
   const names = Object.keys(await import(pathToFileURL(join(compiled, 'index.js')))).sort();
   for (const file of ENTRIES) {
-    const text = readFileSync(join(compiled, file), 'utf8');
+    // Chunks lie beside the index, wherever their sources are.
+    const text = readFileSync(join(compiled, file), 'utf8').replace("'../regions/", "'../");
     mkdirSync(dirname(join(dist, file)), { recursive: true });
     writeFileSync(join(dist, file), text.replace(all, `export {\n  ${names.join(',\n  ')},\n} from '../index.js';`));
   }

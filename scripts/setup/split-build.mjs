@@ -1,4 +1,4 @@
-// The module in parts. Which functions are hot is found by running an instrumented module.
+// The module in parts, for Node and Bun. Which functions are hot is found by running an instrumented module.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,14 +18,12 @@ const SPARE_SLOTS = 3000;
 
 /**
  * The parts' files, by name: beside the compiled sources, whose entries look for them there as the package's do. The first half of the module is
- * there in two parts for processes (`primary`, `primaryRest`), and in two others for pages.
+ * there in two parts, `primary` and `primaryRest`.
  */
 export const partFiles = {
   primary: join(compiled, 'snowglobe_wasm_primary.wasm'),
   primaryRest: join(compiled, 'snowglobe_wasm_primary_rest.wasm'),
   secondary: join(compiled, 'snowglobe_wasm_secondary.wasm'),
-  page: join(compiled, 'snowglobe_wasm_page.wasm'),
-  pageRest: join(compiled, 'snowglobe_wasm_page_rest.wasm'),
 };
 
 /** Runs a workload on the compiled sources; answers the indices of the functions that ran. */
@@ -45,10 +43,9 @@ export async function buildParts() {
     const file = inRoot('target', 'instrumented.wasm');
     writeFileSync(file, instrumented(whole));
     const { primary: firstHalf, secondary } = split(whole, hotFunctions(whole, functionsThatRan(file, 'usual')), SPARE_SLOTS);
-    const parted = (name) => split(firstHalf, hotFunctions(whole, functionsThatRan(file, name), SMALL_AT_FIRST));
-    const { primary, secondary: primaryRest } = parted('common');
-    const { primary: page, secondary: pageRest } = parted('first-put');
-    const parts = { primary, primaryRest, secondary, page, pageRest };
+    const common = hotFunctions(whole, functionsThatRan(file, 'common'), SMALL_AT_FIRST);
+    const { primary, secondary: primaryRest } = split(firstHalf, common);
+    const parts = { primary, primaryRest, secondary };
     for (const [part, file] of Object.entries(partFiles)) writeFileSync(file, parts[part]);
   });
 }

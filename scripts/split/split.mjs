@@ -13,7 +13,7 @@
 // primary: each of them gives its place to `load`. What the secondary imports of the primary is named by a digest of the split: parts of
 // two would ruin the memory they share.
 //
-// A primary can be split again, for pages, which wait for every byte. Its own parts then go together with its secondary.
+// A primary can be split again, so that a process reads less before its first request. Its own parts then go together with its secondary.
 
 import { createHash } from 'node:crypto';
 import { constant, described, EMPTY_BLOCK, I32, KIND, MUTABLE, number, OPCODE, parsed, SECTION, written } from './binary.mjs';

@@ -2,8 +2,7 @@
 // costs every process the time to validate what it needs; one less, the applications that send it a few milliseconds, once.
 //
 // `node workload.mjs usual MODULE INDEX`: runs an instrumented module under the package's index.js and prints the functions that ran, as
-// JSON. `common` in place of `usual` leaves out what only some tests do. `first-put` does no more than a page does before its first item is
-// stored and read.
+// JSON. `common` in place of `usual` leaves out what only some tests do.
 
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -241,7 +240,7 @@ async function run(seed) {
   if (isUsual && seed <= STORED) await store(seed);
 }
 
-/** What a page does at the first visit. To open what is stored takes most of the module, and then all of it is read. */
+/** A new database in a storage. To open an existing one takes most of the module. */
 async function store(seed) {
   const db = await Snowglobe.open({ storage: new MemoryStorage(), seed, clock: 'virtual' });
   const doc = db.documentClient();
@@ -250,17 +249,5 @@ async function store(seed) {
   await db.close();
 }
 
-async function putFirst(seed) {
-  const db = await Snowglobe.open({ storage: new MemoryStorage(), seed, clock: 'virtual' });
-  db.cluster.advance(seed * 12_345_677);
-  const doc = db.documentClient();
-  await db.createTable(definition);
-  for (let n = 0; n < 40; n += 1) await doc.put({ TableName: Orders, Item: { ...order(n / 2), rank: -n * 1_000 } });
-  await doc.get({ TableName: Orders, Key: { pk: 'customer-1', sk: 1 } });
-  await useThings(db, doc);
-  await db.close();
-}
-
-const workload = name === 'first-put' ? putFirst : run;
-for (let seed = 1; seed <= SEEDS; seed += 1) await workload(seed);
+for (let seed = 1; seed <= SEEDS; seed += 1) await run(seed);
 console.log(JSON.stringify(instances.flatMap(({ exports }) => functionsThatRan(exports))));

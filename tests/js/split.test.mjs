@@ -273,3 +273,39 @@ test('a second part that cannot be read fails the engine, and says so', () => {
     assert.match(message, /^EngineFailedError: .*the second part of the wasm module cannot be loaded.*: no such file/);
   }
 });
+
+const SOURCES = {
+  'a path': "fileURLToPath(file('bg'))",
+  'a URL': "file('bg')",
+  'a compiled module': "new WebAssembly.Module(read('bg'))",
+  'bytes of another realm': "runInNewContext('new Uint8Array(bytes).buffer', { bytes: read('bg') })",
+  'a response without a content type': "new Response(read('bg'))",
+  'parts that are fetched ahead': `new SplitModule(
+    new SplitModule(response('primary'), () => read('primary_rest')),
+    () => read('secondary'),
+    async () => response('secondary'))`,
+};
+
+for (const [name, source] of Object.entries(SOURCES)) {
+  test(`provideModule() takes ${name}, also after a source that has failed`, () => {
+    const program = `
+      import { readFileSync } from 'node:fs';
+      import { fileURLToPath, pathToFileURL } from 'node:url';
+      import { runInNewContext } from 'node:vm';
+      import { provideModule, Snowglobe, SplitModule } from 'snowglobe';
+      const file = (part) => pathToFileURL(${JSON.stringify(join(packageRoot, 'dist', 'snowglobe_wasm_'))} + part + '.wasm');
+      const read = (part) => readFileSync(file(part));
+      const response = (part) => new Response(read(part), { headers: { 'content-type': 'application/wasm' } });
+      const seen = [];
+      for (const broken of [new Uint8Array(8), new Response('', { status: 503 }), '/no/such/file.wasm']) {
+        provideModule(() => broken);
+        seen.push(await Snowglobe.open({ storage: 'memory' }).catch(({ name }) => name));
+      }
+      provideModule(() => ${source});
+      const db = await Snowglobe.open({ storage: 'memory' });
+      await db.createTable(${DEFINITION});
+      seen.push((await db.executeStatement({ Statement: 'SELECT * FROM Things' })).Items);
+      console.log(JSON.stringify(seen));`;
+    assert.deepEqual(inNode(program), [...Array(3).fill('ModuleLoadError'), []]);
+  });
+}

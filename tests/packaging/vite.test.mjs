@@ -1,12 +1,15 @@
 // Development servers of Vite put packages together anew, into a folder of their own.
 
 import assert from 'node:assert/strict';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { EXPECTED } from '../runtimes/smoke.mjs';
 import { launchChromium } from '../support/chromium.mjs';
+import { servePages } from '../support/page-server.mjs';
 import { toolProject } from '../support/tool-project.mjs';
 
-describe("Vite's development server", () => {
+describe('Vite', () => {
   let project;
   let browser;
   before(async () => {
@@ -25,7 +28,7 @@ describe("Vite's development server", () => {
   });
 
   for (const version of ['vite-5', 'vite-7']) {
-    test(`${version} needs to be told nothing`, async (t) => {
+    test(`the development server of ${version} needs to be told nothing`, async (t) => {
       const server = await project.serve(`node_modules/${version}/bin/vite.js`, ['--host', '127.0.0.1', '--port', '0']);
       t.after(() => server.stop());
       const page = await browser.context.newPage();
@@ -33,6 +36,19 @@ describe("Vite's development server", () => {
       // Vite reloads the page when it has found a package.
       await page.waitForFunction(() => globalThis.seen !== undefined);
       await page.waitForLoadState('networkidle');
+      assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
+    });
+
+    test(`${version} builds a page with one copy of the module, and without a warning about the package`, async (t) => {
+      const printed = await project.run(`node_modules/${version}/bin/vite.js`, ['build']);
+      assert.doesNotMatch(printed, /dynamically imported|externalized/);
+      const dist = join(project.project, 'dist');
+      const files = await readdir(join(dist, 'assets'));
+      assert.equal(files.filter((file) => file.endsWith('.wasm')).length, 1);
+      const site = await servePages(dist, {});
+      t.after(() => site.stop());
+      const page = await browser.context.newPage();
+      await page.goto(`${site.address}/index.html`);
       assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
     });
   }

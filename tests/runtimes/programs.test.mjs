@@ -115,8 +115,6 @@ describe('the packed package', () => {
       'dist/snowglobe_wasm_primary.wasm',
       'dist/snowglobe_wasm_primary_rest.wasm',
       'dist/snowglobe_wasm_secondary.wasm',
-      'dist/snowglobe_wasm_page.wasm',
-      'dist/snowglobe_wasm_page_rest.wasm',
       'dist/index.d.ts',
       'console/index.html',
       'package.json',

@@ -2,9 +2,6 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Plugin } from 'vite';
 
-/** The whole module, which a page reads only where it cannot read the same in two parts. */
-const WHOLE_MODULE = /snowglobe_wasm_bg-[^/]*\.wasm$/;
-
 /** Writes the service worker, with the names of all files that the page needs. */
 export function offline(): Plugin {
   return {
@@ -16,7 +13,7 @@ export function offline(): Plugin {
       const files: string[] = [];
       for (const [name, made] of Object.entries(bundle).sort(([a], [b]) => (a < b ? -1 : 1))) {
         hash.update(name).update(made.type === 'chunk' ? made.code : made.source);
-        if (!WHOLE_MODULE.test(name)) files.push(name === 'index.html' ? './' : name);
+        files.push(name === 'index.html' ? './' : name);
       }
       const source = readFileSync(new URL('worker.js', import.meta.url), 'utf8')
         .replace('const FILES = [];', `const FILES = ${JSON.stringify(files)};`)

@@ -1,17 +1,17 @@
-// The entry for browsers and unknown hosts. When the first database is opened, the first part of the module is fetched from beside this
-// file, and the others when the page is idle.
-// Bundlers that know `new URL(..., import.meta.url)` copy it along. With others, the application serves the file and calls
-// `provideModule`.
+// The entry for pages, workers, service workers and unknown hosts. When the first database is opened, the module is fetched from beside this file.
+// Bundlers that know `new URL(..., import.meta.url)` copy it along. With others, the application serves the file and calls `provideModule`.
 
+import * as encryption from '../encryption.js';
 import { provideFiles } from '../index.js';
+import * as regions from '../regions/joined-regions.js';
+import * as storing from '../storing.js';
+import * as template from '../template.js';
+import * as transfers from '../transfers.js';
+
+storing.provideLazyModules({ storing, regions, encryption, template, transfers });
 
 provideFiles({
   whole: () => new URL('../snowglobe_wasm_bg.wasm', import.meta.url),
-  parts: {
-    primary: () => new URL('../snowglobe_wasm_page.wasm', import.meta.url),
-    rest: () => new URL('../snowglobe_wasm_page_rest.wasm', import.meta.url),
-    secondary: () => new URL('../snowglobe_wasm_secondary.wasm', import.meta.url),
-  },
   code: () => import.meta.url,
 });
 

@@ -1,3 +1,4 @@
+import { lazyModule } from '../lazy-modules.js';
 import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
 import type { Folder } from './folder.js';
 
@@ -24,7 +25,7 @@ export class DirectoryStorage implements StorageAdapter {
    * @throws TypeError for anything but a path; StorageError if the folder cannot be used, or somebody has it open
    */
   static async open(directory: string): Promise<DirectoryStorage> {
-    const { Folder } = await import('../storing.js');
+    const { Folder } = await lazyModule('storing');
     return new DirectoryStorage(await Folder.open(directory));
   }
 

@@ -3,6 +3,7 @@ import { FileError } from '../files/file-error.js';
 import { JsonValues } from '../files/json-values.js';
 import { textOf } from '../files/text.js';
 import { nodeModule } from '../storage/node-modules.js';
+import { readYaml } from '../yaml.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, isDocument } from './definition.js';
 import { section } from './intrinsics.js';
@@ -19,7 +20,7 @@ const MADE: Readonly<Record<string, string>> = {
 
 /** The documents of what a user gave. @throws Error that names the file, the line and the cause */
 export async function stacksOf(source: unknown): Promise<Stack[]> {
-  if (typeof source === 'string' && /^\s*[{[]|\n/.test(source)) return (await parsed(source)).map((template) => ({ template }));
+  if (typeof source === 'string' && /^\s*[{[]|\n/.test(source)) return parsed(source).map((template) => ({ template }));
   if (typeof source === 'string' || source instanceof URL) return stacksAt(source);
   const given = Array.isArray(source) ? documents(source) : isDocument(source) ? [source] : [];
   if (given.length > 0) return given.map((template) => ({ template }));
@@ -53,7 +54,7 @@ async function fileStacks(path: string, name?: string): Promise<Stack[]> {
     throw new Error(`${path} is a packed file. If it is a plan of Terraform, write it as JSON: terraform show -json ${path}`);
   }
   try {
-    return (await parsed(textOf(bytes))).map((template) => ({ template, name, nested }));
+    return parsed(textOf(bytes)).map((template) => ({ template, name, nested }));
   } catch (error) {
     const made = Object.entries(MADE).find(([ending]) => path.endsWith(ending));
     if (made !== undefined) throw new Error(`${path} is a source, which Snowglobe cannot run. ${made[1]}`);
@@ -79,8 +80,8 @@ async function assembly(folder: string): Promise<Stack[]> {
 }
 
 /** The documents of a text: JSON, several after one another too, or YAML. */
-async function parsed(text: string): Promise<Document[]> {
-  const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? (await import('../yaml.js')).readYaml(text);
+function parsed(text: string): Document[] {
+  const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? readYaml(text);
   const found = documents(values.flat());
   if (found.length === 0) throw new Error('there is no table in it');
   return found;

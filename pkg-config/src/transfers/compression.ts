@@ -1,9 +1,10 @@
 // Packs and unpacks objects, piece by piece.
+import { unpackedZstd } from '../zstd.js';
 
 /** The pieces of an object, unpacked as ImportTable's InputCompressionType says. */
 export async function* unpacked(pieces: AsyncIterable<Uint8Array>, compression: string): AsyncGenerator<Uint8Array> {
   if (compression === 'GZIP') yield* through(pieces, new DecompressionStream('gzip'));
-  else if (compression === 'ZSTD') yield* (await import('../zstd.js')).unpackedZstd(pieces);
+  else if (compression === 'ZSTD') yield* unpackedZstd(pieces);
   else yield* pieces;
 }
 

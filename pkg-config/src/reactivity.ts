@@ -1,0 +1,28 @@
+// Keeps Vue (and Alpine, which uses its reactivity) from wrapping the package's objects in proxies, as its `markRaw` does: methods that use private
+// fields throw when they are called on a proxy. Svelte, Solid and MobX leave instances of classes alone.
+import { DocumentClient } from './client/document-client.js';
+import { ResponseMetadata } from './client/metadata.js';
+import { MiddlewareStack } from './client/middleware.js';
+import { Cluster } from './cluster.js';
+import { Faults } from './faults.js';
+import { HttpEndpoint } from './http.js';
+import { Metrics } from './metrics.js';
+import { Regions } from './regions/regions.js';
+import { Snowglobe } from './snowglobe.js';
+import { DenoKvStorage } from './storage/deno-kv.js';
+import { DirectoryStorage } from './storage/directory.js';
+import { DurableObjectStorage } from './storage/durable-object.js';
+import { MemoryStorage } from './storage/memory.js';
+import { Streams } from './streams/streams.js';
+import { StreamSubscription } from './streams/subscription.js';
+
+/** Every class with state whose instances an application can hold. */
+const classes = [
+  [Snowglobe, Regions, DocumentClient, MiddlewareStack, HttpEndpoint, ResponseMetadata],
+  [Cluster, Faults, Metrics, Streams, StreamSubscription],
+  [MemoryStorage, DirectoryStorage, DenoKvStorage, DurableObjectStorage],
+];
+
+for (const { prototype } of classes.flat()) {
+  Object.defineProperty(prototype, '__v_skip', { value: true, configurable: true, writable: true });
+}
