@@ -108,7 +108,14 @@ export class Cluster {
    */
   setNetwork(options: NetworkOptions): void {
     checkNetwork(options);
-    this.session.use((engine) => engine.setNetwork(options));
+    // The engine gets a copy: an exception from a getter or a proxy must not unwind through wasm code.
+    const { latencyMs, loss, reorder } = options;
+    const network = {
+      ...(latencyMs && { latencyMs: [...latencyMs] }),
+      ...(loss !== undefined && { loss }),
+      ...(reorder !== undefined && { reorder }),
+    };
+    this.session.use((engine) => engine.setNetwork(network));
     this.views.touch();
   }
 

@@ -8,7 +8,10 @@ export function sharedOptions(settings: Settings, seed: number | undefined): Sha
   // A function cannot be sent.
   const timed = typeof clock === 'function' ? 'a function' : clock;
   const key = encryptionKey && 'a key';
-  return { region, account, seed, history, cluster, durability, clock: timed, encryptionKey: key };
+  const options = { region, account, seed, history, cluster, durability, clock: timed, encryptionKey: key };
+  // Nor can a reactive proxy. Objects are compared as JSON anyway.
+  const plain = (value: unknown): unknown => (typeof value === 'object' ? JSON.parse(JSON.stringify(value)) : value);
+  return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, plain(value)]));
 }
 
 /** Says which option is another one at the owner; undefined if none is. */
