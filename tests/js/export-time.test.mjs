@@ -49,7 +49,7 @@ test('a full export of a recent second has its writes and no later ones', async 
     db.cluster.advance(1_000);
   }
   await put('quince');
-  for (const second of [1, 2, 3]) assert.equal(await exported({ ExportTime: new Date(START + second * 1_000) }), second + 1);
+  for (const second of [0, 1, 2, 3]) assert.equal(await exported({ ExportTime: new Date(START + second * 1_000) }), second + 1);
 });
 
 test('an incremental export reaches the present, and its end is exclusive', async (t) => {

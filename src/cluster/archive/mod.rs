@@ -29,6 +29,8 @@ pub(super) struct Archive {
     pasts: OrderedMap<TableId, Past>,
     /// Counts the histories that were started.
     epoch: u64,
+    /// By table: its rows at the end of the second in which PITR was enabled, for exports. They are not stored.
+    first_seconds: OrderedMap<TableId, Vec<Share>>,
     /// The second that the pasts are in, counted from the epoch; `None` without any.
     second: Option<u64>,
     /// What the host has yet to export.
@@ -62,7 +64,10 @@ impl Cluster {
     /// Begins to remember what a table is from now on, or forgets it.
     pub(super) fn recover(&mut self, id: TableId, recovery: Option<Recovery>) {
         match recovery {
-            None => drop(self.archive.pasts.remove(&id)),
+            None => {
+                self.archive.pasts.remove(&id);
+                self.archive.first_seconds.remove(&id);
+            }
             Some(_) if self.archive.pasts.contains_key(&id) => {}
             Some(recovery) => {
                 let table = self.admin.table(id).cloned();
@@ -91,11 +96,18 @@ impl Cluster {
         let mut pasts = std::mem::take(&mut self.archive.pasts);
         for (id, past) in pasts.iter_mut() {
             let table = self.admin.table(*id).cloned();
-            if let Some(table) = table {
-                past.note(now_ms / 1000, &table, self.rows(&table));
+            if let Some(table) = &table {
+                past.note(now_ms / 1000, table, self.rows(table));
             }
             if let Some(recovery) = self.admin.catalog().recovery(*id) {
-                past.forget_before(recovery.earliest(now_ms));
+                let (first, earliest) = (recovery.since_ms / 1000, recovery.earliest(now_ms));
+                past.forget_before(earliest);
+                if earliest > first {
+                    self.archive.first_seconds.remove(id);
+                } else if let Some(table) = table.filter(|_| self.archive.second == Some(first)) {
+                    let rows = self.rows(&table);
+                    self.archive.first_seconds.insert(*id, rows);
+                }
             }
         }
         self.archive.pasts = pasts;

@@ -28,11 +28,20 @@ impl Cluster {
             .recoveries()
             .get(&table.id)
             .map(|recovery| recovery.since_ms / 1000);
+        let at = |second| {
+            if second >= now {
+                self.rows(table)
+            } else {
+                past.at(second, table)
+            }
+        };
         let rows = match exported {
-            Exported::At(second) if second >= now => ExportRows::Whole(self.rows(table)),
             // The history counts the writes of its first second as the next one's.
-            Exported::At(second) if Some(second) == first => ExportRows::Whole(past.at(second + 1, table)),
-            Exported::At(second) => ExportRows::Whole(past.at(second, table)),
+            Exported::At(second) if Some(second) == first => {
+                let kept = self.archive.first_seconds.get(&table.id).cloned();
+                ExportRows::Whole(kept.unwrap_or_else(|| at(second + 1)))
+            }
+            Exported::At(second) => ExportRows::Whole(at(second)),
             Exported::Between(from, to) if to > now => {
                 let mut past = past.clone();
                 past.change(now, table, self.rows(table));
