@@ -94,7 +94,7 @@ pub enum Routed {
     /// An operation is to be run.
     Call(Call),
     /// The policies are to decide on a request that the host serves itself.
-    Check(Box<Check>),
+    Check(Check),
 }
 
 /// An operation that a request asks for.
@@ -229,7 +229,7 @@ impl Edge {
         };
         if let Some(check) = request.check {
             return Ok(match self.check(&request, check, now, &exchange) {
-                Ok(Some(check)) => Routed::Check(Box::new(check)),
+                Ok(Some(check)) => Routed::Check(check),
                 Ok(None) => Routed::Answer(exchange.empty()),
                 Err(error) => Routed::Answer(exchange.fail(&error)),
             });

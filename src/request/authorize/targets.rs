@@ -283,16 +283,17 @@ fn controlled<'a>(request: &Request<'a>, work: &'a Work, catalog: &'a Catalog) -
         },
     };
     let latest_ms = table.stream.map(|stream| stream.enabled_ms);
-    let label_ms = resource(request.tree).and_then(|arn| match request.operation.concern() {
+    let label_ms = if request.operation.concern() == Concern::Stream {
         // The same lookup as in planning, which accepts more than well-formed ARNs.
-        Concern::Stream => catalog.stream(arn).map(|stream| stream.label_ms),
-        Concern::Table | Concern::Parts | Concern::Statements | Concern::Account => {
-            match ResourceArn::parse(arn).ok()?.part {
-                Part::Stream(label) => latest_ms.filter(|latest| Label(*latest).to_string() == label),
-                Part::Table | Part::Index(_) => None,
-            }
-        }
-    });
+        let stream = resource(request.tree).and_then(|arn| catalog.stream(arn));
+        stream.map(|stream| stream.label_ms)
+    } else {
+        // Only operations on policies are about a table's stream. `StreamArn` names a Kinesis destination here.
+        let arn = request
+            .member("ResourceArn")
+            .and_then(|arn| ResourceArn::parse(arn).ok());
+        latest_ms.filter(|latest| arn.is_some_and(|arn| arn.part == Part::Stream(&Label(*latest).to_string())))
+    };
     let index = request.member("IndexName").and_then(|name| table.global_index(name));
     let resource = match (label_ms, index) {
         (Some(label_ms), _) => Resource::Stream {

@@ -152,6 +152,16 @@ test("a stream's policy applies however its ARN is written", async (t) => {
   }
 });
 
+test("naming a stream does not replace the table's policy with the stream's", async (t) => {
+  const db = await Snowglobe.open(options);
+  t.after(() => db.close());
+  const created = await db.createTable({ ...fruit, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } });
+  const { TableArn, LatestStreamArn: StreamArn } = created.TableDescription;
+  await db.putResourcePolicy(denying(TableArn, 'dynamodb:EnableKinesisStreamingDestination'));
+  const enabled = new DynamoDB(db.clientConfig()).enableKinesisStreamingDestination({ TableName, StreamArn });
+  await assert.rejects(enabled, { name: 'AccessDeniedException' });
+});
+
 test('a condition on the time follows the clock of the database', async (t) => {
   const db = await Snowglobe.open({ ...options, clock: { virtual: Date.UTC(2030, 0, 1) } });
   t.after(() => db.close());
