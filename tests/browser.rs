@@ -26,7 +26,7 @@ fn an_engine_answers_bad_calls_and_goes_on() {
         job.finish()
     };
     assert!(restored(b"not a snapshot").is_err());
-    let mut snapshot = engine.start_snapshot();
+    let mut snapshot = engine.start_snapshot().unwrap();
     let whole = snapshot.next_piece().unwrap().unwrap();
     assert!(snapshot.next_piece().unwrap().is_none());
     assert!(restored(&whole).is_ok());

@@ -122,7 +122,11 @@ export class HttpEndpoint {
   }
 
   /** Answers one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
-  async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+  exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+    return this.send(request, signal, true);
+  }
+
+  private async send(request: HttpRequest, signal: AbortSignalLike | undefined, mayRetry: boolean): Promise<HttpResponse> {
     if (signal?.aborted === true) throw new AbortError(signal.reason);
     // A body may come from a caller's code in the middle of another request; it takes its turn behind that one.
     while (this.session.busy) await undefined;
@@ -133,7 +137,7 @@ export class HttpEndpoint {
       // A check shows no data, and must work while the storage fails.
       if (request.check !== undefined) return response;
       const stored = this.session.whenStored(response.status >= 400);
-      return stored === undefined ? response : this.once(stored, response);
+      return stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined);
     }
     let takeBack: () => void = () => undefined;
     let giveUp: (reason: unknown) => void = () => undefined;
@@ -141,7 +145,7 @@ export class HttpEndpoint {
       const done = (address: number): void => {
         const response = this.read(address);
         const stored = this.session.whenStored(response.status >= 400);
-        resolve(stored === undefined ? response : this.once(stored, response));
+        resolve(stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined));
       };
       takeBack = this.session.wait({ done, failed: reject });
       giveUp = reject;
@@ -155,17 +159,19 @@ export class HttpEndpoint {
     return pending;
   }
 
-  /** The answer, once everything that it can show is stored; another if its change cannot be. */
-  private async once(stored: Promise<void>, response: HttpResponse): Promise<HttpResponse> {
+  /** The response, once everything that it can show is stored. If that fails, a read is retried as `retried`. */
+  private async once(stored: Promise<void>, response: HttpResponse, retried: HttpRequest | undefined): Promise<HttpResponse> {
+    const { isWrite } = this.session;
     try {
       await stored;
       return response;
     } catch (cause) {
-      const { message } = this.session.notStored(cause);
-      const body = utf8.encode(JSON.stringify({ __type: 'com.amazonaws.dynamodb.v20120810#InternalServerError', message }));
+      if (!isWrite && retried !== undefined) return this.send(retried, undefined, false);
+      const { name, message, $metadata } = isWrite ? this.session.notStored(cause) : this.session.unavailable(cause);
+      const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));
       // These are about the other body.
       const { 'x-amz-crc32': _, 'content-encoding': __, 'content-length': ___, ...headers } = response.headers;
-      return { status: 500, headers, body };
+      return { status: $metadata.httpStatusCode, headers, body };
     }
   }
 

@@ -27,12 +27,15 @@ export interface Waiter {
   refused?(address: number): void;
 }
 
+/** What a response is to: a request that may have changed something, any other request, or a reader of the whole state, such as a live query. */
+export type ResponseKind = 'write' | 'read' | 'state';
+
 /** Keeps a session's database in a store. */
 export interface SessionKeeper {
   /** Told after whatever may have changed the database. */
   touch(): void;
-  /** What an answer has to wait for; undefined if nothing. */
-  whenStored(isWrite: boolean): Promise<void> | undefined;
+  /** What a response has to wait for; undefined if nothing. It rejects if the response must not be sent. */
+  whenStored(kind: ResponseKind): Promise<void> | undefined;
   /** To be called if the engine fails while it is asked for what is to be stored. */
   onTrap: (cause: unknown) => void;
   /** Told when the engine has failed. */
@@ -50,7 +53,14 @@ export interface StorageState {
   readonly savedAtElapsed: number | undefined;
   /** Why it takes none. */
   readonly fault: string | undefined;
+  /** The storage's error, in the thread that owns the database. */
+  readonly error?: unknown;
+  /** Whether another process has the database, so that every call fails. */
+  readonly isTaken?: boolean;
 }
+
+const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
+  Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
 
 const windows = new WeakMap<object, MemoryWindow>();
 
@@ -94,6 +104,8 @@ export class Session {
   /** How far the engine knows the region's time to be ahead of the callers'. */
   private aheadSeconds = 0;
   private followed: Followers | undefined;
+  /** The storage's fault when it last settled. */
+  private fault: string | undefined;
   /** Told when exports or imports wait for the host. */
   onTransfer: (() => void) | undefined;
   /** True while a request is written or an answer read: a caller's code that runs then must not call the engine. */
@@ -108,7 +120,7 @@ export class Session {
   ) {
     if (keeper !== undefined) {
       keeper.onTrap = (cause) => void this.fail(cause);
-      keeper.onSettled = () => this.tellWatchers();
+      keeper.onSettled = () => this.settled();
     }
     this.window = windowOf(module.memory);
     this.registers = engine.registers();
@@ -257,12 +269,74 @@ export class Session {
   }
 
   /**
-   * What the answer to the last call has to wait for: whatever it can show must be stored. Undefined if it is. It rejects if the call was a
-   * write, and cannot be stored. What was refused has changed nothing.
+   * What the response to the last call has to wait for: whatever it can show must be stored. Undefined if it is. If this rejects, the response
+   * must not be sent: a write fails with {@link notStored}, and another request is retried once, which then reads the stored state.
    */
   whenStored(isRefused = false): Promise<void> | undefined {
     if (this.keeper === undefined || this.hasFailed) return undefined;
-    return this.keeper.whenStored(!isRefused && this.isWrite);
+    return this.keeper.whenStored(!isRefused && this.isWrite ? 'write' : 'read');
+  }
+
+  /** The same for what was just read from the engine without a request. */
+  whenStateStored(): Promise<void> | undefined {
+    return this.hasFailed ? undefined : this.keeper?.whenStored('state');
+  }
+
+  /** Whether changes cannot be stored at present. */
+  get isStorageFailing(): boolean {
+    // A tab that has handed the database over has no storage error.
+    return this.fault !== undefined && this.keeper!.state().error !== undefined;
+  }
+
+  /** Resolves when the storage does not fail any more: with true if the unstored changes were stored, with false if they were given up. */
+  whenRecovered(): Promise<boolean> {
+    if (!this.isStorageFailing) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const unwatch = this.onTouched(() => {
+        if (this.isStorageFailing) return;
+        unwatch();
+        resolve(this.fault === undefined);
+      });
+    });
+  }
+
+  /** Takes a copy of the database, and returns it once it is stored. If it cannot be, the copy is of the last stored state. */
+  async storedCopy<Copy extends { free(): void } | undefined>(take: (engine: Engine) => Copy): Promise<Copy> {
+    for (;;) {
+      this.check();
+      const state = this.storageState();
+      if (state?.isTaken === true) throw this.unavailable(state.error);
+      const copy = this.use(take);
+      try {
+        await this.whenStateStored();
+        return copy;
+      } catch {
+        if (!this.hasFailed) copy?.free();
+      }
+    }
+  }
+
+  /** A copy of the request that was just sent, for a retry; undefined in memory, where there is none. */
+  copyRequest(length: number): Uint8Array | undefined {
+    return this.keeper === undefined ? undefined : this.window.current().slice(this.base, this.base + length);
+  }
+
+  /** Writes such a copy into the request area; returns its length. */
+  writeRequest(request: Uint8Array): number {
+    if (request.length > this.limit - this.base) this.requestBuffer(request.length);
+    this.window.current().set(request, this.base);
+    return request.length;
+  }
+
+  /** What follows when changes were stored, or could not be. */
+  private settled(): void {
+    const { fault, error, isTaken } = this.keeper!.state();
+    const hasChanged = fault !== this.fault;
+    this.fault = fault;
+    if (isTaken === true) this.followed?.closeAll(this.unavailable(error));
+    // Readers see another state now. The step updates the registers, which wakes stream subscribers.
+    if (hasChanged) this.passOnTime();
+    else this.tellWatchers();
   }
 
   /** What is stored; undefined for a database in memory. */
@@ -272,11 +346,17 @@ export class Session {
 
   /** The error for a call whose change could not be stored. */
   notStored(cause: unknown): DynamoDBServiceException {
-    const message = `The change may be lost, because it could not be stored: ${cause instanceof Error ? cause.message : cause}`;
-    const metadata = this.metadata(500);
-    const failure = serviceException({ name: 'InternalServerError', status: 500, metadata, message });
-    Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
-    return failure;
+    return this.storageFailure('InternalServerError', 500, 'The change may be lost, because it could not be stored', cause);
+  }
+
+  /** The error for a call that has changed nothing, and whose response could not be confirmed. */
+  unavailable(cause: unknown): DynamoDBServiceException {
+    return this.storageFailure('ServiceUnavailable', 503, 'The storage cannot confirm that the response is current', cause);
+  }
+
+  private storageFailure(name: string, status: number, what: string, cause: unknown): DynamoDBServiceException {
+    const message = `${what}: ${cause instanceof Error ? cause.message : cause}`;
+    return withCause(serviceException({ name, status, metadata: this.metadata(status), message }), cause);
   }
 
   /** What follows on every call. */
@@ -354,7 +434,9 @@ export class Session {
       status: number;
     };
     const failure = { name, status, metadata: this.metadata(status), members };
-    return serviceException(message === undefined ? failure : { ...failure, message });
+    const error = serviceException(message === undefined ? failure : { ...failure, message });
+    const cause = status === 503 ? this.storageState()?.error : undefined;
+    return cause === undefined ? error : withCause(error, cause);
   }
 
   /** Keeps the ticket of the last call for `waiter`; returns what takes it back. */

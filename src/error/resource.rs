@@ -17,6 +17,11 @@ pub enum Unavailable {
         /// What is wrong with the store.
         reason: String,
     },
+    /// The stored state that the region has may be outdated.
+    Stale {
+        /// Why it cannot catch up.
+        reason: String,
+    },
 }
 
 impl fmt::Display for Unavailable {
@@ -33,6 +38,7 @@ impl fmt::Display for Unavailable {
             Unavailable::Storage { reason } => {
                 write!(f, "Nothing can be written: {reason}. Reading goes on")
             }
+            Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),
         }
     }
 }

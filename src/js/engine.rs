@@ -12,11 +12,10 @@ use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
 use crate::error::{Error, Unavailable};
 use crate::http::{Edge, Exchange, Now, Routed};
 use crate::ordered::OrderedMap;
-use crate::region::journal::Journal;
+use crate::region::journal::{Fallback, Journal};
 use crate::region::{Answer, Caller, LiveId, Region, Room};
 use crate::request::Operation;
 use crate::store::answer::Outcome;
-use crate::store::snapshot::RegionImage;
 use crate::table::Origin;
 use crate::time::{CallersClock, Time};
 use crate::value::flat::{Malformed, Writer};
@@ -69,6 +68,10 @@ pub struct Engine {
     pub(super) region: Region,
     /// What of the region is stored.
     pub(super) journal: Journal,
+    /// What readers see while the storage fails.
+    pub(super) fallback: Fallback,
+    /// Whether the last response came from the region itself although the fallback is active: it was pending, or is repeated.
+    pub(super) is_response_late: bool,
     edge: Edge,
     request_ids: Random,
     /// Exchanges whose operation is pending.
@@ -77,7 +80,7 @@ pub struct Engine {
     request: Vec<u8>,
     response: Vec<u8>,
     /// Counts the states that [`Engine::revision`] has seen; the newest of them.
-    revision: u32,
+    pub(super) revision: u32,
     seen: ImageVersion,
     memory: Rc<Memory>,
 }
@@ -104,6 +107,8 @@ impl Engine {
         Engine {
             region,
             journal: Journal::new(),
+            fallback: Fallback::default(),
+            is_response_late: false,
             edge,
             request_ids: Random::new(seed, Purpose::Requests),
             exchanges: OrderedMap::new(),
@@ -149,6 +154,10 @@ impl Engine {
     pub fn call(&mut self, operation: usize, length: usize, now_ms: f64) -> u32 {
         let now = Time::from_ms(now_ms);
         let answer = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
+            (Some(operation), Some(tree)) if self.fallback.is_active() => {
+                self.is_response_late = false;
+                self.fallback.call(&mut self.region, now, None, (operation, tree))
+            }
             (Some(operation), Some(tree)) if policy::is_attached_by(operation) => {
                 policy::call(&mut self.region, now, None, operation, tree)
             }
@@ -168,17 +177,29 @@ impl Engine {
             callers_ms: Time::from_ms(callers_now_ms).whole_ms(),
         };
         let tree = self.request.get(..length).unwrap_or_default();
+        self.is_response_late = false;
         let request_ids = &mut self.request_ids;
         let status = match self.edge.route(tree, clocks, &mut || request_ids.bits()) {
             Ok(Routed::Answer(response)) => self.load_response(response),
-            Ok(Routed::Check(check)) => self.load_response(check.decide(self.region.catalog())),
+            Ok(Routed::Check(check)) => {
+                // A policy that is not stored must not grant anything.
+                let readable = self.fallback.readable(&mut self.region).ok();
+                let stored = readable.map(|region| Rc::clone(region.catalog()));
+                self.load_response(check.decide(stored.as_ref().unwrap_or(self.region.catalog())))
+            }
             Ok(Routed::Call(call)) => {
                 let caller = Caller {
                     origin: Origin::new(&call.region, &call.account),
                     principal: call.principal,
                     environment: call.environment,
                 };
-                match policy::call(&mut self.region, now, Some(&caller), call.operation, &call.tree) {
+                let answer = if self.fallback.is_active() {
+                    let request = (call.operation, &call.tree[..]);
+                    self.fallback.call(&mut self.region, now, Some(&caller), request)
+                } else {
+                    policy::call(&mut self.region, now, Some(&caller), call.operation, &call.tree)
+                };
+                match answer {
                     Answer::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
                     Answer::Failed(error) => self.load_response(call.exchange.fail(&error)),
                     Answer::Pending(ticket) => {
@@ -223,6 +244,7 @@ impl Engine {
             (None, Ok(tree)) => self.load(Answer::Done(tree)),
             (None, Err(error)) => self.load(Answer::Failed(error)),
         };
+        self.is_response_late = true;
         self.set(Register::Ticket, ticket.0);
         self.finish(status);
         1
@@ -308,9 +330,12 @@ impl Engine {
     ///
     /// # Errors
     /// None that data can cause.
-    pub fn feeds(&self) -> Result<JsValue, JsValue> {
+    pub fn feeds(&mut self) -> Result<JsValue, JsValue> {
         let serializer = serde_wasm_bindgen::Serializer::json_compatible();
-        Ok(serde::Serialize::serialize(&self.region.feeds(), &serializer)?)
+        // Without a readable state, subscribers get the error when they read a shard.
+        let feeds = self.fallback.readable(&mut self.region).map(|region| region.feeds());
+        let feeds = feeds.unwrap_or_else(|_| self.region.feeds());
+        Ok(serde::Serialize::serialize(&feeds, &serializer)?)
     }
 
     /// Changes the simulated network: `{ latencyMs: [min, max], loss, reorder }`.
@@ -326,20 +351,28 @@ impl Engine {
     }
 
     /// An independent database with the same contents; what neither changes is shared.
-    pub fn fork(&self) -> Engine {
-        Engine {
-            request_ids: self.request_ids.clone(),
-            ..Engine::around(self.region.fork(), Rc::clone(&self.memory), self.edge.clone(), 0)
-        }
+    ///
+    /// # Errors
+    /// A JS `Error` if no state can be read: see [`Fallback::readable`].
+    pub fn fork(&mut self) -> Result<Engine, JsValue> {
+        let region = self.readable()?.fork();
+        Ok(self.copy(region))
     }
 
     /// A database to read, as this one was at the end of a second since the epoch; `undefined` if no table remembers it.
-    pub fn at(&self, second: f64) -> Option<Engine> {
-        let region = self.region.at(second as u64)?;
-        Some(Engine {
+    ///
+    /// # Errors
+    /// As [`Engine::fork`].
+    pub fn at(&mut self, second: f64) -> Result<Option<Engine>, JsValue> {
+        let region = self.readable()?.at(second as u64);
+        Ok(region.map(|region| self.copy(region)))
+    }
+
+    fn copy(&self, region: Region) -> Engine {
+        Engine {
             request_ids: self.request_ids.clone(),
             ..Engine::around(region, Rc::clone(&self.memory), self.edge.clone(), 0)
-        })
+        }
     }
 
     /// The number of the state that a snapshot would show now. While it is the same, nothing needs to be saved.
@@ -352,9 +385,10 @@ impl Engine {
         self.revision
     }
 
-    /// Everything committed, as it stands.
-    pub(super) fn image(&self) -> RegionImage {
-        self.region.image()
+    /// The region that readers see.
+    pub(super) fn readable(&mut self) -> Result<&mut Region, JsValue> {
+        let readable = self.fallback.readable(&mut self.region);
+        readable.map_err(|error| JsError::new(&error.to_string()).into())
     }
 
     /// Has [`Engine::next_live`] tell what a GetItem, a Query or a Scan answers, whenever that changes. Its request is written as for a call.
@@ -362,7 +396,10 @@ impl Engine {
     #[wasm_bindgen(js_name = openLive)]
     pub fn open_live(&mut self, operation: usize, length: usize) -> u32 {
         let opened = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
-            (Some(operation), Some(tree)) => self.region.open_live(operation, tree),
+            (Some(operation), Some(tree)) => {
+                let readable = self.fallback.readable(&mut self.region);
+                readable.and_then(|region| region.open_live(operation, tree))
+            }
             (None, _) | (_, None) => Err(Error::UnknownOperationException),
         };
         let status = match opened {
@@ -378,7 +415,7 @@ impl Engine {
     /// Loads the registers with the next news of a live query, which the ticket names; 0 when there is none.
     #[wasm_bindgen(js_name = nextLive)]
     pub fn next_live(&mut self) -> u32 {
-        let Some((id, news)) = self.region.next_live() else {
+        let Some((id, news)) = self.fallback.next_live(&mut self.region) else {
             return 0;
         };
         let status = match news {
@@ -393,7 +430,7 @@ impl Engine {
     /// Ends a live query.
     #[wasm_bindgen(js_name = closeLive)]
     pub fn close_live(&mut self, id: u32) {
-        self.region.close_live(LiveId(id));
+        self.fallback.close_live(&mut self.region, LiveId(id));
     }
 
     pub(super) fn load(&mut self, answer: Answer) -> Status {
@@ -430,6 +467,7 @@ impl Engine {
 
     /// Answers as a call was answered before. One whose end is unknown may have happened.
     pub(super) fn repeat(&mut self, outcome: Outcome) -> u32 {
+        self.is_response_late = true;
         let status = match outcome {
             Outcome::Begun => self.load(Answer::Failed(Error::InternalServerError)),
             Outcome::Done(response) => self.load_response(response),
@@ -452,7 +490,8 @@ impl Engine {
             Register::Timed,
             is_timed | u32::from(self.region.has_waiting_transfer()) << 1,
         );
-        self.set(Register::Recorded, self.region.recorded());
+        let recorded = self.region.recorded().wrapping_add(self.fallback.switches());
+        self.set(Register::Recorded, recorded);
         self.set(Register::Noted, self.region.trace().noted() as u32);
         self.set(Register::IsWrite, u32::from(self.region.is_write()));
         status as u32

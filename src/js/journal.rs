@@ -5,7 +5,7 @@ use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
 use super::snapshot::{check_room, corrupt};
-use crate::region::journal::{Checkpoint, Groups, Order, Replay};
+use crate::region::journal::{Checkpoint, Fallback, Groups, Order, Replay};
 use crate::store::answer::{KeptAnswer, Sender};
 use crate::store::page::PagePlace;
 use crate::store::records::RecordWriter;
@@ -21,12 +21,18 @@ const REPLAYED_BYTES: usize = 1024 * 1024;
 #[wasm_bindgen]
 impl Engine {
     /// What has changed since the group before, as a journal value with one group; `undefined` if nothing has. The first group of a term
-    /// says after which group its owner went on.
+    /// says after which group its owner went on. If it `is_required`, there is a group even without changes.
     ///
     /// # Errors
     /// None that data can cause.
     #[wasm_bindgen(js_name = takeGroup)]
-    pub fn take_group(&mut self, term: f64, number: f64, opened: Option<f64>) -> Result<Option<Vec<u8>>, JsValue> {
+    pub fn take_group(
+        &mut self,
+        term: f64,
+        number: f64,
+        opened: Option<f64>,
+        is_required: bool,
+    ) -> Result<Option<Vec<u8>>, JsValue> {
         let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.unstored_bytes());
         if let Some(after) = opened {
             records.opened(after as u64);
@@ -34,7 +40,8 @@ impl Engine {
         self.region.follow_global();
         let has_changed = self.journal.take(&self.region, &mut records).map_err(corrupt)?;
         self.region.note_journalled();
-        if !has_changed {
+        self.capture();
+        if !has_changed && !is_required {
             return Ok(None);
         }
         group::seal(term as u64, number as u64, records)
@@ -42,16 +49,33 @@ impl Engine {
             .map_err(corrupt)
     }
 
-    /// Says that what changes from now on will be taken in groups.
+    /// Says that what changes from now on will be taken in groups, and whether reads fall back to the stored state while the storage fails.
     #[wasm_bindgen(js_name = beginJournal)]
-    pub fn begin_journal(&mut self) {
+    pub fn begin_journal(&mut self, has_fallback: bool) {
         self.region.note_journalled();
+        if has_fallback {
+            let revision = self.revision();
+            self.fallback = Fallback::new(&self.region, revision);
+        }
     }
 
     /// Takes everything for stored, in a checkpoint that is to begin at once.
     pub fn adopt(&mut self) {
+        self.region.follow_global();
         self.journal.adopt(&self.region);
         self.region.note_journalled();
+        self.capture();
+    }
+
+    /// Under the revision that the host has last read, which is the one that it will mark as stored.
+    fn capture(&mut self) {
+        self.fallback.capture(&self.journal, &self.region, self.revision);
+    }
+
+    /// Says that the group or the checkpoint that was taken at this revision is stored.
+    #[wasm_bindgen(js_name = markStored)]
+    pub fn mark_stored(&mut self, revision: u32) {
+        self.fallback.mark_stored(revision);
     }
 
     /// Begins a checkpoint, right after a group was taken or everything adopted. Its pages are numbered from `next_page` on.
@@ -90,10 +114,28 @@ impl Engine {
         Some(self.repeat(outcome))
     }
 
-    /// Refuses writes with this reason, until it is called without one.
+    /// Rejects writes with this reason, and serves reads from the stored state if there is a fallback, until it is called without one.
     #[wasm_bindgen(js_name = refuseWrites)]
     pub fn refuse_writes(&mut self, reason: Option<String>) {
-        self.region.refuse_writes(reason);
+        self.fallback.set_failure(&mut self.region, reason);
+    }
+
+    /// Rejects every request with this reason, for good.
+    #[wasm_bindgen(js_name = refuseRequests)]
+    pub fn refuse_requests(&mut self, reason: String) {
+        self.fallback.set_taken(&mut self.region, reason);
+    }
+
+    /// Whether the last response shows nothing but the stored state, because the storage fails.
+    #[wasm_bindgen(js_name = isResponseStored)]
+    pub fn is_response_stored(&self) -> bool {
+        self.fallback.is_active() && !self.is_response_late
+    }
+
+    /// Whether the last response is valid even if another process has written to the storage.
+    #[wasm_bindgen(js_name = mayResponseBeStale)]
+    pub fn may_response_be_stale(&self) -> bool {
+        self.region.may_be_stale()
     }
 }
 

@@ -19,9 +19,12 @@ const GROWTH_MAX: usize = 4;
 #[wasm_bindgen]
 impl Engine {
     /// Begins to write the whole database as it is now.
+    ///
+    /// # Errors
+    /// As [`Engine::fork`].
     #[wasm_bindgen(js_name = startSnapshot)]
-    pub fn start_snapshot(&self) -> SnapshotJob {
-        SnapshotJob(SnapshotWriter::new(self.image()))
+    pub fn start_snapshot(&mut self) -> Result<SnapshotJob, JsValue> {
+        Ok(SnapshotJob(SnapshotWriter::new(self.readable()?.image())))
     }
 }
 

@@ -37,6 +37,25 @@ pub struct LiveQueries {
     told: ImageVersion,
 }
 
+impl LiveQueries {
+    /// An empty set for another region, whose identifiers continue these.
+    pub(super) fn sibling(&self) -> Self {
+        LiveQueries {
+            opened: self.opened,
+            ..LiveQueries::default()
+        }
+    }
+
+    /// Takes over the queries of a [`LiveQueries::sibling`]. Their next update is the difference between the two regions.
+    pub(super) fn absorb(&mut self, other: LiveQueries) {
+        self.places.extend(other.places);
+        self.news.extend(other.news);
+        self.opened = other.opened;
+        self.catalog = u64::MAX;
+        self.told = ImageVersion::default();
+    }
+}
+
 /// A table or an index, as its queries were last told.
 #[derive(Debug)]
 struct Place {
@@ -202,8 +221,9 @@ impl Place {
 
     /// Takes in the rows as they are, and returns those that have changed, in the order of their keys.
     fn follow(&mut self, now: Vec<Share>) -> Vec<RowChange> {
-        if self.rows.len() != now.len() {
-            self.rows = cut(std::mem::take(&mut self.rows), now.iter().map(|share| share.first));
+        let first = |share: &Share| share.first;
+        if !self.rows.iter().map(first).eq(now.iter().map(first)) {
+            self.rows = cut(std::mem::take(&mut self.rows), now.iter().map(first));
         }
         let pairs = self.rows.iter().zip(&now);
         let changes = pairs.flat_map(|(before, after)| before.rows.diff(&after.rows));

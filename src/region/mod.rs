@@ -133,6 +133,8 @@ pub struct Region {
     completed: VecDeque<Answered>,
     /// Whether the last call may have changed something.
     is_write: bool,
+    /// Whether the last response is valid even if another process has written to the storage. Only kept up with a journal.
+    may_be_stale: bool,
     /// Why nothing can be written.
     store_fault: Option<String>,
     /// What was written since the last group of a journal; `None` without a journal.
@@ -204,6 +206,7 @@ impl Region {
             waiting: OrderedMap::new(),
             completed: VecDeque::new(),
             is_write: false,
+            may_be_stale: false,
             store_fault: None,
             unstored_bytes: None,
             shaken: None,
@@ -291,6 +294,9 @@ impl Region {
                 match self.unavailable(self.journalled(need)) {
                     None => {
                         self.note_unstored(need);
+                        if self.unstored_bytes.is_some() {
+                            self.may_be_stale = journal::is_eventual(&plan.work);
+                        }
                         let shared = self.shared(&plan);
                         let answer = self.execute(now, caller, operation, plan);
                         if let Some(table) = shared {
@@ -299,6 +305,7 @@ impl Region {
                         answer
                     }
                     Some(cause) => {
+                        self.may_be_stale = true;
                         let error = Error::ServiceUnavailable(cause);
                         let measured = self.cluster.measure(now, operation, &plan.work);
                         self.cluster.count_error(&measured, now, &error);
@@ -308,6 +315,7 @@ impl Region {
             }
             Err(error) => {
                 self.is_write = false;
+                self.may_be_stale = false;
                 self.cluster.count_refused(now, &error);
                 Answer::Failed(error)
             }
@@ -342,6 +350,11 @@ impl Region {
         if let (Need::Grow(growth), Some(unstored)) = (need, &mut self.unstored_bytes) {
             *unstored = unstored.saturating_add(growth);
         }
+    }
+
+    /// Whether the last response is valid even if another process has written to the storage: that of an eventually consistent read.
+    pub fn may_be_stale(&self) -> bool {
+        self.may_be_stale
     }
 
     /// Whether the last call that was answered may have changed something.
@@ -512,6 +525,7 @@ impl Region {
     pub fn next_completion(&mut self) -> Option<(Ticket, Result<Vec<u8>, Error>)> {
         let answered = self.completed.pop_front()?;
         self.is_write = answered.is_write;
+        self.may_be_stale = false;
         Some((answered.ticket, answered.result))
     }
     /// Number of requests that have not been answered.

@@ -97,12 +97,12 @@ fn of_control(control: &Control, cluster: &Cluster) -> Need {
         Control::Of(table, ask) => (table, ask),
     };
     match ask {
-        TableAsk::Describe | TableAsk::Recovery(None | Some(RecoveryChange::Off)) => Need::Read,
+        TableAsk::Describe | TableAsk::Recovery(None) => Need::Read,
         TableAsk::BackUp(_)
         | TableAsk::Export(_)
         | TableAsk::BulkPut(_)
         | TableAsk::Recovery(Some(RecoveryChange::On(_))) => Need::Grow(TABLE_BYTES),
-        TableAsk::Delete => Need::Delete,
+        TableAsk::Delete | TableAsk::Recovery(Some(RecoveryChange::Off)) => Need::Delete,
         TableAsk::Kinesis(_) | TableAsk::Annotate(_) | TableAsk::Scale(_) | TableAsk::Replicas(_) => {
             Need::Grow(TABLE_BYTES)
         }

@@ -58,23 +58,31 @@ export class Caller {
         session.busy = false;
         return this.afterBlobs(operation, request);
       }
-      const status = session.call(operation.number, length);
-      if (status === Status.Done) {
-        const output = this.read<Output>(session.answer);
-        session.busy = false;
-        const stored = session.whenStored();
-        return stored === undefined ? DynamoRequest.done(output) : this.once(stored, (request) => request.resolve(output));
-      }
-      session.busy = false;
-      if (status === Status.Pending) return this.pending();
-      const told = session.takeFailure();
-      const failure = told.name === 'UnknownOperationException' ? unknownOperation(operation, told.$metadata) : told;
-      const stored = session.whenStored(true);
-      return stored === undefined ? DynamoRequest.failed(failure) : this.once(stored, (request) => request.reject(failure));
+      return this.send(operation, length, true);
     } catch (error) {
       session.busy = false;
       return DynamoRequest.failed(error instanceof HalfPairError ? refusedText(error, session.metadata(400)) : error);
     }
+  }
+
+  /** Sends the request that has been written. The session is busy. */
+  private send<Output>(operation: Operation, length: number, mayRetry: boolean): DynamoRequest<Output> {
+    const session = this.session;
+    const status = session.call(operation.number!, length);
+    if (status === Status.Done) {
+      const output = this.read<Output>(session.answer);
+      session.busy = false;
+      const stored = session.whenStored();
+      if (stored === undefined) return DynamoRequest.done(output);
+      return this.once(stored, operation, length, mayRetry, (request) => request.resolve(output));
+    }
+    session.busy = false;
+    if (status === Status.Pending) return this.pending(operation, mayRetry ? session.copyRequest(length) : undefined);
+    const told = session.takeFailure();
+    const failure = told.name === 'UnknownOperationException' ? unknownOperation(operation, told.$metadata) : told;
+    const stored = session.whenStored(true);
+    if (stored === undefined) return DynamoRequest.failed(failure);
+    return this.once(stored, operation, length, mayRetry, (request) => request.reject(failure));
   }
 
   /** The same, to be given up when `signal` says so. */
@@ -147,18 +155,46 @@ export class Caller {
   }
 
   /** A call that is answered once everything it can show is stored. */
-  private once<Output>(stored: Promise<void>, answer: (request: Deferred<Output>) => void): DynamoRequest<Output> {
+  private once<Output>(
+    stored: Promise<void>,
+    operation: Operation,
+    length: number,
+    mayRetry: boolean,
+    answer: (request: Deferred<Output>) => void,
+  ): DynamoRequest<Output> {
     const made = deferred<Output>();
-    stored.then(
-      () => answer(made),
-      (cause) => made.reject(this.session.notStored(cause)),
-    );
+    const sent = mayRetry && !this.session.isWrite ? this.session.copyRequest(length) : undefined;
+    stored.then(() => answer(made), this.onUnconfirmed(made, operation, sent));
     made.request.cancel = made.reject;
     return made.request;
   }
 
-  private pending<Output>(): DynamoRequest<Output> {
-    const { request, resolve, reject } = deferred<Output>();
+  /** Returns what to do if the last response must not be sent. `sent` is its request, if that may be retried. */
+  private onUnconfirmed<Output>(made: Deferred<Output>, operation: Operation, sent: Uint8Array | undefined) {
+    const { session } = this;
+    const { isWrite } = session;
+    return (cause: unknown): void => {
+      if (isWrite) made.reject(session.notStored(cause));
+      else if (sent === undefined) made.reject(session.unavailable(cause));
+      else this.retry<Output>(operation, sent).then(made.resolve, made.reject);
+    };
+  }
+
+  private retry<Output>(operation: Operation, sent: Uint8Array): DynamoRequest<Output> {
+    const { session } = this;
+    try {
+      session.check();
+      session.busy = true;
+      return this.send(operation, session.writeRequest(sent), false);
+    } catch (error) {
+      session.busy = false;
+      return DynamoRequest.failed(error);
+    }
+  }
+
+  private pending<Output>(operation: Operation, sent: Uint8Array | undefined): DynamoRequest<Output> {
+    const made = deferred<Output>();
+    const { request, resolve, reject } = made;
     const takeBack = this.session.wait({
       done: (address) => {
         request.cancel = undefined;
@@ -171,17 +207,18 @@ export class Caller {
         }
         const stored = this.session.whenStored();
         if (stored === undefined) resolve(output);
-        else
-          stored.then(
-            () => resolve(output),
-            (cause) => reject(this.session.notStored(cause)),
-          );
+        else stored.then(() => resolve(output), this.onUnconfirmed(made, operation, sent));
+      },
+      refused: (address) => {
+        request.cancel = undefined;
+        const error = this.session.readFailure(address);
+        const stored = this.session.whenStored(true);
+        if (stored === undefined) reject(error);
+        else stored.then(() => reject(error), this.onUnconfirmed(made, operation, sent));
       },
       failed: (error) => {
         request.cancel = undefined;
-        const stored = this.session.whenStored(true);
-        if (stored === undefined) reject(error);
-        else void stored.then(() => reject(error));
+        reject(error);
       },
     });
     request.cancel = (reason) => {

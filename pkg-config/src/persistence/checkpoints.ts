@@ -71,6 +71,7 @@ export class Checkpoints<Engine extends StoredEngine> {
     if (this.#job === undefined && this.#exceedsLimit(1)) this.#start();
     // At this rate, a checkpoint is complete when the next one is due.
     this.#debtBytes += bytes * JOURNAL_SHARE;
+    for (const key of this.journal.fencing.takeFormerTermKeys()) this.#garbage.push(key);
   }
 
   #exceedsLimit(factor: number): boolean {
@@ -81,7 +82,7 @@ export class Checkpoints<Engine extends StoredEngine> {
   #start(): void {
     const { journal } = this;
     const { group } = journal;
-    this.#job = { job: this.engine.startCheckpoint(journal.term!, this.#nextPage), group };
+    this.#job = { job: this.engine.startCheckpoint(journal.fencing.term!, this.#nextPage), group };
     journal.beginAnew();
   }
 
@@ -128,7 +129,7 @@ export class Checkpoints<Engine extends StoredEngine> {
   }
 
   async #putPage(page: Uint8Array): Promise<number> {
-    const key = pageKey(this.database, this.journal.term!, this.#nextPage);
+    const key = pageKey(this.database, this.journal.fencing.term!, this.#nextPage);
     this.#nextPage += 1;
     await putWhole(this.storage, key, page);
     return page.length;
@@ -136,10 +137,10 @@ export class Checkpoints<Engine extends StoredEngine> {
 
   async #finish(job: CheckpointJob, group: number): Promise<void> {
     const { journal, storage } = this;
-    const generation = firstGeneration(journal.term!) + this.#roots;
+    const generation = firstGeneration(journal.fencing.term!) + this.#roots;
     this.#roots += 1;
     await storage.put(manifestKey(this.format.manifestPrefix(this.database), generation), job.root(generation, group));
-    await journal.refuseIfOvertaken();
+    await journal.fencing.refuseIfOvertaken();
     this.refuseIfFailed();
     const places = triples(job.pages());
     const pages = new Set(places.map(([term, number]) => pageKey(this.database, term, number)));
@@ -156,7 +157,7 @@ export class Checkpoints<Engine extends StoredEngine> {
     this.#mayHaveOrphans = false;
     const unneeded = await this.#unneeded();
     // Without a later owner now, there was none when the keys were listed: nothing of its own is among them.
-    await this.journal.refuseIfOvertaken();
+    await this.journal.fencing.refuseIfOvertaken();
     this.#garbage = unneeded;
   }
 
@@ -178,7 +179,7 @@ export class Checkpoints<Engine extends StoredEngine> {
       ...chunks,
       ...pages.filter((key) => !kept.some((checkpoint) => checkpoint.pages.has(base(key)))),
       ...values.filter((key) => (journalValue(database, base(key))?.first ?? 0) <= group),
-      ...terms.filter((key) => termOf(database, key) < journal.term!),
+      ...terms.filter((key) => termOf(database, key) < journal.fencing.term!),
       ...roots.filter((key) => !kept.some(({ generation }) => format.generationOf(database, key) === generation)),
     ];
   }

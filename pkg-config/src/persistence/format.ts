@@ -6,11 +6,13 @@ export interface StoredEngine {
   revision(): number;
   /**
    * What has changed since the last group, as a journal value with one group; undefined if nothing has. `opened` is given with the first
-   * group of a term: the group after which this owner went on.
+   * group of a term: the group after which this owner went on. With `isRequired`, there is a group even without changes.
    */
-  takeGroup(term: number, number: number, opened?: number): Uint8Array | undefined;
-  /** Says that what changes from now on will be taken in groups. */
-  beginJournal(): void;
+  takeGroup(term: number, number: number, opened: number | undefined, isRequired: boolean): Uint8Array | undefined;
+  /** Says that what changes from now on will be taken in groups, and whether reads fall back to the stored state while the storage fails. */
+  beginJournal(hasFallback: boolean): void;
+  /** Says that the group or the checkpoint that was taken at this revision is stored. */
+  markStored(revision: number): void;
   /** Takes everything for stored, in a checkpoint that is to begin at once. */
   adopt(): void;
   /** Begins a checkpoint, right after a group was taken or everything adopted. */
@@ -24,8 +26,14 @@ export interface StoredEngine {
   keepAnswer(sender: number, number: number, answered: number): void;
   /** Answers such a call as before; returns its status, and undefined if nothing was kept of it. */
   keptAnswer(sender: number, number: number): number | undefined;
-  /** Refuses writes for this reason, until it is called without one. */
+  /** Rejects writes for this reason, and serves reads from the stored state if there is a fallback, until it is called without one. */
   refuseWrites(reason?: string): void;
+  /** Rejects every request for this reason, for good. */
+  refuseRequests(reason: string): void;
+  /** Whether the last response shows nothing but the stored state, because the storage fails. */
+  isResponseStored(): boolean;
+  /** Whether the last response is correct even if another process has written: that of an eventually consistent read. */
+  mayResponseBeStale(): boolean;
 }
 
 /** A checkpoint being written. It holds the database as it was when it began, while writes go on. */

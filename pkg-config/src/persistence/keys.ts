@@ -4,7 +4,7 @@
 // |---|---|
 // | `manifest/{generation}` | the root of a checkpoint, or the manifest of a snapshot of version 2 |
 // | `page/{term}-{number}` | rows, changes of a stream, or a catalogue |
-// | `journal/{term}-{first group}-{attempt}` | groups |
+// | `journal/{term}-{first group}-{attempt}{predecessor}` | groups; a predecessor is named only if there are terms between the two |
 // | `key` | the key of an encrypted database |
 // | `ballot/{round}-{owner}`, and with `.proposal` | nothing, and a proposal for `key`: while it is being agreed on, in a storage without locks |
 // | `term/{term}-{owner}` | nothing: that somebody owns the database, in a storage without locks |
@@ -21,8 +21,11 @@ export const termKey = (database: string, term: number, owner: number): string =
   `${termPrefix(database)}${hex(term, 8)}-${hex(owner, 8)}`;
 export const pageKey = (database: string, term: number, number: number): string =>
   `${pagePrefix(database)}${hex(term, 8)}-${hex(number, 12)}`;
-export const journalKey = (database: string, term: number, first: number, attempt: number): string =>
-  `${journalPrefix(database)}${hex(term, 8)}-${hex(first, 12)}-${hex(attempt, 4)}`;
+export const groupPrefix = (database: string, term: number, first: number): string =>
+  `${journalPrefix(database)}${hex(term, 8)}-${hex(first, 12)}-`;
+/** With a predecessor, both numbers have eight digits. Earlier releases take them for one attempt. */
+export const journalKey = (database: string, term: number, first: number, attempt: number, predecessor?: number): string =>
+  groupPrefix(database, term, first) + (predecessor === undefined ? hex(attempt, 4) : hex(attempt, 8) + hex(predecessor, 8));
 
 /** Where the key of an encrypted database is. */
 export const cipherKey = (database: string): string => `${database}/key`;
@@ -36,10 +39,23 @@ export const ballotRound = (database: string, key: string): number =>
 /** The key of a part of a long value. */
 export const partKey = (key: string, part: number): string => (part === 0 ? key : `${key}.${part}`);
 
-/** What a key of the journal says; undefined for a later part, and for keys of something else. */
-export function journalValue(database: string, key: string): { term: number; first: number } | undefined {
-  const found = /^([0-9a-f]{8,})-([0-9a-f]{12,})-[0-9a-f]+$/.exec(key.slice(journalPrefix(database).length));
-  return found === null ? undefined : { term: Number.parseInt(found[1]!, 16), first: Number.parseInt(found[2]!, 16) };
+/** What the key of a journal value says. */
+export interface JournalValue {
+  readonly key: string;
+  readonly term: number;
+  readonly first: number;
+  readonly predecessor: number | undefined;
+}
+
+/** Undefined for a later part of a value, and for keys of something else. */
+export function journalValue(database: string, key: string): JournalValue | undefined {
+  const pattern = /^([0-9a-f]{8,})-([0-9a-f]{12,})-(?:[0-9a-f]{8}([0-9a-f]{8,})|[0-9a-f]+)$/;
+  const found = pattern.exec(key.slice(journalPrefix(database).length));
+  if (found === null) return undefined;
+  const [term, first, predecessor] = found
+    .slice(1)
+    .map((digits) => (digits === undefined ? undefined : Number.parseInt(digits, 16)));
+  return { key, term: term!, first: first!, predecessor };
 }
 
 /** The term of a term's key; 0 for keys of something else. */

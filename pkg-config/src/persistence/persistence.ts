@@ -6,13 +6,13 @@
 import { isTrap } from '../errors.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../host-timers.js';
 import { onPageLeft } from '../page-leaving.js';
-import type { StorageState } from '../session.js';
+import type { ResponseKind, StorageState } from '../session.js';
 import { StorageError, type StorageErrorReason } from '../storage/storage-error.js';
 import type { StorageAdapter } from '../storage-adapter.js';
 import { Checkpoints } from './checkpoints.js';
+import { Fencing, type Opened } from './fencing.js';
 import type { StoredEngine, StoredFormat } from './format.js';
 import { type Group, Journal } from './journal.js';
-import { type Found, stateKeys } from './recovery.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
 
@@ -69,6 +69,7 @@ export async function abandonedStores(): Promise<void> {
 export class Persistence<Engine extends StoredEngine> {
   readonly #storage: StorageAdapter;
   readonly #engine: Engine;
+  readonly #fencing: Fencing;
   readonly #journal: Journal;
   readonly #checkpoints: Checkpoints<Engine>;
   readonly #isStrict: boolean;
@@ -98,6 +99,8 @@ export class Persistence<Engine extends StoredEngine> {
   #savedAt: number | undefined;
   /** Whether this owner's first group is taken. */
   #hasOpened = false;
+  /** True while another process, which has claimed a term and not written yet, may void the last group that was read here. */
+  #isInDoubt: boolean;
 
   /** Resolves when the present run of {@link #work} ends. */
   #working: Deferred | undefined;
@@ -116,27 +119,24 @@ export class Persistence<Engine extends StoredEngine> {
     storage: StorageAdapter,
     database: string,
     engine: Engine,
-    found: Omit<Found<unknown>, 'engine' | 'refused'>,
+    found: Opened,
     durability: Durability,
     tell: (event: StorageEvent) => void,
   ) {
     this.#storage = storage;
     this.#engine = engine;
-    this.#journal = new Journal(
-      storage,
-      database,
-      found,
-      () => stateKeys(format, storage, database),
-      format.valueHeaderBytes(),
-    );
+    this.#fencing = new Fencing(format, storage, database, found);
+    this.#journal = new Journal(storage, database, this.#fencing, found, format.valueHeaderBytes());
     this.#checkpoints = new Checkpoints(format, storage, database, engine, this.#journal, found.checkpoint, () =>
       this.#refuseIfFailed(),
     );
     this.#needsAll = found.isSnapshot;
-    engine.beginJournal();
+    this.#isInDoubt = found.term > found.writtenTerm && found.journalValues > 0;
+    this.#isStrict = durability === 'strict';
+    // Relaxed writes are acknowledged before they are stored, so hiding them would break read-your-writes.
+    engine.beginJournal(this.#isStrict);
     this.#seen = engine.revision();
     this.#stored = this.#seen;
-    this.#isStrict = durability === 'strict';
     this.#tell = tell;
     this.#ignorePage = onPageLeft(() => this.#leave());
   }
@@ -161,25 +161,56 @@ export class Persistence<Engine extends StoredEngine> {
   }
 
   /**
-   * What the answer to a call has to wait for; undefined if nothing. It rejects if the call was a write, and cannot be stored: reading goes
-   * on when the storage fails.
+   * What the last response has to wait for; undefined if nothing. It rejects if the response must not be sent: what it shows could not be
+   * stored, or another process may have changed it.
    */
-  whenStored(isWrite: boolean): Promise<void> | undefined {
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
     const revision = this.#engine.revision();
     this.#seen = revision;
-    if (revision === this.#stored) return undefined;
-    if (this.#trouble !== undefined) return isWrite ? failed(this.#trouble.error) : undefined;
+    if (this.#trouble !== undefined) return this.#whileFailing(kind, this.#trouble.error);
+    const isStored = revision === this.#stored;
     // A page that is left can store its last changes, but no whole database.
-    if (!this.#isStrict && !this.#needsAll && !this.#isBehind()) return undefined;
-    const stored = this.#storing(revision);
-    return isWrite ? stored : stored.catch(() => {});
+    const waits = !isStored && (this.#isStrict || this.#needsAll || this.#isBehind());
+    let stored = waits ? this.#storing(revision) : undefined;
+    // A group is followed by an ownership check, which counts for this response if the group is yet to be written.
+    const isChecked = (waits && stored === this.#next?.promise) || (!this.#isStrict && kind === 'write' && !isStored);
+    if (!this.#isStrict && kind !== 'write') stored = stored?.catch(rethrowIfTaken);
+    if (isChecked || !this.#needsCheck(kind)) return stored;
+    return stored === undefined ? this.#checkOwnership() : stored.then(() => this.#checkOwnership());
+  }
+
+  #whileFailing(kind: ResponseKind, error: unknown): Promise<void> | undefined {
+    if (kind === 'state') return undefined;
+    // A request that began before the failure has seen unstored changes.
+    const isValid = this.#engine.isResponseStored() || (!this.#isStrict && kind === 'read' && !isTaken(error));
+    if (!isValid) return failed(error);
+    return this.#needsCheck(kind) ? this.#checkOwnership() : undefined;
+  }
+
+  #needsCheck(kind: ResponseKind): boolean {
+    return this.#fencing.isNeeded && kind !== 'state' && !this.#engine.mayResponseBeStale();
+  }
+
+  async #checkOwnership(): Promise<void> {
+    if (this.#isInDoubt) {
+      // Only a group of this owner settles which state is the stored one.
+      if (this.#trouble !== undefined) throw this.#trouble.error;
+      return this.#nextGroup();
+    }
+    try {
+      await this.#fencing.verify();
+    } catch (error) {
+      if (isFinal(error) && !this.#isClosed) this.#fail(error);
+      throw error;
+    }
   }
 
   /** Whether the present state is stored, since when, and why not. */
   state(): StorageState {
-    const fault = this.#trouble === undefined ? undefined : messageOf(this.#trouble.error);
+    const error = this.#trouble?.error;
+    const fault = this.#trouble === undefined ? undefined : messageOf(error);
     const isSaved = fault === undefined && this.#engine.revision() === this.#stored;
-    return { isSaved, savedAtElapsed: this.#savedAt, fault };
+    return { isSaved, savedAtElapsed: this.#savedAt, fault, error, isTaken: isTaken(error) };
   }
 
   #isBehind(): boolean {
@@ -190,7 +221,10 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Resolves when a revision is stored. */
   #storing(revision: number): Promise<void> {
-    if (this.#underWay?.revision === revision) return this.#underWay.end.promise;
+    return this.#underWay?.revision === revision ? this.#underWay.end.promise : this.#nextGroup();
+  }
+
+  #nextGroup(): Promise<void> {
     this.#next ??= deferred();
     this.#wake();
     return this.#next.promise;
@@ -217,6 +251,8 @@ export class Persistence<Engine extends StoredEngine> {
   /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
   close(): Promise<void> {
     this.#closing ??= this.#giveUp(async () => {
+      // A process that has lost the database, and no write with it, has nothing to report.
+      if (isTaken(this.#trouble?.error) && this.#engine.revision() === this.#stored) return;
       await this.save();
       // Otherwise a database that is only ever open briefly would never get a checkpoint.
       await this.#working?.promise;
@@ -244,6 +280,7 @@ export class Persistence<Engine extends StoredEngine> {
       this.#isClosed = true;
       clearHostTimeout(this.#retry);
       await this.#working?.promise;
+      await this.#fencing.checked;
       this.#checkpoints.abandon(this.#failure === undefined);
       await release(this.#storage);
     }
@@ -304,7 +341,7 @@ export class Persistence<Engine extends StoredEngine> {
     try {
       // The page has come back. Nothing may follow on a group that is not there.
       await this.#leaving;
-      const beginning = this.#journal.begin();
+      const beginning = this.#fencing.begin();
       if (beginning !== undefined) await beginning;
       if (this.#needsAll) await this.#storeWhole();
       else await this.#storeChanges(end);
@@ -325,13 +362,13 @@ export class Persistence<Engine extends StoredEngine> {
     await this.#checkpoints.storeAll();
     this.#needsAll = false;
     this.#refused = undefined;
-    this.#stored = revision;
+    this.#markStored(revision);
   }
 
   async #storeChanges(end: Deferred): Promise<void> {
     if (this.#refused !== undefined) {
       await this.#journal.write(this.#refused);
-      await this.#journal.refuseIfOvertaken();
+      await this.#fencing.refuseIfOvertaken();
       this.#refused = undefined;
     }
     this.#refuseIfFailed();
@@ -342,10 +379,16 @@ export class Persistence<Engine extends StoredEngine> {
       const written = this.#journal.write(group);
       this.#checkpoints.noteGroup(group.bytes.length);
       await written;
-      await this.#journal.refuseIfOvertaken();
     }
+    await this.#fencing.refuseIfOvertaken();
     // What was written when the page was left may have failed meanwhile.
-    if (!this.#needsAll) this.#stored = revision;
+    if (!this.#needsAll) this.#markStored(revision);
+  }
+
+  #markStored(revision: number): void {
+    this.#stored = revision;
+    this.#isInDoubt = false;
+    if (this.#failure === undefined && !this.#isClosed) this.#engine.markStored(revision);
   }
 
   /** What has changed since the last group, as the next one. */
@@ -353,7 +396,9 @@ export class Persistence<Engine extends StoredEngine> {
     const journal = this.#journal;
     const number = journal.group + 1;
     const opened = this.#hasOpened ? undefined : journal.group;
-    const bytes = this.#engine.takeGroup(journal.term!, number, opened);
+    // A claimed term without a group would leave later openings in doubt.
+    const isRequired = opened !== undefined && this.#fencing.isNeeded;
+    const bytes = this.#engine.takeGroup(this.#fencing.term!, number, opened, isRequired);
     if (bytes === undefined) return undefined;
     this.#hasOpened = true;
     journal.group = number;
@@ -362,7 +407,7 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Runs checkpoint work, whose failure loses nothing. Returns whether there may be more. */
   async #checkpoint(work: () => Promise<boolean>): Promise<boolean> {
-    if (this.#journal.term === undefined || this.#failure !== undefined) return false;
+    if (this.#fencing.term === undefined || this.#failure !== undefined) return false;
     try {
       return await work();
     } catch (error) {
@@ -380,6 +425,7 @@ export class Persistence<Engine extends StoredEngine> {
   #settle(): void {
     this.#behindSince = Number.POSITIVE_INFINITY;
     this.#savedAt = elapsedMs();
+    if (this.#failure !== undefined) return;
     if (this.#trouble !== undefined) {
       this.#trouble = undefined;
       clearHostTimeout(this.#retry);
@@ -389,44 +435,45 @@ export class Persistence<Engine extends StoredEngine> {
     this.onSettled();
   }
 
-  /** What follows on a storage that refuses: writes are refused, reading goes on, and it is tried again. */
+  /** What follows on a storage that fails: writes are rejected, reads continue unless the database is taken, and the write is retried. */
   #fail(error: unknown): void {
     if (isTrap(error)) this.onTrap(error);
     if (this.#failure !== undefined) return;
+    if (this.#trouble?.isFinal === true) {
+      this.#next?.reject(this.#trouble.error);
+      this.#next = undefined;
+      return;
+    }
     if (this.#underWay !== undefined) this.#refused = this.#underWay.group;
     this.#journal.cut();
-    const isNew = this.#trouble === undefined;
+    const isNew = this.#trouble === undefined || isFinal(error);
     this.#trouble = { error, isFinal: isFinal(error) };
     // These changes may be stored yet, like those of the group that was refused. Nobody is to wait for that.
     this.#next?.reject(error);
     this.#next = undefined;
     if (isNew) {
-      this.#engine.refuseWrites(messageOf(error));
+      if (isTaken(error)) this.#engine.refuseRequests(messageOf(error));
+      else this.#engine.refuseWrites(messageOf(error));
       this.#tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
       this.onSettled();
     }
     clearHostTimeout(this.#retry);
     if (this.#trouble.isFinal || this.#isClosed) return;
-    this.#retry = laterAtLeisure(() => {
-      this.#next ??= deferred();
-      this.#wake();
-    }, RETRY_MS);
+    this.#retry = laterAtLeisure(() => void this.#nextGroup(), RETRY_MS);
   }
 
   /** Stores what is not stored yet in one step: the browser finishes what has begun, and nothing can follow on it. */
   #leave(): void {
-    if (this.#failure !== undefined || this.#needsAll || this.#storage.isExclusive !== true) return;
+    if (this.#failure !== undefined || this.#needsAll || this.#fencing.isNeeded || this.#trouble?.isFinal === true) return;
     const revision = this.#engine.revision();
     if (revision === this.#stored) return;
-    this.#journal.begin();
+    this.#fencing.begin();
     const taken = this.#take();
     if (taken === undefined && this.#refused === undefined) return;
     // The group on its way may fail yet. Then the next one would be worth nothing without it.
     const groups = [this.#refused, this.#underWay?.group, taken].filter((group) => group !== undefined);
     this.#leaving = this.#journal.writeTogether(groups).then(
-      () => {
-        this.#stored = revision;
-      },
+      () => this.#markStored(revision),
       (error) => {
         this.#needsAll = true;
         this.#stored = undefined;
@@ -439,6 +486,11 @@ export class Persistence<Engine extends StoredEngine> {
 const reasonOf = (error: unknown): StorageErrorReason => (error instanceof StorageError ? error.reason : 'failed');
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 const isFinal = (error: unknown): boolean => FINAL.includes(reasonOf(error));
+const isTaken = (error: unknown): boolean => reasonOf(error) === 'taken';
+
+function rethrowIfTaken(error: unknown): void {
+  if (isTaken(error)) throw error;
+}
 
 /** A rejection that is no fault if nobody hears it. */
 function failed(error: unknown): Promise<void> {

@@ -9,6 +9,7 @@ import type { StorageAdapter } from '../storage-adapter.js';
 import type { ReplayJob, StoredFormat } from './format.js';
 import {
   cipherKey,
+  type JournalValue,
   journalPrefix,
   journalValue,
   latestOf,
@@ -22,6 +23,8 @@ import { getValue, getWhole, storedKeys } from './values.js';
 
 const SNAPSHOT_FORMAT = 2;
 const JOURNAL_FORMAT = 3;
+/** How often an opening starts over because another process has deleted values that it was reading. */
+const ATTEMPTS_MAX = 5;
 
 /** A checkpoint that is current, or was. */
 export interface Checkpoint {
@@ -51,8 +54,10 @@ export interface Found<Engine> {
   readonly journalBytes: number;
   /** How many values that is. */
   readonly journalValues: number;
-  /** The latest term in which anything was stored. */
+  /** The latest term that was claimed. */
   readonly term: number;
+  /** The latest term that has a journal value or a root. */
+  readonly writtenTerm: number;
   /** All keys of roots and of the journal: other ones are somebody else's. */
   readonly keys: ReadonlySet<string>;
   /** Why newer checkpoints cannot be read. */
@@ -68,6 +73,7 @@ export const NOTHING_STORED = {
   journalBytes: 0,
   journalValues: 0,
   term: 0,
+  writtenTerm: 0,
   keys: new Set<string>(),
 } as const;
 
@@ -94,25 +100,45 @@ export async function recover<Engine>(
   options: unknown,
   onProgress: ProgressHandler = () => {},
 ): Promise<Found<Engine>> {
-  const keys = await stateKeys(format, storage, database);
+  let keys = await stateKeys(format, storage, database);
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    try {
+      return await recoverFrom(keys, format, storage, database, options, onProgress);
+    } catch (error) {
+      if (!isDamage(error) || storage.isExclusive === true) throw error;
+      // Without a lock, the owner's checkpoints may have replaced what was listed.
+      const listed = keys;
+      keys = await stateKeys(format, storage, database);
+      const roots = (all: readonly string[]) => all.filter((key) => !key.startsWith(journalPrefix(database))).join();
+      if (roots(keys) === roots(listed)) throw error;
+    }
+  }
+  throw new StorageError('busy', `another process changes the stored database "${database}" faster than it can be read here`);
+}
+
+async function recoverFrom<Engine>(
+  keys: readonly string[],
+  format: StoredFormat<Engine>,
+  storage: StorageAdapter,
+  database: string,
+  options: unknown,
+  onProgress: ProgressHandler,
+): Promise<Found<Engine>> {
   if (keys.length > 0) await format.whole?.();
   const terms = storage.isExclusive === true ? [] : await storedKeys(storage, termPrefix(database));
-  const roots = keys.flatMap((key) => {
+  const allRoots = keys.flatMap((key) => {
     const generation = format.generationOf(database, key);
-    return generation === undefined ? [] : [{ generation, key }];
+    return generation === undefined ? [] : [{ generation, key, term: termOfGeneration(generation) }];
   });
-  const values = keys.flatMap((key) => {
-    const value = key.startsWith(journalPrefix(database)) ? journalValue(database, key) : undefined;
-    return value === undefined ? [] : [{ ...value, key }];
-  });
+  const allValues = keys.flatMap((key) => (key.startsWith(journalPrefix(database)) && journalValue(database, key)) || []);
+  const isVoid = voidTerms(allValues);
+  const roots = allRoots.filter(({ term }) => !isVoid(term));
+  const values = allValues.filter(({ term }) => !isVoid(term));
   const reader = new Reader(format, storage, database, options, values, new Set(keys), onProgress);
   const refused: StorageError[] = [];
-  const term = latestOf([
-    ...terms.map((key) => termOf(database, key)),
-    ...values.map((value) => value.term),
-    ...roots.map(({ generation }) => termOfGeneration(generation)),
-  ]);
-  const found = { term, keys: new Set(keys), refused };
+  const writtenTerm = latestOf([...values, ...roots].map(({ term }) => term));
+  const term = latestOf([writtenTerm, ...terms.map((key) => termOf(database, key))]);
+  const found = { term, writtenTerm, keys: new Set(keys), refused };
   for (const { generation, key } of roots.sort((a, b) => b.generation - a.generation)) {
     try {
       const state = await reader.read(generation, key);
@@ -139,6 +165,16 @@ export async function recover<Engine>(
   }
 }
 
+/** Returns whether a later owner has skipped a term: it did not see that term's values, so it has not built on them. */
+function voidTerms(values: readonly JournalValue[]): (term: number) => boolean {
+  const gaps = new Map<number, number>();
+  const isVoid = (term: number): boolean => [...gaps].some(([owner, predecessor]) => predecessor < term && term < owner);
+  for (const { term, predecessor } of [...values].reverse()) {
+    if (predecessor !== undefined && !gaps.has(term) && !isVoid(term)) gaps.set(term, predecessor);
+  }
+  return isVoid;
+}
+
 const isDamage = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'damaged';
 
 function unreadable(database: string, cause: StorageError): StorageError {
@@ -147,7 +183,7 @@ function unreadable(database: string, cause: StorageError): StorageError {
   });
 }
 
-type State<Engine> = Omit<Found<Engine>, 'term' | 'keys' | 'refused'>;
+type State<Engine> = Omit<Found<Engine>, 'term' | 'writtenTerm' | 'keys' | 'refused'>;
 
 /** Reads one of the states that a storage has. */
 class Reader<Engine> {
@@ -158,7 +194,7 @@ class Reader<Engine> {
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly options: unknown,
-    private readonly values: readonly { readonly term: number; readonly first: number; readonly key: string }[],
+    private readonly values: readonly JournalValue[],
     private readonly keys: ReadonlySet<string>,
     private readonly onProgress: ProgressHandler,
   ) {}

@@ -216,10 +216,13 @@ export class StreamSubscription {
   }
 
   private async page(reading: Reading, limit: number): Promise<GetRecordsOutput> {
-    const { caller } = this.reach;
+    const { caller, session } = this.reach;
     try {
       return await caller.call<GetRecordsOutput>(this.getRecords, { ShardIterator: reading.next, Limit: limit });
     } catch (error) {
+      // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
+      const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
+      if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
       // Nobody read for a day: what there is goes on from the oldest record that is left.
       if (!(error instanceof Error) || error.name !== 'TrimmedDataAccessException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);

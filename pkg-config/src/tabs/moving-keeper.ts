@@ -1,6 +1,6 @@
 // Stores the database while it is in this tab. Elsewhere, its owner stores it.
 
-import type { SessionKeeper, StorageState } from '../session.js';
+import type { ResponseKind, SessionKeeper, StorageState } from '../session.js';
 import type { Keeper } from '../storing.js';
 import type { RemoteDatabase } from './remote.js';
 
@@ -35,8 +35,8 @@ export class MovingKeeper implements SessionKeeper {
     this.#here?.touch();
   }
 
-  whenStored(isWrite: boolean): Promise<void> | undefined {
-    return this.#here?.whenStored(isWrite);
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
+    return this.#here?.whenStored(kind);
   }
 
   state(): StorageState {

@@ -130,15 +130,15 @@ export class DatabaseServer {
     return isStored && !session.isOpen;
   }
 
-  async #answer(call: Call): Promise<void> {
+  async #answer(call: Call, mayRetry = true): Promise<void> {
     const { session } = this.#database;
     // Somebody's request is being written.
     while (session.busy) await undefined;
     try {
       const known = call.isAgain ? this.#engine((engine) => engine.keptAnswer(call.from, call.number)) : undefined;
       const status = known ?? this.#call(call);
-      if (status === Status.Pending) this.#wait(call);
-      else await this.#send(call, status);
+      if (status === Status.Pending) this.#wait(call, mayRetry);
+      else await this.#send(call, status, mayRetry && known === undefined);
     } catch (error) {
       this.#refuse(call, error);
     }
@@ -205,10 +205,10 @@ export class DatabaseServer {
     return status;
   }
 
-  #wait(call: Call): void {
+  #wait(call: Call, mayRetry: boolean): void {
     const finish = (status: number): void => {
       this.#keep(call, status);
-      this.#send(call, status).catch((error) => this.#refuse(call, error));
+      this.#send(call, status, mayRetry).catch((error) => this.#refuse(call, error));
     };
     this.#database.session.wait({
       done: () => finish(Status.Done),
@@ -217,11 +217,18 @@ export class DatabaseServer {
     });
   }
 
-  /** Sends the answer that the registers have, once all that it shows is stored. */
-  async #send({ number }: Call, status: number): Promise<void> {
+  /** Sends the answer that the registers have, once all that it shows is stored. If that fails, a read is retried on the stored state. */
+  async #send(call: Call, status: number, mayRetry: boolean): Promise<void> {
     const { session } = this.#database;
+    const { number } = call;
+    const { isWrite } = session;
     const response = session.answerBytes();
-    await session.whenStored(status === Status.Failed);
+    try {
+      await session.whenStored(status === Status.Failed);
+    } catch (error) {
+      if (isWrite || !mayRetry) throw error;
+      return this.#answer(call, false);
+    }
     // What has come of the call is told first, so that the caller can go on with it.
     this.#tell();
     this.#line.saySoon({ kind: 'answer', owner: this.#owner, number, status, response });

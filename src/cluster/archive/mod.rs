@@ -11,7 +11,7 @@ pub use transfers::ExportRows;
 
 use super::admin::{BackUp, Output};
 use super::message::RequestId;
-use super::{Cluster, Restored, Share};
+use super::{Cluster, Misfit, Restored, Share};
 use crate::ordered::OrderedMap;
 use crate::replica::{Row, State};
 use crate::request::plan::{Restore, RestoreSource};
@@ -166,7 +166,7 @@ impl Cluster {
         let now_ms = self.now().whole_ms();
         let tables: Vec<Rc<Table>> = self.admin.catalog().after(None).cloned().collect();
         let mut stays = false;
-        self.with_admin(|admin, out| admin.pause_expiry(true, out));
+        self.freeze();
         for table in tables {
             let recovery = self.admin.catalog().recovery(table.id);
             let is_kept = recovery.is_some_and(|recovery| recovery.earliest(now_ms) <= second);
@@ -177,12 +177,24 @@ impl Cluster {
             });
             self.with_admin(|admin, out| admin.discard(table.id, out));
             if let Some(rows) = rows {
-                let shares = rows.into_iter().map(|share| (share.first, state(&table, share)));
-                let restored = Restored::new(Table::clone(&table), shares.collect());
-                stays |= self.restore(restored).is_ok();
+                stays |= self.restore_rows(&table, rows).is_ok();
             }
         }
         stays
+    }
+
+    /// Stops TTL deletions, for a cluster that shows a fixed state.
+    pub fn freeze(&mut self) {
+        self.with_admin(|admin, out| admin.pause_expiry(true, out));
+    }
+
+    /// Puts a table back with these rows, which stay shared.
+    ///
+    /// # Errors
+    /// As [`Cluster::restore`].
+    pub fn restore_rows(&mut self, table: &Table, rows: Vec<Share>) -> Result<(), Misfit> {
+        let shares = rows.into_iter().map(|share| (share.first, state(table, share)));
+        self.restore(Restored::new(table.clone(), shares.collect()))
     }
 
     /// Has the admin actor do something, and does what follows from it.

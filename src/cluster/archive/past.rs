@@ -173,6 +173,20 @@ impl Past {
         states
     }
 
+    /// The history without the changes of `second` and later ones.
+    pub fn before(&self, second: u64, table: &Table) -> Past {
+        if !self.is_over(second) {
+            return self.clone();
+        }
+        let earlier = self.seconds.iter().take_while(|noted| noted.at < second);
+        Past {
+            rows: self.at(second.saturating_sub(1), table),
+            current: second,
+            seconds: earlier.cloned().collect(),
+            ..*self
+        }
+    }
+
     /// The rows that have changed from the beginning of one second to that of another, each with its last state.
     pub fn between(&self, from: u64, to: u64, table: &Table) -> Vec<Changed> {
         let after = self.at(to.saturating_sub(1), table);

@@ -132,7 +132,8 @@ impl Cluster {
         self.drain(self.now());
     }
 
-    fn note_transfer(&mut self, transfer: Rc<Transfer>) {
+    /// Lists a job as it is.
+    pub fn note_transfer(&mut self, transfer: Rc<Transfer>) {
         self.with_admin(|admin, out| admin.note_transfer(transfer, out));
         self.drain(self.now());
     }

@@ -6,12 +6,16 @@
 
 mod answers;
 mod checkpoint;
+mod fallback;
 mod history;
 mod pages;
 mod replay;
+mod stored_state;
 
 pub use answers::KeptAnswers;
 pub use checkpoint::Checkpoint;
+pub use fallback::Fallback;
+pub(super) use fallback::is_eventual;
 pub use replay::{Groups, Order, Replay};
 
 use super::{Region, WrittenRow};

@@ -1,0 +1,199 @@
+//! Serves reads from the last stored state while the storage fails.
+//!
+//! The region keeps its unstored changes, because the failed group may have reached the storage and is retried. So reads go to a second,
+//! read-only region, which is built when the first of them arrives. A stored write only pays for a [`StoredState`].
+
+use super::Journal;
+use super::stored_state::StoredState;
+use crate::error::{Error, Unavailable};
+use crate::region::{Answer, Caller, LiveId, LiveNews, Region, global};
+use crate::request::Operation;
+use crate::request::plan::Work;
+use crate::time::Time;
+use std::collections::VecDeque;
+
+/// Decides which state the readers of a stored region see.
+#[derive(Debug, Default)]
+pub struct Fallback {
+    /// The stored state, then those of the groups in flight, each with its revision. Empty if reads never fall back.
+    states: VecDeque<(u32, StoredState)>,
+    /// Present while requests do not go to the region itself.
+    outage: Option<Box<Outage>>,
+    /// Counts the beginnings and ends of outages.
+    switches: u32,
+}
+
+#[derive(Debug)]
+enum Outage {
+    /// The storage fails.
+    Failing { reason: String, view: Option<Box<Region>> },
+    /// Another process has the database.
+    Taken { reason: String },
+}
+
+impl Fallback {
+    /// A fallback for a region that is entirely stored.
+    pub fn new(region: &Region, revision: u32) -> Self {
+        let mut journal = Journal::new();
+        journal.adopt(region);
+        Fallback {
+            states: VecDeque::from([(revision, StoredState::of(&journal, region))]),
+            ..Fallback::default()
+        }
+    }
+
+    /// Records the state that the journal has just taken from the region, to be stored.
+    pub fn capture(&mut self, journal: &Journal, region: &Region, revision: u32) {
+        if !self.states.is_empty() {
+            self.states.push_back((revision, StoredState::of(journal, region)));
+        }
+    }
+
+    /// Makes the state that was captured at `revision` the one to fall back to.
+    pub fn mark_stored(&mut self, revision: u32) {
+        if let Some(stored) = self.states.iter().rposition(|(captured, _)| *captured == revision) {
+            self.states.drain(..stored);
+        }
+    }
+
+    /// Begins an outage because the storage fails, or ends it if there is no `reason`.
+    pub fn set_failure(&mut self, region: &mut Region, reason: Option<String>) {
+        region.refuse_writes(reason.clone());
+        let reason = reason.filter(|_| !self.states.is_empty());
+        self.switch(region, reason.map(|reason| Outage::Failing { reason, view: None }));
+    }
+
+    /// Rejects every request from now on.
+    pub fn set_taken(&mut self, region: &mut Region, reason: String) {
+        region.refuse_writes(Some(reason.clone()));
+        self.switch(region, Some(Outage::Taken { reason }));
+    }
+
+    fn switch(&mut self, region: &mut Region, outage: Option<Outage>) {
+        if let Some(view) = self.built_view() {
+            region.live.absorb(std::mem::take(&mut view.live));
+        }
+        self.outage = outage.map(Box::new);
+        self.switches = self.switches.wrapping_add(1);
+    }
+
+    /// Whether requests must go to [`Fallback::call`].
+    #[inline]
+    pub fn is_active(&self) -> bool {
+        self.outage.is_some()
+    }
+
+    /// Changes whenever streams have something else to read for a reason other than a new record.
+    #[inline]
+    pub fn switches(&self) -> u32 {
+        self.switches
+    }
+
+    /// The region that readers see.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if the database is taken, or if there is no memory for the indexes of the stored state.
+    pub fn readable<'r>(&'r mut self, region: &'r mut Region) -> Result<&'r mut Region, Error> {
+        match (self.outage.as_deref_mut(), self.states.front()) {
+            (Some(Outage::Taken { reason }), _) => {
+                Err(Error::ServiceUnavailable(Unavailable::Stale { reason: reason.clone() }))
+            }
+            (Some(Outage::Failing { reason, view }), Some((_, stored))) => match view {
+                Some(view) => Ok(view),
+                None => {
+                    let mut built = stored.region(region)?;
+                    built.refuse_writes(Some(reason.clone()));
+                    built.live = region.live.sibling();
+                    Ok(view.insert(Box::new(built)))
+                }
+            },
+            (Some(Outage::Failing { .. }), None) | (None, _) => Ok(region),
+        }
+    }
+
+    fn built_view(&mut self) -> Option<&mut Region> {
+        match self.outage.as_deref_mut()? {
+            Outage::Failing { view, .. } => view.as_deref_mut(),
+            Outage::Taken { .. } => None,
+        }
+    }
+
+    /// Runs a request during an outage. It changes nothing, and is never pending.
+    #[cold]
+    #[inline(never)]
+    pub fn call(
+        &mut self,
+        region: &mut Region,
+        now: Time,
+        caller: Option<&Caller>,
+        request: (Operation, &[u8]),
+    ) -> Answer {
+        let (operation, tree) = request;
+        let has_peers = region.catalog().regions().next().is_some();
+        let (answer, may_be_stale, measured) = match self.readable(region) {
+            Err(error) => (Answer::Failed(error), true, None),
+            Ok(view) => {
+                let plan = view.plan(caller, operation, tree).ok();
+                let measured = plan
+                    .as_ref()
+                    .map(|plan| view.cluster.measure(now, operation, &plan.work));
+                match view.store_fault.clone() {
+                    // Other regions may have acknowledged later writes.
+                    Some(reason) if has_peers && plan.is_some_and(|plan| is_strong_read(&plan.work)) => {
+                        let error = Error::ServiceUnavailable(Unavailable::Stale { reason });
+                        (Answer::Failed(error), true, measured)
+                    }
+                    _ => (view.call_as(now, caller, operation, tree), view.may_be_stale, measured),
+                }
+            }
+        };
+        region.is_write = false;
+        region.may_be_stale = may_be_stale;
+        if let (Answer::Failed(error @ Error::ServiceUnavailable(_)), Some(measured)) = (&answer, measured) {
+            region.cluster.count_error(&measured, now, error);
+        }
+        match answer {
+            // The view has no latency and no faults, and nobody would collect its ticket.
+            Answer::Pending(_) => Answer::Failed(Error::InternalServerError),
+            answer @ (Answer::Done(_) | Answer::Failed(_)) => answer,
+        }
+    }
+
+    /// The next update of a live query. During an outage, queries that were opened before it get none.
+    pub fn next_live(&mut self, region: &mut Region) -> Option<LiveNews> {
+        if self.is_active() {
+            self.built_view()?.next_live()
+        } else {
+            region.next_live()
+        }
+    }
+
+    /// Ends a live query, in whichever region it was opened.
+    pub fn close_live(&mut self, region: &mut Region, id: LiveId) {
+        region.close_live(id);
+        if let Some(view) = self.built_view() {
+            view.close_live(id);
+        }
+    }
+}
+
+fn is_strong_read(work: &Work) -> bool {
+    global::is_strong(work) && matches!(work, Work::Get(_) | Work::BatchGet(_) | Work::Walk(_) | Work::Walks(_))
+}
+
+/// Whether work is an eventually consistent read.
+pub(in crate::region) fn is_eventual(work: &Work) -> bool {
+    match work {
+        Work::Get(get) => !get.consistent,
+        Work::BatchGet(gets) => gets.iter().all(|get| !get.consistent),
+        Work::Walk(walk) => !walk.consistent,
+        Work::Walks(walks) => walks.iter().all(|walk| !walk.consistent),
+        Work::Shard(_) => true,
+        Work::Write(_)
+        | Work::BatchWrite(_)
+        | Work::TransactWrite(_)
+        | Work::TransactGet(_)
+        | Work::Control(_)
+        | Work::Answer => false,
+    }
+}

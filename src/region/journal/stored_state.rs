@@ -1,0 +1,144 @@
+//! The state of a region as of one group, and the read-only region that can be built from it.
+
+use super::Journal;
+use crate::cluster::{Past, Share};
+use crate::error::{Error, Unavailable};
+use crate::region::{Need, Region, RegionOptions};
+use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
+use crate::time::Time;
+use std::rc::Rc;
+
+/// What an index entry or a stream record takes in the built region. Rows and items are shared.
+const ENTRY_BYTES: usize = 256;
+/// Less than this fits in the memory that is reserved for responses.
+const RESERVED_BYTES: usize = 1024 * 1024;
+
+/// A pointer for each table, partition and stream. Stream records and PITR history are not held, because every write would then copy them.
+/// Both only grow at their end, so they are taken from the live region and cut off.
+#[derive(Debug)]
+pub(super) struct StoredState {
+    time: Time,
+    tables: Vec<TableState>,
+    streams: Vec<(Rc<ChangeStream>, Vec<History>)>,
+    transfers: Vec<Rc<Transfer>>,
+}
+
+#[derive(Debug)]
+struct TableState {
+    table: Rc<Table>,
+    /// The backup, if these are the rows of one.
+    backup: Option<Rc<Backup>>,
+    rows: Vec<Share>,
+    recovery: Option<Recovery>,
+    /// [`Past::epoch`] and [`Past::current`] of its PITR history.
+    history: (u64, u64),
+}
+
+impl StoredState {
+    /// What the journal has just taken from the region.
+    pub fn of(journal: &Journal, region: &Region) -> Self {
+        let tables = journal.tables.values().map(|stored| TableState {
+            table: Rc::clone(&stored.table),
+            backup: stored.backup.clone(),
+            rows: stored.rows.clone(),
+            recovery: stored.recovery,
+            history: (stored.past.epoch, stored.past.second),
+        });
+        let streams = journal.streams.values();
+        StoredState {
+            time: region.now(),
+            tables: tables.collect(),
+            streams: streams
+                .map(|stored| (Rc::clone(&stored.stream), stored.histories.clone()))
+                .collect(),
+            transfers: journal.transfers.clone(),
+        }
+    }
+
+    /// Builds the region that opening the storage would give, except that no item expires in it. `live` is the region that has moved on.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if there is no memory for its indexes.
+    pub fn region(&self, live: &Region) -> Result<Region, Error> {
+        let bytes = self.memory_bytes(live);
+        let need = if bytes < RESERVED_BYTES {
+            Need::Read
+        } else {
+            Need::Grow(bytes)
+        };
+        if !live.room.has(need) {
+            let limit_bytes = live.room.limit_bytes();
+            return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
+        }
+        let committed = live.committed();
+        let mut region = Region::new(RegionOptions {
+            origin: live.origin.clone(),
+            seed: live.seed,
+            room: Rc::clone(&live.room),
+            ..RegionOptions::default()
+        });
+        let cluster = &mut region.cluster;
+        cluster.resume(&committed.region, live.now());
+        cluster.freeze();
+        for state in &self.tables {
+            if let Some(backup) = &state.backup {
+                cluster.restore_backup(Rc::clone(backup), state.rows.clone());
+                continue;
+            }
+            let restored = cluster.restore_rows(&state.table, state.rows.clone());
+            restored.map_err(|_| Error::InternalServerError)?;
+            if let Some((recovery, past)) = state.history(live, self.time) {
+                cluster.restore_past(state.table.id, recovery, past);
+            }
+        }
+        for transfer in &self.transfers {
+            cluster.note_transfer(Rc::clone(transfer));
+        }
+        for (stream, histories) in &self.streams {
+            let own = committed.streams.iter().filter(|(known, _)| known.id == stream.id);
+            let present: Vec<&History> = own.flat_map(|(_, seen)| seen).map(|seen| &seen.history).collect();
+            let histories = histories.iter().map(|stored| with_records(stored, &present));
+            cluster.restore_stream(ChangeStream::clone(stream), histories.collect());
+        }
+        region.note_journalled();
+        Ok(region)
+    }
+
+    fn memory_bytes(&self, live: &Region) -> usize {
+        let entries = self.tables.iter().map(|TableState { table, rows, .. }| {
+            let indexes = table.local_indexes.len() + table.fed_indexes().count();
+            indexes.saturating_mul(rows.iter().map(|share| share.rows.len()).sum())
+        });
+        let records = live.cluster.lineages().map(|lineage| lineage.history().records.len());
+        let count = entries.chain(records).fold(0, usize::saturating_add);
+        count.saturating_mul(ENTRY_BYTES)
+    }
+}
+
+impl TableState {
+    /// Its PITR history up to `time`. If an unstored change has discarded that history, it begins at `time`.
+    fn history(&self, live: &Region, time: Time) -> Option<(Recovery, Past)> {
+        let recovery = self.recovery?;
+        let (epoch, second) = self.history;
+        let past = live.cluster.past(self.table.id).filter(|past| past.epoch() == epoch);
+        Some(match past {
+            Some(past) => (recovery, past.before(second, &self.table)),
+            None => {
+                let since_ms = time.whole_ms();
+                let past = Past::begin(epoch, since_ms / 1000, self.rows.clone());
+                (Recovery { since_ms, ..recovery }, past)
+            }
+        })
+    }
+}
+
+/// A stored lineage with those of its present records that it had then.
+fn with_records(stored: &History, present: &[&History]) -> History {
+    let mut history = stored.clone();
+    if let Some(present) = present.iter().find(|present| present.lane() == stored.lane()) {
+        let records = present.records.iter().take_while(|record| record.number < stored.next);
+        history.records = Rc::new(records.cloned().collect());
+        history.trimmed = present.trimmed;
+    }
+    history
+}
