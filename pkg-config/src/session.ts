@@ -15,6 +15,7 @@ import {
   isTrap,
   serviceException,
 } from './errors.js';
+import { hostMicrotask } from './host-timers.js';
 import { Followers } from './live/followers.js';
 import type { Feed } from './streams/feed.js';
 
@@ -580,8 +581,17 @@ export class Session {
   private fail(cause: unknown): Error {
     if (this.refusal instanceof EngineFailedError) return this.refusal;
     const failure = new EngineFailedError(cause);
-    this.stop(failure);
-    this.keeper?.abandon(failure);
+    let isStopped = false;
+    const stop = (): void => {
+      if (isStopped) return;
+      this.stop(failure);
+      this.keeper?.abandon(failure);
+      this.module.traps?.noteTrap();
+      isStopped = true;
+    };
+    // After a stack overflow, there may be too little stack left to finish this now.
+    hostMicrotask(stop);
+    stop();
     return failure;
   }
 

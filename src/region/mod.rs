@@ -381,7 +381,11 @@ impl Region {
     fn plan(&mut self, caller: Option<&Caller>, operation: Operation, tree: &[u8]) -> Result<Plan, Error> {
         let origin = caller.map_or(&self.origin, |caller| &caller.origin);
         let catalog = self.cluster.catalog();
-        if !self.known.borrow().are_of(catalog) {
+        // Forks share both caches, and a trap in one of them leaves them borrowed for good.
+        if self.expressions.try_borrow_mut().is_err() {
+            self.expressions = Rc::default();
+        }
+        if !self.known.try_borrow().is_ok_and(|known| known.are_of(catalog)) {
             self.known = Rc::new(RefCell::new(KnownPlans::of(catalog)));
         }
         let mut known = self.known.borrow_mut();
