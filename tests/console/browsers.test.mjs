@@ -1,0 +1,26 @@
+// The console on a plain web server, in every browser: the region runs in the page, and each request goes through `db.fetch()`.
+import { readFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+
+const dist = fileURLToPath(new URL('../../www/dist/', import.meta.url));
+
+const shows = (text) => document.body.innerText.includes(text);
+
+inEachBrowser('the console', (browser) => {
+  browser.test('loads the sample, and shows its items after a reload', async (t) => {
+    const site = await serveSite(t, { '/': await readFile(`${dist}index.html`, 'utf8') }, dist);
+    const tab = await browser.open(site.address);
+    await tab.waitFor(() => {
+      const button = [...document.querySelectorAll('button')].find(({ textContent }) => textContent.includes('Load the films'));
+      button?.click();
+      return button !== undefined;
+    });
+    await tab.waitFor(() => [...document.querySelectorAll('a')].some(({ textContent }) => /^Movie\s*3,201$/.test(textContent)));
+    await tab.reload();
+    await tab.evaluate(() => {
+      location.hash = `/table/Movie/items?${new URLSearchParams({ q: 'year = 1999' })}`;
+    });
+    await tab.waitFor(shows, 'American Beauty');
+  });
+});
