@@ -6,7 +6,7 @@ import { type Engine, type EngineModule, engineModule } from './engine.js';
 import { lazyModule } from './lazy-modules.js';
 import { engineOptions, type Settings } from './options.js';
 import { StorageEvents } from './persistence/storage-events.js';
-import type { SessionKeeper } from './session.js';
+import type { Session, SessionKeeper } from './session.js';
 import type { SharedDatabase } from './tabs/shared-database.js';
 
 /** What a database needs of the one who stores it. */
@@ -14,6 +14,16 @@ export interface DatabaseKeeper extends SessionKeeper {
   /** Resolves once the present state is stored. */
   save(): Promise<void>;
   close(): Promise<void>;
+}
+
+/** A database whose engine may be evicted from memory and reloaded. */
+export interface Reloadable {
+  /** The module that the engine is in. */
+  readonly module: EngineModule;
+  connect(session: Session): void;
+  /** Runs `work` while the engine is loaded, after all earlier requests. */
+  withEngine<Result>(work: () => Result): Result | Promise<Result>;
+  changeKey(key: OwnKey): Promise<void>;
 }
 
 export interface Kept {
@@ -26,6 +36,8 @@ export interface Kept {
   readonly events: StorageEvents;
   /** Set if others use the database, too. */
   readonly tab?: SharedDatabase;
+  /** Set in a Durable Object. */
+  readonly reloadable?: Reloadable;
 }
 
 /**

@@ -18,7 +18,7 @@ import type { Engine } from './engine.js';
 import { Faults } from './faults.js';
 import { breather } from './host-timers.js';
 import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from './http.js';
-import { changeKeyOf, type DatabaseKeeper, type Kept, openKept } from './keeper.js';
+import { changeKeyOf, type DatabaseKeeper, type Kept, openKept, type Reloadable } from './keeper.js';
 import { lazyModule } from './lazy-modules.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from './live/live-query.js';
 import { Metrics } from './metrics.js';
@@ -71,6 +71,7 @@ export class Snowglobe {
   /** Set if the database is shared with other tabs, or is elsewhere. */
   private readonly tab: SharedDatabase | undefined;
   private readonly encryption: EncryptedStorage | undefined;
+  private readonly reloadable: Reloadable | undefined;
   private readonly servers = new Set<DatabaseServer>();
 
   private constructor(
@@ -86,6 +87,8 @@ export class Snowglobe {
     this.tab = tab;
     this.encryption = kept.encryption;
     this.session = new Session(engine, module, clock, settings.seed, keeper);
+    this.reloadable = kept.reloadable;
+    this.reloadable?.connect(this.session);
     this.cluster = new Cluster(this.session, settings.cluster.thresholds?.heartbeatMs);
     this.faults = new Faults(this.session);
     this.metrics = new Metrics(this.session);
@@ -261,8 +264,14 @@ export class Snowglobe {
       const kept = await restoreKept(settings, undefined, await this.snapshot());
       return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
     }
-    const engine = this.session.use((original) => original.fork());
-    return new Snowglobe(this.inMemory(engine), settings, this.session.clock.fork());
+    return this.withEngine((original) => new Snowglobe(this.inMemory(original.fork()), settings, this.session.clock.fork()));
+  }
+
+  /** Uses the engine, synchronously unless it has to be reloaded. */
+  private withEngine<Result>(use: (engine: Engine) => Result): Result | Promise<Result> {
+    const work = (): Result => this.session.use(use);
+    this.session.check();
+    return this.reloadable === undefined ? work() : this.reloadable.withEngine(work);
   }
 
   /** Whether another tab or a worker has the database open. */
@@ -271,7 +280,7 @@ export class Snowglobe {
   }
 
   private inMemory(engine: Engine): Kept {
-    const { module } = this.tab?.here ?? this.session;
+    const { module } = this.tab?.here ?? this.reloadable ?? this.session;
     return { module, engine, keeper: undefined, events: new StorageEvents() };
   }
 
@@ -287,7 +296,7 @@ export class Snowglobe {
       this.session.use((present) => present.now()),
     );
     if (ms > now) throw new RangeError(`${new Date(ms).toISOString()} is still to come: db.at() shows the past`);
-    const engine = this.session.use((present) => present.at(Math.floor(ms / 1000)));
+    const engine = await this.withEngine((present) => present.at(Math.floor(ms / 1000)));
     if (engine === undefined) {
       throw new RangeError(
         `No table remembers ${new Date(ms).toISOString()}. Enable point-in-time recovery, or open the database with the option history`,
@@ -312,8 +321,7 @@ export class Snowglobe {
       this.session.check();
       return this.tab!.snapshot();
     }
-    const job = this.session.use((engine) => engine.startSnapshot());
-    const stored = this.session.whenStored(true);
+    const [job, stored] = await this.withEngine((engine) => [engine.startSnapshot(), this.session.whenStored(true)] as const);
     const pieces: Uint8Array[] = [];
     const breath = breather();
     try {
@@ -377,8 +385,7 @@ export class Snowglobe {
   async changeKey(key: EncryptionKey): Promise<void> {
     const checked = checkedKey(key);
     this.session.check();
-    if (this.tab === undefined) await changeKeyOf(this.encryption, checked);
-    else await this.tab.changeKey(checked);
+    await ((this.tab ?? this.reloadable)?.changeKey(checked) ?? changeKeyOf(this.encryption, checked));
   }
 
   /** Resolves when every write answered so far is stored. */

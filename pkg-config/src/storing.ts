@@ -1,6 +1,8 @@
 // Opens the storage that an option means on this host, and the engine with the database in it. `keeper.ts` imports this when the first such
 // database is opened: most tests have theirs in memory, and need none of it.
 
+import { loadOnce } from './durable-object/load.js';
+import { ObjectDatabase, type Opener } from './durable-object/object-database.js';
 import type { EncryptedStorage, OwnKey } from './encryption.js';
 import { type Engine, type EngineModule, engineModule } from './engine.js';
 import { SnapshotError } from './errors.js';
@@ -13,6 +15,7 @@ import { abandonedStores, Persistence } from './persistence/persistence.js';
 import { type Found, NOTHING_STORED, recover, stateKeys } from './persistence/recovery.js';
 import { release, share } from './persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from './persistence/storage-events.js';
+import { DurableObjectStorage } from './storage/durable-object.js';
 import { Folder } from './storage/folder.js';
 import { type DatabaseLock, IndexedDbStorage, refusalOf, storeName } from './storage/indexeddb.js';
 import { StorageError } from './storage/storage-error.js';
@@ -46,16 +49,22 @@ export async function openStored(settings: Settings, seed: number | undefined): 
       throw refusalOf(settings.name, error);
     }
   }
-  return openAlone(settings);
+  const { storage } = settings;
+  return storage instanceof DurableObjectStorage ? ObjectDatabase.open(storage, settings, reopen, reopen) : openAlone(settings);
 }
+
+const reopen: Opener = (module, settings, storage, tell) => fromStorage(module, settings, settings, storage, tell);
 
 /** The same for a database that no other tab shares. */
 export async function openAlone(settings: Settings): Promise<Kept> {
+  const events = new StorageEvents();
+  const open = (module: EngineModule, storage: StorageAdapter) =>
+    reopen(module, settings, storage, (event) => events.tell(event));
+  if (settings.storage instanceof DurableObjectStorage)
+    return { ...(await loadOnce(settings.storage, settings, open)), events };
   const module = await engineModule();
   const storage = await openStorage(settings);
-  if (storage === undefined) return openInMemory(settings);
-  const events = new StorageEvents();
-  return { ...(await fromStorage(module, settings, settings, storage, (event) => events.tell(event))), events };
+  return storage === undefined ? openInMemory(settings) : { ...(await open(module, storage)), events };
 }
 
 /** Whether other tabs may have the database open: they use it together. */
@@ -114,6 +123,7 @@ async function openHere(
  * @throws SnapshotError for bytes that are no whole snapshot; Error when the store has a database of that name already
  */
 export async function restoreKept(settings: Settings, seed: number | undefined, bytes: Uint8Array): Promise<Kept> {
+  if (settings.storage instanceof DurableObjectStorage) return restoreInObject(settings.storage, settings, bytes);
   const module = await engineModule();
   const engine = (await restored(module, settings, bytes)) as Engine & StoredEngine;
   try {
@@ -137,6 +147,12 @@ export async function restoreKept(settings: Settings, seed: number | undefined, 
     engine.free();
     throw error;
   }
+}
+
+function restoreInObject(objectStorage: DurableObjectStorage, settings: Settings, bytes: Uint8Array): Promise<Kept> {
+  const restore: Opener = async (module, _settings, storage, tell) =>
+    intoStorage(module, settings, storage, (await restored(module, settings, bytes)) as Engine & StoredEngine, tell);
+  return ObjectDatabase.open(objectStorage, settings, restore, reopen);
 }
 
 /** Bytes that are taken in at once. */

@@ -2,12 +2,12 @@
 // database.
 
 import assert from 'node:assert/strict';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { build } from 'esbuild';
 import { storageTests } from 'snowglobe/testing';
 import { packedProject } from '../support/packed.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
 import { EXPECTED } from './smoke.mjs';
 
 const WORKER = `
@@ -82,30 +82,8 @@ describe('workerd', () => {
     ({ Miniflare } = await import('miniflare'));
     packed = await packedProject();
     const entry = join(packed.project, 'worker.mjs');
-    const outdir = join(packed.project, 'bundle');
     await writeFile(entry, WORKER);
-    await build({
-      entryPoints: [entry],
-      outdir,
-      bundle: true,
-      format: 'esm',
-      target: 'es2022',
-      conditions: ['workerd', 'worker', 'browser'],
-      external: ['cloudflare:workers'],
-      loader: { '.wasm': 'copy' },
-      outExtension: { '.js': '.mjs' },
-      logLevel: 'error',
-    });
-    const files = await readdir(outdir);
-    modules = await Promise.all(
-      files
-        .sort((a) => (a === 'worker.mjs' ? -1 : 1))
-        .map(async (file) => ({
-          type: file.endsWith('.wasm') ? 'CompiledWasm' : 'ESModule',
-          path: file,
-          contents: await readFile(join(outdir, file), file.endsWith('.wasm') ? undefined : 'utf8'),
-        })),
-    );
+    modules = await bundleWorker(entry, packed.project);
     await mkdir(join(packed.project, 'objects'));
   });
   after(() => packed.remove());
@@ -114,6 +92,8 @@ describe('workerd', () => {
   async function worker(useSQLite, use, compatibilityDate = '2025-09-01') {
     const miniflare = new Miniflare({
       modules,
+      // Miniflare would download sample data for `request.cf`.
+      cf: false,
       compatibilityDate,
       durableObjects: {
         REGION: { className: 'Region', useSQLite },

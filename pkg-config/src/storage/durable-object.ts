@@ -16,6 +16,8 @@ export interface DurableObjectStorageLike extends DurableObjectTransactionLike {
   transaction<T>(closure: (transaction: DurableObjectTransactionLike) => Promise<T>): Promise<T>;
   /** Stand-ins for tests may lack it. */
   sync?(): Promise<void>;
+  /** The synchronous API. Its methods throw in objects without SQLite. */
+  readonly kv?: { get(key: string): unknown };
 }
 
 /** Values of the key-value API may take 128 KiB; the rest is room for the envelope they are stored in. */
@@ -28,6 +30,27 @@ const STORE = "the Durable Object's storage";
 
 /** Listing keys brings their values along, and an object has 128 MB for everything: so many at a time. */
 const LISTED_MAX = 64;
+
+const hostStorages = new WeakMap<DurableObjectStorage, DurableObjectStorageLike>();
+/** Whether an object has the synchronous API. */
+const isSynchronous = new WeakMap<DurableObjectStorageLike, boolean>();
+
+/** The `ctx.storage` of an adapter. */
+export const hostStorageOf = (storage: DurableObjectStorage): DurableObjectStorageLike => hostStorages.get(storage)!;
+
+/** Reads a value synchronously. Returns undefined if it is missing, or cannot be read in this way. */
+export function peek(storage: DurableObjectStorage, key: string): Uint8Array | undefined {
+  const host = hostStorageOf(storage);
+  if (isSynchronous.get(host) === false) return undefined;
+  try {
+    const value = host.kv?.get(key);
+    isSynchronous.set(host, true);
+    return value instanceof Uint8Array ? value : undefined;
+  } catch {
+    if (!isSynchronous.has(host)) isSynchronous.set(host, false);
+    return undefined;
+  }
+}
 
 /** A storage in a Durable Object: `new DurableObjectStorage(ctx.storage)`. There is only one such object, so there is only one writer. */
 export class DurableObjectStorage implements StorageAdapter {
@@ -43,6 +66,7 @@ export class DurableObjectStorage implements StorageAdapter {
       throw new TypeError("DurableObjectStorage takes a Durable Object's `ctx.storage`");
     }
     this.#storage = storage;
+    hostStorages.set(this, storage);
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {

@@ -1,0 +1,186 @@
+// A Durable Object's storage as one loaded database sees it. The application can remove stored data behind the database's back, by
+// `deleteAll()` or by a transaction that is rolled back. A write after that gap would make the database unreadable.
+//
+// Both remove the latest writes first. So it is enough to check, before each request and each write, that the latest write is still there.
+import { cipherKey } from '../persistence/keys.js';
+import { release } from '../persistence/sharing.js';
+import { type DurableObjectStorage, peek } from '../storage/durable-object.js';
+import { GrowingValue } from '../storage/growing-value.js';
+import { StorageError } from '../storage/storage-error.js';
+import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import type { Lease } from './lease.js';
+import { registry } from './registry.js';
+
+/** A value that must still be stored. It may have grown since, so it is identified by the bytes before an offset. */
+interface Witness {
+  readonly key: string;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+const WITNESS_BYTES = 64;
+const ID_BYTES = 16;
+const NOTHING = new Uint8Array(0);
+
+const witnessOf = (key: string, value: Uint8Array): Witness => ({
+  key,
+  offset: Math.max(value.length - WITNESS_BYTES, 0),
+  bytes: value.slice(-WITNESS_BYTES),
+});
+
+const matches = ({ offset, bytes }: Witness, value: Uint8Array | undefined): boolean =>
+  value !== undefined && bytes.every((byte, at) => value[offset + at] === byte);
+
+export class GuardedStorage implements StorageAdapter {
+  readonly maxValueBytes: number;
+  readonly maxAppendedBytes: number;
+  readonly isExclusive = true;
+  readonly #growing = new GrowingValue();
+  /** Holds random bytes, by which the registry recognises the engine of an earlier instance of the same object. */
+  readonly #idKey: string;
+  /** The latest write. Before the first one, the newest values that were found. */
+  #witnesses: readonly Witness[] = [];
+  #hasWritten = false;
+  #hasGap = false;
+  #isClosed = false;
+
+  constructor(
+    private readonly storage: DurableObjectStorage,
+    private readonly database: string,
+    private readonly lease: Lease,
+    /** Called on each use after the lease was revoked. Returns the error. */
+    private readonly revoked: () => Error,
+  ) {
+    this.maxValueBytes = storage.maxValueBytes;
+    this.maxAppendedBytes = storage.maxAppendedBytes;
+    this.#idKey = `${database}/object-id`;
+  }
+
+  /** Gives the lease the stored id, if there is one. */
+  async readId(): Promise<void> {
+    this.lease.objectId = (await this.get(this.#idKey))?.join();
+  }
+
+  /** True if {@link isIntact} can be confirmed synchronously, as in objects with SQLite. */
+  isIntactNow(): boolean {
+    return !this.#hasGap && this.#witnesses.every((witness) => matches(witness, peek(this.storage, witness.key)));
+  }
+
+  /** Whether everything that was read or written is still stored. */
+  async isIntact(): Promise<boolean> {
+    if (this.isIntactNow()) return true;
+    const witnesses = this.#witnesses;
+    const values = await Promise.all(witnesses.map(({ key }) => this.storage.get(key)));
+    if (witnesses.every((witness, at) => matches(witness, values[at]))) return !this.#hasGap;
+    // This database may have deleted the value meanwhile.
+    if (witnesses !== this.#witnesses) return this.isIntact();
+    this.#hasGap = true;
+    return false;
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    await registry.admitRead(this.lease);
+    const value = await this.#run(() => this.storage.get(key));
+    this.lease.readBytes += value?.length ?? 0;
+    if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
+    return value;
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    const keys = await this.#run(() => this.storage.list(prefix));
+    const newest = keys.at(-1);
+    if (newest !== undefined && !this.#hasWritten) this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
+    return keys;
+  }
+
+  #noteFound(key: string, value: Uint8Array): void {
+    if (this.#hasWritten || this.#witnesses.some((witness) => witness.key === key)) return;
+    this.#witnesses = [...this.#witnesses, this.#witness(key, value)];
+  }
+
+  /** The encryption key is the only value that is overwritten, so only its presence counts. */
+  #witness(key: string, value: Uint8Array): Witness {
+    return witnessOf(key, key === cipherKey(this.database) ? NOTHING : value);
+  }
+
+  put(key: string, value: Uint8Array): Promise<void> {
+    return this.#write(key, value);
+  }
+
+  /** The journal appends to its latest value or begins a new one, also after a failure, so there is nothing to read. */
+  append(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#write(key, this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]));
+  }
+
+  async #write(key: string, value: Uint8Array): Promise<void> {
+    if (this.lease.objectId === undefined && key !== this.#idKey) {
+      const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
+      await this.#write(this.#idKey, id);
+      this.lease.objectId = id.join();
+    }
+    const witness = this.#witness(key, value);
+    const isConfirmed = this.isIntactNow();
+    if (!isConfirmed) await this.rejectIfEmptied();
+    // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
+    const id = isConfirmed || key === this.#idKey ? NOTHING : this.storage.get(this.#idKey);
+    const [foundId] = await Promise.all([id, this.#run(() => this.storage.put(key, value))]);
+    if (foundId === undefined) {
+      this.#hasGap = true;
+      await this.storage.delete(key);
+      throw emptiedError(this.database);
+    }
+    this.#hasWritten = true;
+    this.#witnesses = [witness];
+  }
+
+  delete(key: string): Promise<void> {
+    return this.batch([{ key }]);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    await this.rejectIfEmptied();
+    const keys = new Set(operations.map(({ key }) => key));
+    const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
+    const hasId = this.lease.objectId !== undefined;
+    if (kept.length < this.#witnesses.length) this.#witnesses = hasId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
+    await this.#run(() => this.storage.batch(operations));
+    // A deletion that is rolled back loses nothing.
+    for (const { key, value } of operations) if (value !== undefined) this.#witnesses = [this.#witness(key, value)];
+  }
+
+  sync(): Promise<void> {
+    return this.storage.sync();
+  }
+
+  /** Frees the engine, too. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    registry.revoke(this.lease);
+    await release(this.storage);
+  }
+
+  /** Runs an operation unless the lease is revoked: another engine may own the stored data by then. */
+  async #run<Result>(operation: () => Promise<Result>): Promise<Result> {
+    const { lease } = this;
+    if (lease.isRevoked) throw this.revoked();
+    lease.touch();
+    lease.operations += 1;
+    const result = await operation().finally(() => {
+      lease.operations -= 1;
+    });
+    if (lease.isRevoked) throw this.revoked();
+    lease.touch();
+    return result;
+  }
+
+  /** @throws StorageError `emptied` unless {@link isIntact} */
+  async rejectIfEmptied(): Promise<void> {
+    if (!(await this.#run(() => this.isIntact()))) throw emptiedError(this.database);
+  }
+}
+
+export function emptiedError(database: string): StorageError {
+  const message = `stored data of the database "${database}" was removed by deleteAll() or by a transaction that was rolled back`;
+  return new StorageError('emptied', message);
+}

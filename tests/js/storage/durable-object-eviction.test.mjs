@@ -1,0 +1,384 @@
+// The rules by which engines of Durable Objects are freed and reloaded, on storages that can be stalled and broken. A test stands in for
+// an engine that needs memory by calling the registry. tests/runtimes/durable-object.test.mjs has the real host and the real budget.
+
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import { ID_TABLE, until } from '../../support/storage.mjs';
+import { load } from '../support/compiled.mjs';
+import { generator } from '../support/random.mjs';
+
+const { DurableObjectStorage, paginateScan, Snowglobe } = await load('entries/node.js');
+const { registry } = await load('durable-object/registry.js');
+const { engineModule } = await load('engine.js');
+const { TableName } = ID_TABLE;
+
+/** A `ctx.storage` over `data`. Another one over the same data is that of the object's next instance. */
+function hostStorage(data = new Map(), { hasSqlite = true } = {}) {
+  const host = {
+    data,
+    lists: 0,
+    /** A put waits for it. */
+    gate: undefined,
+    error: undefined,
+    stalled: 0,
+    ...(hasSqlite && { kv: { get: (key) => data.get(key) } }),
+    get: async (key) => data.get(key),
+    async put(key, value) {
+      if (host.gate !== undefined) {
+        host.stalled += 1;
+        await host.gate;
+      }
+      data.set(key, value);
+    },
+    delete: async (key) => data.delete(key),
+    transaction: (work) => work(host),
+    async list({ prefix, startAfter = '', limit }) {
+      if (host.error !== undefined) throw host.error;
+      host.lists += 1;
+      const keys = [...data.keys()].filter((key) => key.startsWith(prefix) && key > startAfter).sort();
+      return new Map(keys.slice(0, limit).map((key) => [key, data.get(key)]));
+    },
+    /** Stalls puts until the returned function is called. */
+    stall() {
+      let open;
+      host.gate = new Promise((resolve) => {
+        open = resolve;
+      });
+      return () => {
+        host.gate = undefined;
+        open();
+      };
+    },
+  };
+  return host;
+}
+
+const opened = [];
+afterEach(() => Promise.allSettled(opened.splice(0).map((db) => db.close())));
+
+function shopOf(db, host) {
+  opened.push(db);
+  const doc = db.documentClient();
+  const put = (id, more) => doc.put({ TableName, Item: { id, ...more } });
+  const ids = async () => (await doc.scan({ TableName })).Items.map(({ id }) => id).sort((a, b) => a - b);
+  return { db, doc, host, put, ids };
+}
+
+const open = async (host, options) =>
+  shopOf(await Snowglobe.open({ ...options, storage: new DurableObjectStorage(host) }), host);
+
+async function create(host, options) {
+  const shop = await open(host, options);
+  await shop.db.createTable({ ...ID_TABLE, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } });
+  await shop.db.flush();
+  return shop;
+}
+
+const settle = () => new Promise((resolve) => setImmediate(resolve));
+
+async function evict() {
+  await settle();
+  assert.equal(registry.evict(), true);
+}
+
+/** Whether the next request has to load the database. */
+async function reloads({ host, ids }) {
+  const { lists } = host;
+  await ids();
+  return host.lists > lists;
+}
+
+function advanceWallClock(t, ms) {
+  const later = Date.now() + ms;
+  t.mock.method(Date, 'now', () => later);
+}
+
+for (const hasSqlite of [true, false]) {
+  describe(hasSqlite ? 'with SQLite' : 'without SQLite', () => {
+    const newHost = () => hostStorage(new Map(), { hasSqlite });
+
+    test('the least recently used engine is freed first', async () => {
+      const [first, second] = [await create(newHost()), await create(newHost())];
+      await first.put(1);
+      await evict();
+      assert.deepEqual([await reloads(first), await reloads(second)], [false, true]);
+    });
+
+    test('requests that wait for a reload keep their order and their input', async () => {
+      const { db, doc, ids } = await create(newHost());
+      await evict();
+      const Item = { id: 1, text: 'x'.repeat(300_000) };
+      const writes = [doc.put({ TableName, Item })];
+      Item.id = 2;
+      writes.push(doc.put({ TableName, Item }), doc.delete({ TableName, Key: { id: 2 } }));
+      const snapshot = db.snapshot();
+      await db.flush();
+      await Promise.all(writes);
+      await evict();
+      assert.deepEqual(await ids(), [1]);
+      assert.deepEqual(await shopOf(await Snowglobe.restore(await snapshot)).ids(), [1]);
+    });
+
+    test('an engine with unstored relaxed writes is never freed', async (t) => {
+      const shop = await create(newHost(), { durability: 'relaxed' });
+      const resume = shop.host.stall();
+      await shop.put(1);
+      assert.equal(registry.evict(), false);
+      await until(() => shop.host.stalled > 0);
+      advanceWallClock(t, 3_600_000);
+      assert.equal(registry.evict(), false);
+      resume();
+      await shop.db.flush();
+      await evict();
+      assert.deepEqual(await shop.ids(), [1]);
+    });
+
+    test('a busy engine is freed after 30 s without progress, and its unanswered requests fail', async (t) => {
+      const shop = await create(newHost());
+      await shop.put(1);
+      const resume = shop.host.stall();
+      const write = shop.put(2);
+      await until(() => shop.host.stalled > 0);
+      assert.equal(registry.evict(), false);
+      advanceWallClock(t, 30_000);
+      assert.equal(registry.evict(), true);
+      resume();
+      await assert.rejects(write, { name: 'InternalServerError', message: /evicted from memory/ });
+      await shop.put(3);
+      await evict();
+      assert.deepEqual(await shop.ids(), [1, 2, 3]);
+    });
+
+    test('a request with simulated latency keeps its engine', async () => {
+      let now = Date.now();
+      const shop = await create(newHost(), { clock: () => now });
+      shop.db.cluster.setNetwork({ latencyMs: [5, 5] });
+      const write = shop.put(1);
+      await settle();
+      assert.equal(registry.evict(), false);
+      now += 1_000;
+      await write;
+      await until(() => registry.evict());
+      assert.deepEqual(await shop.ids(), [1]);
+    });
+
+    test('a reload that fails is an error of its requests only', async () => {
+      const shop = await create(newHost());
+      const results = [];
+      shop.doc.live({ TableName }, ({ Count }) => results.push(Count));
+      await shop.put(1);
+      await evict();
+      shop.host.error = new Error('the disk is gone');
+      await assert.rejects(shop.put(2), { name: 'InternalServerError', message: /the disk is gone/ });
+      shop.host.error = undefined;
+      await shop.put(3);
+      await settle();
+      assert.deepEqual(await shop.ids(), [1, 3]);
+      assert.equal(results.at(-1), 2);
+    });
+
+    test('subscriptions, live queries, metrics and descriptions work on an evicted database', async () => {
+      const { db, doc, put } = await create(newHost());
+      await put(1);
+      const { partitions } = db.cluster.describe();
+      await evict();
+      assert.deepEqual(db.cluster.describe().partitions, partitions);
+      assert.equal(typeof db.metrics.prometheus(), 'string');
+      const [changes, results] = [[], []];
+      const subscription = db.streams.subscribe(TableName, ({ Records }) => {
+        changes.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.N));
+      });
+      doc.live({ TableName }, ({ Count }) => results.push(Count));
+      await until(() => results.length === 1);
+      for (const id of [2, 3]) {
+        await evict();
+        await put(id);
+        await subscription.drained();
+      }
+      assert.deepEqual({ changes, results }, { changes: ['2', '3'], results: [1, 2, 3] });
+    });
+
+    test('an item expires while its database is evicted', async () => {
+      const { db, doc, put } = await create(newHost(), { clock: 'virtual' });
+      await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
+      const start = db.cluster.describe().now;
+      await put(1, { expires: start / 1_000 + 60 });
+      const results = [];
+      doc.live({ TableName }, ({ Count }) => results.push(Count));
+      await evict();
+      await doc.get({ TableName, Key: { id: 1 } });
+      assert.equal(db.cluster.describe().now, start);
+      await evict();
+      db.cluster.advance(120_000);
+      await until(() => results.at(-1) === 0);
+    });
+
+    test('a fork outlives the engine that it was made of', async () => {
+      const { db, put } = await create(newHost());
+      await put(1);
+      await evict();
+      const fork = shopOf(await db.fork());
+      await evict();
+      await fork.put(2);
+      assert.deepEqual(await fork.ids(), [1, 2]);
+    });
+
+    test('an encrypted database reloads with its latest key, and survives deleteAll()', async () => {
+      const [before, after] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
+      const { db, host, put, ids } = await create(newHost(), { encryptionKey: before });
+      await put(1);
+      await evict();
+      await db.changeKey(after);
+      await evict();
+      assert.deepEqual(await ids(), [1]);
+      host.data.clear();
+      assert.deepEqual((await db.listTables()).TableNames, []);
+      await evict();
+      await db.listTables();
+      host.data.clear();
+      await db.createTable(ID_TABLE);
+      await put(2);
+      assert.deepEqual(await (await open(hostStorage(host.data), { encryptionKey: after })).ids(), [2]);
+    });
+
+    test('a restored database reloads', async () => {
+      const source = await create(newHost());
+      await source.put(1);
+      const snapshot = await source.db.snapshot();
+      await source.db.close();
+      const host = newHost();
+      const shop = shopOf(await Snowglobe.restore(snapshot, { storage: new DurableObjectStorage(host) }), host);
+      await evict();
+      assert.deepEqual(await shop.ids(), [1]);
+    });
+
+    test('two openings of one database in one object lose nothing', async () => {
+      const first = await create(newHost(), { durability: 'relaxed' });
+      await first.put(0);
+      const second = await open(first.host);
+      const write = async (shop, from) => {
+        for (let id = from; id < from + 10; id += 1) await shop.put(id);
+      };
+      await Promise.all([write(first, 1), write(second, 11)]);
+      for (const shop of [first, second]) assert.deepEqual(await shop.ids(), [...Array(21).keys()]);
+    });
+
+    test('relaxed writes that deleteAll() has overtaken are reported, and not stored behind the gap', async () => {
+      const { db, host, put } = await create(newHost(), { durability: 'relaxed' });
+      const events = [];
+      db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+      await put(1);
+      host.data.clear();
+      await assert.rejects(db.flush(), { name: 'StorageError', reason: 'emptied' });
+      assert.equal(host.data.size, 0);
+      assert.deepEqual((await db.listTables()).TableNames, []);
+      assert.deepEqual(events, ['emptied', 'saved']);
+    });
+  });
+}
+
+test("a copy of an object's storage does not free the unstored writes of its source", async () => {
+  const source = await create(hostStorage(), { durability: 'relaxed' });
+  await source.put(1);
+  await open(hostStorage(new Map(source.host.data)));
+  await source.db.close();
+  assert.deepEqual(await (await open(source.host)).ids(), [1]);
+});
+
+test('regions are not evicted, and fail once their data is removed', async (t) => {
+  const host = hostStorage();
+  const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: new DurableObjectStorage(host) });
+  t.after(() => regions.close().catch(() => {}));
+  const [europe, america] = [...regions].map((db) => shopOf(db, host));
+  for (const db of regions) db.on('storage', () => {});
+  await europe.db.createTable({
+    ...ID_TABLE,
+    StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
+  });
+  await europe.db.updateTable({ TableName, ReplicaUpdates: [{ Create: { RegionName: 'us-east-1' } }] });
+  await europe.put(1);
+  await regions.replicated();
+  assert.deepEqual(await america.ids(), [1]);
+  await settle();
+  assert.equal(registry.evict(), false);
+  host.data.clear();
+  await assert.rejects(europe.ids(), /removed by deleteAll/);
+  await assert.rejects(europe.put(2), /removed by deleteAll/);
+  assert.equal(host.data.size, 0);
+});
+
+test('after a trap, the other databases reload in a new wasm instance', async (t) => {
+  const [failing, other] = [await create(hostStorage()), await create(hostStorage())];
+  await failing.put(1);
+  await other.put(2);
+  await settle();
+  const damaged = await engineModule();
+  t.mock.method(damaged.Engine.prototype, 'call', () => {
+    throw new WebAssembly.RuntimeError('unreachable');
+  });
+  await assert.rejects(failing.put(3), { name: 'EngineFailedError' });
+  assert.deepEqual(await other.ids(), [2]);
+  assert.deepEqual(await (await open(failing.host)).ids(), [1]);
+});
+
+test('a damaged database is an error of open(), and leaves no engine behind', async () => {
+  const { db, host, put } = await create(hostStorage());
+  for (const id of [1, 2]) await put(id, { text: 'x'.repeat(10_000) });
+  await db.close();
+  host.data.delete([...host.data.keys()].filter((key) => key.includes('/journal/')).sort()[1]);
+  await create(hostStorage());
+  await assert.rejects(open(host), { name: 'StorageError', reason: 'damaged' });
+  assert.equal(registry.hasOthers(), false);
+});
+
+const SEEDS = Number(process.env.EVICTION_SEEDS ?? 8);
+
+for (let seed = 1; seed <= SEEDS; seed += 1) {
+  test(`evictions at any moment lose no acknowledged write: seed ${seed}`, async (t) => {
+    const { below } = generator(seed);
+    const host = hostStorage(new Map(), { hasSqlite: seed % 2 === 0 });
+    const durability = seed % 4 < 2 ? 'strict' : 'relaxed';
+    const shop = await create(host, { durability });
+    shop.db.on('storage', () => {});
+    const streamed = new Set();
+    const subscription = shop.db.streams.subscribe(TableName, ({ Records }) => {
+      for (const { dynamodb } of Records) streamed.add(Number(dynamodb.Keys.id.N));
+    });
+    let liveCount;
+    shop.doc.live({ TableName, Select: 'COUNT' }, ({ Count }) => {
+      liveCount = Count;
+    });
+    // Each eviction comes 30 s after the last progress, so it also takes engines that are loading, writing or making a checkpoint.
+    let now = Date.now();
+    t.mock.method(Date, 'now', () => now);
+    const evictSoon = async () => {
+      for (let turns = below(300); turns > 0; turns -= 1) await undefined;
+      now += 30_000;
+      registry.evict();
+    };
+    const acknowledged = [];
+    const text = 'x'.repeat(100_000);
+    const write = async (writer) => {
+      for (let id = writer; id < 120; id += 3) {
+        if (below(8) === 0) void evictSoon();
+        if (durability === 'relaxed' && below(4) === 0) await shop.db.flush().catch(() => {});
+        await shop.put(id, { text }).then(
+          () => acknowledged.push(id),
+          (error) => assert.equal(error.name, 'InternalServerError'),
+        );
+      }
+    };
+    await Promise.all([0, 1, 2].map(write));
+    await settle();
+    const stored = [];
+    for await (const { Items } of paginateScan({ client: shop.doc }, { TableName })) stored.push(...Items.map(({ id }) => id));
+    assert.deepEqual(
+      acknowledged.filter((id) => !stored.includes(id)),
+      [],
+    );
+    assert.ok(acknowledged.length > 60, `${acknowledged.length} writes were acknowledged`);
+    await subscription.drained();
+    assert.deepEqual(streamed, new Set(stored));
+    await until(() => liveCount === stored.length);
+  });
+}

@@ -1,0 +1,30 @@
+// Runs a Worker that uses the packed package in workerd, bundled as Cloudflare's tools bundle it.
+
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+
+/** Bundles `entry` with the packages of `project`. Returns the modules for Miniflare, the entry first. */
+export async function bundleWorker(entry, project) {
+  const outdir = join(project, 'bundle');
+  await build({
+    entryPoints: { worker: entry },
+    outdir,
+    bundle: true,
+    format: 'esm',
+    target: 'es2022',
+    conditions: ['workerd', 'worker', 'browser'],
+    external: ['cloudflare:workers'],
+    loader: { '.wasm': 'copy' },
+    outExtension: { '.js': '.mjs' },
+    logLevel: 'error',
+  });
+  const files = (await readdir(outdir)).filter((file) => file !== 'worker.mjs');
+  return Promise.all(
+    ['worker.mjs', ...files].map(async (file) => ({
+      type: file.endsWith('.wasm') ? 'CompiledWasm' : 'ESModule',
+      path: file,
+      contents: await readFile(join(outdir, file), file.endsWith('.wasm') ? undefined : 'utf8'),
+    })),
+  );
+}
