@@ -22,7 +22,7 @@ import { deleteBallots, storeFirstKey } from './encryption/first-key.js';
 import { FRAME_HEAD_BYTES, NONCE_BYTES, openFrame, openFrames, sealFrame } from './encryption/frames.js';
 import { beginsValue, HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf } from './encryption/header.js';
 import { StorageError } from './index.js';
-import { cipherKey as keyName } from './persistence/keys.js';
+import { cipherKey as keyName, nextCipherKey } from './persistence/keys.js';
 import { getValue } from './persistence/values.js';
 import type { StorageAdapter, StorageOperation } from './storage-adapter.js';
 
@@ -44,6 +44,8 @@ export class EncryptedStorage implements StorageAdapter {
   readonly maxAppendedBytes?: number;
   readonly append?: (key: string, bytes: Uint8Array) => Promise<void>;
   readonly sync?: () => Promise<void>;
+  /** Set if other databases share the application's key: it changes the key of all. */
+  onKeyChange: ((key: OwnKey) => Promise<void>) | undefined;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #key: Uint8Array;
@@ -103,9 +105,24 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   /** Seals the database's key with another one of the application. No value is written again. */
-  async changeKey(key: OwnKey): Promise<void> {
+  changeKey(key: OwnKey): Promise<void> {
+    return this.onKeyChange?.(key) ?? this.commitKey(key);
+  }
+
+  /** Lets a second key open the database, until {@link commitKey}. */
+  async prepareKey(key: OwnKey): Promise<void> {
+    await this.#storage.put(nextCipherKey(this.#database), await sealedKey({ key: this.#key, isWhole: this.#isWhole }, key));
+  }
+
+  async hasPreparedKey(): Promise<boolean> {
+    return (await getValue(this.#storage, nextCipherKey(this.#database))) !== undefined;
+  }
+
+  /** Makes this the only key that opens the database. */
+  async commitKey(key: OwnKey): Promise<void> {
     await deleteBallots(this.#storage, this.#database);
     await this.#storage.put(keyName(this.#database), await sealedKey({ key: this.#key, isWhole: this.#isWhole }, key));
+    if (await this.hasPreparedKey()) await this.#storage.delete(nextCipherKey(this.#database));
   }
 
   /** Notes that all values are encrypted now. */
@@ -232,10 +249,16 @@ export async function databaseKey(
 ): Promise<DatabaseKey | undefined> {
   const stored = await getValue(storage, keyName(database));
   if (stored === undefined) return undefined;
+  const key = (await openedKey(stored, own)) ?? (await openedKey(await getValue(storage, nextCipherKey(database)), own));
+  if (key !== undefined) return key;
+  throw new StorageError('key', `the database "${database}" is encrypted with another key. Nothing was changed`);
+}
+
+async function openedKey(stored: Uint8Array | undefined, own: OwnKey): Promise<DatabaseKey | undefined> {
+  if (stored === undefined) return undefined;
   const headEnd = HEADER_BYTES + 1;
   const [head, nonce] = [stored.subarray(0, headEnd), stored.subarray(headEnd, headEnd + NONCE_BYTES)];
   const isKey = isEncrypted(stored) && kindOf(stored) === Kind.Key && nonce.length === NONCE_BYTES;
   const key = isKey ? await (await cipherOf(own)).open(stored.subarray(headEnd + NONCE_BYTES), nonce, head) : undefined;
-  if (key !== undefined) return { key, isWhole: head[HEADER_BYTES] === 1 };
-  throw new StorageError('key', `the database "${database}" is encrypted with another key. Nothing was changed`);
+  return key && { key, isWhole: head[HEADER_BYTES] === 1 };
 }

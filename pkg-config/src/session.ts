@@ -109,6 +109,8 @@ export class Session {
   private fault: string | undefined;
   /** Told when exports or imports wait for the host. */
   onTransfer: (() => void) | undefined;
+  /** Returns what the response to a write has to wait for beside the storage, if anything. */
+  afterWrite: (() => Promise<void> | undefined) | undefined;
   /** True while a request is written or an answer read: a caller's code that runs then must not call the engine. */
   busy = false;
 
@@ -275,7 +277,10 @@ export class Session {
    */
   whenStored(isRefused = false): Promise<void> | undefined {
     if (this.keeper === undefined || this.hasFailed) return undefined;
-    return this.keeper.whenStored(!isRefused && this.isWrite ? 'write' : 'read');
+    if (isRefused || !this.isWrite) return this.keeper.whenStored('read');
+    const stored = this.keeper.whenStored('write');
+    const also = this.afterWrite?.();
+    return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
   }
 
   /** The same for what was just read from the engine without a request. */

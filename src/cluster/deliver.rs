@@ -262,7 +262,6 @@ impl Cluster {
                 Effect::DropBackup(id) => self.drop_backup(id),
                 Effect::Recover(table, recovery) => self.recover(table, recovery),
                 Effect::Restore(request, restore) => self.restore_from(request, *restore),
-                Effect::Region(task) => self.region_tasks.push_back(task),
                 Effect::Export(id, table, exported) => self.keep_export(id, &table, exported),
             }
         }

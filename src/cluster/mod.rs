@@ -80,12 +80,11 @@ use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{self, Replica};
 use crate::request::plan::Work;
-use crate::table::{Catalog, RegionTask};
+use crate::table::Catalog;
 use crate::time::{CallersClock, Span, Time};
 use archive::Archive;
 use faults::Faults;
 use pace::Turn;
-use std::collections::VecDeque;
 use std::rc::Rc;
 use view::Shown;
 
@@ -128,8 +127,6 @@ pub struct Cluster {
     faults: Faults,
     /// What tables were.
     archive: Archive,
-    /// What other regions have yet to do for this one.
-    region_tasks: VecDeque<RegionTask>,
     /// Counts the changes that streams have recorded.
     recorded: u32,
     /// Counts the changes that leaders have applied.
@@ -155,7 +152,6 @@ impl Clone for Cluster {
             sweepers: copied(&self.sweepers),
             faults: copied(&self.faults),
             archive: copied(&self.archive),
-            region_tasks: copied(&self.region_tasks),
             recorded: self.recorded,
             changes: self.changes,
             split_bytes: self.split_bytes,
@@ -188,7 +184,6 @@ impl Cluster {
             sweepers: Vec::new(),
             faults: Faults::default(),
             archive: Archive::default(),
-            region_tasks: VecDeque::new(),
             recorded: 0,
             changes: 0,
             split_bytes: options.split_bytes.unwrap_or(limits::PARTITION_BYTES_MAX),

@@ -1,79 +1,85 @@
 //! What the cluster does for tables that have replicas in other regions.
 
-use super::Cluster;
+use super::admin::Output;
+use super::{Admin, Cluster, Network};
 use crate::ordered::OrderedSet;
-use crate::table::{RegionReplica, RegionTask, ReplicaOverrides, SharedChange, TableId};
+use crate::table::{ReplicaOverrides, Table, TableId, TableName};
 use std::rc::Rc;
 
 impl Cluster {
-    /// What another region has yet to do for this one.
-    pub fn next_region_task(&mut self) -> Option<RegionTask> {
-        self.region_tasks.pop_front()
-    }
-
-    /// Has the other replicas of a table make a change, too. Those that cannot now do it later.
-    pub fn owe(&mut self, table: TableId, change: &SharedChange) {
-        self.with_admin(|admin, out| admin.owe(table, change, out));
-        self.drain(self.now());
-    }
-
-    /// A region has made the first change that a table owed it.
-    pub fn note_paid(&mut self, table: &str, region: &str) {
-        if let Some(id) = self.latest_catalog().get(table).map(|table| table.id) {
-            self.with_admin(|admin, out| admin.note_paid(id, region, out));
-            self.drain(self.now());
+    /// Does something whose messages take no time, whatever the network's latency: requests that follow must see its result.
+    pub fn without_latency<T>(&mut self, act: impl FnOnce(&mut Cluster) -> T) -> T {
+        let network = *self.network();
+        let is_slow = network != Network::default();
+        if is_slow {
+            self.set_network(Network::default());
         }
+        let result = act(self);
+        self.drain(self.now());
+        if is_slow {
+            self.set_network(network);
+        }
+        result
     }
 
     /// Takes note of another region, and of the tables that it has now.
     pub fn know_region(&mut self, name: &str, tables: OrderedSet<Rc<str>>) {
-        self.with_admin(|admin, out| admin.know_region(name, tables, out));
-        self.drain(self.now());
+        self.without_latency(|cluster| cluster.with_admin(|admin, out| admin.know_region(name, tables, out)));
     }
 
     /// Forgets the other regions: a copy of this one has no way to them.
     pub fn forget_regions(&mut self) {
-        if self.catalog().regions().next().is_some() {
-            self.with_admin(|admin, out| admin.forget_regions(out));
-            self.drain(self.now());
+        if self.latest_catalog().regions().next().is_some() {
+            self.without_latency(|cluster| cluster.with_admin(|admin, out| admin.forget_regions(out)));
         }
     }
 
-    /// Asks again for what the other regions were to do when this one was closed.
-    pub fn resume_global(&mut self) {
-        self.with_admin(|admin, out| admin.resume_global(out));
-        self.drain(self.now());
+    /// Whether CREATING, UPDATING and DELETING are shown for a while.
+    pub fn shows_transient_states(&self) -> bool {
+        self.admin.shows_transient_states()
     }
 
-    /// Takes note of a replica in another region; `None` if it is gone.
-    pub fn note_replica(&mut self, table: &str, region: &Rc<str>, replica: Option<RegionReplica>) {
-        if let Some(id) = self.latest_catalog().get(table).map(|table| table.id) {
-            self.with_admin(|admin, out| admin.note_replica(id, region, replica, out));
-            self.drain(self.now());
-        }
+    /// Makes the image version change, because versions of rows are to be stored.
+    pub fn count_version_change(&mut self) {
+        self.changes += 1;
+    }
+
+    /// Changes what a table knows of other regions. Returns false if that has made no difference.
+    pub fn edit_table(&mut self, table: &TableName, edit: impl FnOnce(&mut Table)) -> bool {
+        let edited = self.with_table(table.as_str(), |admin, id, out| admin.edit_table(id, edit, out));
+        edited == Some(true)
+    }
+
+    /// Takes note of whether another region has a replica.
+    pub fn note_replica(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+        self.with_table(table.as_str(), |admin, id, out| {
+            admin.note_replica(id, region, is_there, out)
+        });
     }
 
     /// Takes note of whether another region keeps the latest writes of a table.
-    pub fn note_witness(&mut self, table: &str, region: &Rc<str>, is_there: bool) {
-        if let Some(id) = self.latest_catalog().get(table).map(|table| table.id) {
-            self.with_admin(|admin, out| admin.note_witness(id, region, is_there, out));
-            self.drain(self.now());
-        }
+    pub fn note_witness(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+        self.with_table(table.as_str(), |admin, id, out| {
+            admin.note_witness(id, region, is_there, out)
+        });
     }
 
     /// Takes note of what the replica in a region has instead of the table's own settings; `None` for this region.
-    pub fn note_overrides(&mut self, table: &str, region: Option<&Rc<str>>, overrides: ReplicaOverrides) {
-        if let Some(id) = self.latest_catalog().get(table).map(|table| table.id) {
-            self.with_admin(|admin, out| admin.note_overrides(id, region, overrides, out));
-            self.drain(self.now());
-        }
+    pub fn note_overrides(&mut self, table: &TableName, region: Option<&Rc<str>>, overrides: ReplicaOverrides) {
+        self.with_table(table.as_str(), |admin, id, out| {
+            admin.note_overrides(id, region, overrides, out)
+        });
     }
 
     /// Deletes the replica that is here.
     pub fn drop_replica(&mut self, table: &str) {
-        if let Some(id) = self.latest_catalog().get(table).map(|table| table.id) {
-            self.with_admin(|admin, out| admin.discard(id, out));
-            self.drain(self.now());
-        }
+        self.with_table(table, |admin, id, out| admin.discard(id, out));
+    }
+
+    fn with_table<T>(&mut self, name: &str, act: impl FnOnce(&mut Admin, TableId, &mut Output<'_>) -> T) -> Option<T> {
+        let id = self.latest_catalog().get(name)?.id;
+        let result = self.with_admin(|admin, out| act(admin, id, out));
+        self.drain(self.now());
+        Some(result)
     }
 }

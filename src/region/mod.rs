@@ -17,7 +17,7 @@ mod transfers;
 
 pub use faults::{Among, Blow, Exception, Fault, FaultId, LostKey};
 pub use feeds::{Feed, FeedShard};
-pub use global::{Batch, GlobalRows, WrittenRow};
+pub use global::{Batch, GlobalRows, StorageMark, WrittenRow, coordinate};
 pub use live::{LiveId, LiveNews, LiveQueries};
 pub use restore::{ClockStart, Restore};
 pub use room::{Need, Room, Unmeasured};
@@ -38,7 +38,7 @@ use crate::request::policy::{Environment, Principal};
 use crate::request::respond::{Reply, respond};
 use crate::request::{Context, Operation, dispatch};
 use crate::store::snapshot::RegionImage;
-use crate::table::{Catalog, IndexName, Origin, SharedChange, TableId, TableName};
+use crate::table::{Catalog, IndexName, Origin, TableName};
 use crate::time::{CallersClock, Span, Time};
 use faults::{Amendment, Faults};
 use std::cell::RefCell;
@@ -144,8 +144,6 @@ pub struct Region {
     faults: Faults,
     live: LiveQueries,
     global: GlobalRows,
-    /// True while it does what another region was asked.
-    is_following: bool,
 }
 
 /// What the answer of a pending request needs.
@@ -161,8 +159,6 @@ struct Waiting {
     measured: Measured,
     /// What a fault makes of it.
     amendment: Option<Box<Amendment>>,
-    /// What the other regions do as well, once it has succeeded.
-    shared: Option<Box<(TableId, SharedChange)>>,
 }
 
 /// A request that has been answered since it was left pending.
@@ -213,7 +209,6 @@ impl Region {
             faults: Faults::default(),
             live: LiveQueries::default(),
             global: GlobalRows::default(),
-            is_following: false,
         }
     }
 
@@ -288,7 +283,7 @@ impl Region {
         planned: Result<Plan, Error>,
     ) -> Answer {
         match planned {
-            Ok(plan) => {
+            Ok(mut plan) => {
                 let need = room::need(&plan.work, &self.cluster);
                 self.is_write = need != Need::Read;
                 match self.unavailable(self.journalled(need)) {
@@ -297,12 +292,8 @@ impl Region {
                         if self.unstored_bytes.is_some() {
                             self.may_be_stale = journal::is_eventual(&plan.work);
                         }
-                        let shared = self.shared(&plan);
-                        let answer = self.execute(now, caller, operation, plan);
-                        if let Some(table) = shared {
-                            self.share(table, (operation, tree), &answer);
-                        }
-                        answer
+                        global::share(&mut plan.work, operation, tree);
+                        self.execute(now, caller, operation, plan)
                     }
                     Some(cause) => {
                         self.may_be_stale = true;
@@ -416,7 +407,7 @@ impl Region {
             };
             authorize(&request, &plan, catalog)?;
         }
-        self.check_unitable(&plan)?;
+        self.check_global(&plan)?;
         Ok(plan)
     }
 
@@ -461,7 +452,6 @@ impl Region {
             is_write,
             measured,
             amendment: None,
-            shared: None,
         };
         self.waiting.insert(ticket, waiting);
     }
@@ -493,9 +483,6 @@ impl Region {
         if let Some(waiting) = self.waiting.remove(&completion.ticket) {
             self.cluster.count(&waiting.measured, completion.at, &completion.result);
             let result = completion.result.and_then(|outcome| respond(waiting.reply, outcome));
-            if let (Some(shared), Ok(_)) = (waiting.shared, &result) {
-                self.cluster.owe(shared.0, &shared.1);
-            }
             let answered = Answered {
                 ticket: waiting.ticket,
                 result: result.map_err(|error| located(error, &waiting.origin)),
@@ -603,7 +590,7 @@ impl Region {
     /// A region to read, as this one was at the end of a second since the epoch: with the tables that remember it. `None` if none does.
     pub fn at(&self, second: u64) -> Option<Region> {
         let mut then = self.fork();
-        then.cluster.rewind(second).then(|| {
+        then.cluster.without_latency(|cluster| cluster.rewind(second)).then(|| {
             then.refuse_writes(Some("this is a view of the past".to_owned()));
             then
         })

@@ -4,7 +4,7 @@
 //! to come is as far ahead as it was.
 
 use super::{Region, RegionOptions};
-use crate::cluster::{Misfit, Past, Restored, Share};
+use crate::cluster::{Misfit, Network, Past, Restored, Share};
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::table::{
     Backup, ChangeStream, History, Recovery, Scaling, StreamRecord, StreamStatus, Table, TableId, Transfer,
@@ -68,7 +68,12 @@ impl Region {
     pub fn restore(options: RegionOptions) -> Restore {
         Restore {
             clock: options.clock,
-            region: Region::new(options),
+            network: options.network,
+            // Without latency, all tables are known and all indexes filled when the region is handed out.
+            region: Region::new(RegionOptions {
+                network: Network::default(),
+                ..options
+            }),
             table: None,
             stream: None,
             misfit: None,
@@ -80,6 +85,7 @@ impl Region {
 #[derive(Debug)]
 pub struct Restore {
     clock: ClockStart,
+    network: Network,
     region: Region,
     table: Option<Restored>,
     stream: Option<(ChangeStream, Vec<History>)>,
@@ -95,10 +101,22 @@ impl Restore {
         self.close_table();
         self.close_stream();
         self.region.set_callers_clock(CallersClock::default());
+        let cluster = &mut self.region.cluster;
+        if self.network != Network::default() {
+            while cluster.has_postponed() {
+                cluster.step(cluster.now());
+            }
+            cluster.set_network(self.network);
+        }
         match self.misfit {
             Some(misfit) => Err(misfit),
             None => Ok(self.region),
         }
+    }
+
+    /// The time at which a region that was stored at `stored` continues.
+    pub(super) fn now(&self, stored: Time) -> Time {
+        self.clock.now(stored)
     }
 
     fn close_table(&mut self) {

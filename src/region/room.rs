@@ -77,6 +77,10 @@ fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> Need {
     let growth = writes.map(|write| match &write.action {
         Action::Put(item) => item.bytes().len() + ROW_BYTES,
         Action::Update { key, .. } => key.bytes().len() + ROW_BYTES,
+        Action::Replace(replacement) => replacement
+            .item
+            .as_ref()
+            .map_or(0, |item| item.bytes().len() + ROW_BYTES),
         Action::Delete | Action::Expire { .. } | Action::Check => 0,
     });
     match growth.sum() {
@@ -95,6 +99,7 @@ fn of_control(control: &Control, cluster: &Cluster) -> Need {
         Control::Import(_) => return Need::Grow(TABLE_BYTES),
         Control::Restore(restore) => return Need::Grow(restored(restore)),
         Control::Of(table, ask) => (table, ask),
+        Control::Shared(shared) => (&shared.table, &shared.ask),
     };
     match ask {
         TableAsk::Describe | TableAsk::Recovery(None) => Need::Read,

@@ -16,11 +16,13 @@ pub mod group;
 pub mod manifest;
 pub mod page;
 pub mod records;
+mod replica_sync;
 pub mod root;
 pub mod snapshot;
 mod stored;
 pub mod token;
 pub mod value;
+pub mod witness;
 
 /// Why stored bytes were refused. Never raised for a caller's mistake: it means torn, foreign or newer data.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,6 +36,11 @@
 //! | 132 ancestors | length:varint table:varint (count:u64le length:varint region)* | what the write of the record before has replaced, by region |
 //! | 133 token | length:varint definition | a transaction with this idempotency token has committed ([`super::token`]) |
 //! | 134 second | length:varint table:varint second:u64le | PITR: the group's changes of this table so far were made by the end of this second |
+//! | 140 sync | length:varint content | how far the other replicas of the table before have followed its changes (`replica_sync.rs`) |
+//! | 141 epoch | length:varint table:varint epoch:varint | the epoch of the version in the last record 17, unless it is 0 |
+//! | 142 set back | length:varint micros:u64le | the database was opened with a clock that was behind: PITR history after this time is moved to it |
+//! | 143 witnessed | length:varint content | this region is the witness of a table, or is not any more ([`super::witness`]) |
+//! | 144 witnessed row | length:varint content | the latest write of a row in such a table |
 //! | others from 128 on | length:varint bytes | what later releases add, and a release that does not know it may leave out |
 
 use super::answer::{KeptAnswer, Outcome, Sender};
@@ -46,11 +51,12 @@ use super::token::StoredToken;
 use super::value::{
     FORMAT_VERSION, FORMAT_VERSION_BACKUPS, FORMAT_VERSION_MIN, FORMAT_VERSION_REGIONS, FORMAT_VERSION_STRONG,
 };
-use super::{Corrupt, change};
+use super::witness::{WitnessedRow, WitnessedTable};
+use super::{Corrupt, change, replica_sync};
 use crate::store::snapshot::RegionRecord;
 use crate::table::{
-    Ancestors, Backup, ChangeStream, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings, RowVersion,
-    Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
+    Ancestors, Backup, ChangeStream, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings, ReplicaSync,
+    RowVersion, Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
 };
 use crate::time::Time;
 use crate::value::Item;
@@ -119,6 +125,16 @@ pub enum Record {
     Token(Box<StoredToken>),
     /// The group's changes of a table so far were made by the end of this second.
     Second(TableId, u64),
+    /// How far the other replicas of a table have followed its changes.
+    Sync(TableId, Box<ReplicaSync>),
+    /// The epoch of the version before.
+    Epoch(TableId, u32),
+    /// The database was opened at this time, which is before the stored one.
+    SetBack(Time),
+    /// A table of which this region is the witness.
+    Witnessed(Box<WitnessedTable>),
+    /// The latest write of a row in such a table.
+    WitnessedRow(Box<WitnessedRow>),
 }
 
 /// What was in the place of a row.
@@ -163,6 +179,11 @@ const OWED: u8 = 131;
 const ANCESTORS: u8 = 132;
 const TOKEN: u8 = 133;
 const SECOND: u8 = 134;
+const SYNC: u8 = 140;
+const EPOCH: u8 = 141;
+const SET_BACK: u8 = 142;
+const WITNESSED: u8 = 143;
+const WITNESSED_ROW: u8 = 144;
 
 /// Writes records, one after another.
 #[derive(Debug, Default)]
@@ -245,6 +266,9 @@ impl RecordWriter {
             self.definition::<v7::RegionSettings>(&Stored::of(RegionSettings::clone(settings)))?;
         }
         self.indexes(table)?;
+        if let Some(sync) = &table.sync {
+            self.skippable(SYNC, replica_sync::write(table.id, sync).bytes());
+        }
         self.owed(table)
     }
     /// What the table's record of replicas has no room for.
@@ -284,6 +308,12 @@ impl RecordWriter {
         self.content.entries(&version.count.to_le_bytes());
         self.content.varint(version.region.len());
         self.content.entries(version.region.as_bytes());
+        if version.epoch != 0 {
+            let mut content = Writer::new();
+            content.varint(table.0 as usize);
+            content.varint(version.epoch as usize);
+            self.skippable(EPOCH, content.bytes());
+        }
         if ancestors.iter().next().is_none() {
             return;
         }
@@ -431,6 +461,21 @@ impl RecordWriter {
         self.skippable(SECOND, content.bytes());
     }
 
+    /// The database was opened at this time, which is before the stored one.
+    pub fn set_back(&mut self, time: Time) {
+        self.skippable(SET_BACK, &time.micros().to_le_bytes());
+    }
+
+    /// A table of which this region is the witness.
+    pub fn witnessed_table(&mut self, table: &WitnessedTable) {
+        self.skippable(WITNESSED, table.write().bytes());
+    }
+
+    /// The latest write of a row in such a table.
+    pub fn witnessed_row(&mut self, row: &WitnessedRow) {
+        self.skippable(WITNESSED_ROW, row.write().bytes());
+    }
+
     /// What a call of another tab came to.
     pub fn answer(&mut self, answer: &KeptAnswer) {
         let (outcome, bytes): (u8, &[u8]) = match &answer.outcome {
@@ -521,7 +566,16 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             let (table, key) = (table(cursor)?, item(cursor)?);
             let (at, count) = (Time::from_micros(word(cursor)?), word(cursor)?);
             let region = Rc::from(std::str::from_utf8(cursor.text().ok()?).ok()?);
-            Record::Written(table, key, RowVersion { at, count, region })
+            Record::Written(
+                table,
+                key,
+                RowVersion {
+                    epoch: 0,
+                    at,
+                    count,
+                    region,
+                },
+            )
         }
         SCALING => Record::Scaling(table(cursor)?, Box::new(definition::<v6::Scaling>(cursor)?.live())),
         SETTINGS => Record::Settings(
@@ -585,6 +639,17 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             let mut content = Cursor::new(skippable(cursor)?);
             Record::Second(table(&mut content)?, word(&mut content)?)
         }
+        SYNC => {
+            let (table, sync) = replica_sync::read(&mut Cursor::new(skippable(cursor)?))?;
+            Record::Sync(table, Box::new(sync))
+        }
+        EPOCH => {
+            let mut content = Cursor::new(skippable(cursor)?);
+            Record::Epoch(table(&mut content)?, u32::try_from(content.varint().ok()?).ok()?)
+        }
+        SET_BACK => Record::SetBack(Time::from_micros(word(&mut Cursor::new(skippable(cursor)?))?)),
+        WITNESSED => Record::Witnessed(Box::new(WitnessedTable::read(&mut Cursor::new(skippable(cursor)?))?)),
+        WITNESSED_ROW => Record::WitnessedRow(Box::new(WitnessedRow::read(&mut Cursor::new(skippable(cursor)?))?)),
         kind if kind >= SHARES => {
             skippable(cursor)?;
             return Some(None);
@@ -622,7 +687,7 @@ fn stream(cursor: &mut Cursor<'_>) -> Option<StreamId> {
     u32::try_from(cursor.varint().ok()?).ok().map(StreamId)
 }
 
-fn item(cursor: &mut Cursor<'_>) -> Option<Item> {
+pub(super) fn item(cursor: &mut Cursor<'_>) -> Option<Item> {
     Item::from_stored(cursor.value().ok()?.bytes())
 }
 

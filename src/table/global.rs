@@ -1,6 +1,6 @@
 //! Global tables: one table with replicas in several regions. Each region has a table of its own, which knows the others.
 
-use super::{IndexChange, IndexName, Table, TableChange, TableClass, TableName};
+use super::{IndexChange, IndexName, Table, TableChange, TableClass};
 use crate::error::Error;
 use crate::error::table::ReplicaFault;
 use crate::ordered::OrderedMap;
@@ -149,12 +149,27 @@ pub enum RegionReplicaStatus {
 /// When a row of a global table was written, and where. Later ones win.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RowVersion {
+    /// For STRONG tables, it grows with each opening of the regions; 0 for others. A region that was not opened may hold an unconfirmed write
+    /// with any time, which must lose against what a quorum writes later.
+    pub epoch: u32,
     /// The time.
     pub at: Time,
     /// Of one moment, in which order the regions of a process have seen it.
     pub count: u64,
     /// The region.
     pub region: Rc<str>,
+}
+
+impl RowVersion {
+    /// A version for a row whose own is not known: it loses against every write.
+    #[must_use]
+    pub fn unknown(&self) -> Self {
+        RowVersion {
+            epoch: 0,
+            at: Time::default(),
+            ..self.clone()
+        }
+    }
 }
 
 /// What a write of a row has replaced: of each other region, its latest write that was there, by the count of its version. Who replaces a write
@@ -216,34 +231,6 @@ pub enum ReplicaChange {
     Protect(bool),
     /// `GlobalTableSettingsReplicationMode` of a table without replicas.
     Mode(SettingsMode),
-}
-
-/// What other regions have to do for a table of this one. The host has them do it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RegionTask {
-    /// The table.
-    pub table: TableName,
-    /// What.
-    pub work: RegionWork,
-}
-
-/// What another region has to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RegionWork {
-    /// Make a replica in this region.
-    Make(Rc<str>),
-    /// Drop the one in this region.
-    Drop(Rc<str>),
-    /// Keep the latest writes of the table in this region.
-    Witness(Rc<str>),
-    /// Do so no more.
-    Unwitness(Rc<str>),
-    /// Have all that was written here, and forget the replica of this region. It goes to these regions.
-    Part(Vec<Rc<str>>),
-    /// Forget the replica of this region, because its table was deleted. It goes to these regions.
-    Leave(Vec<Rc<str>>),
-    /// Make the changes that the table owes these regions.
-    Pay(Vec<Rc<str>>),
 }
 
 impl ReplicaOverrides {

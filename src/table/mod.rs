@@ -16,6 +16,7 @@ mod global;
 mod kinesis;
 mod place;
 mod quota;
+mod replica_sync;
 mod resource;
 mod scaling;
 mod schema;
@@ -37,6 +38,7 @@ pub use entries::{LocalRow, Parts, key_parts};
 pub use global::*;
 pub use kinesis::*;
 pub use place::TableOrIndex;
+pub use replica_sync::*;
 pub use resource::{BadArn, Part, ResourceArn};
 pub use scaling::*;
 pub use schema::*;
@@ -117,6 +119,8 @@ pub struct Table {
     pub global: Option<Rc<GlobalTable>>,
     /// Changes that those have yet to make, in their order.
     pub owed: Vec<Rc<Owed>>,
+    /// How far those have followed its changes.
+    pub sync: Option<Rc<ReplicaSync>>,
     /// What its regions have agreed on, where that is not what every table has.
     pub regions: Option<Rc<RegionSettings>>,
     /// How its capacity moves by itself, if it does.

@@ -171,6 +171,7 @@ impl TableSpec {
             restoring: None,
             global: None,
             owed: Vec::new(),
+            sync: None,
             regions: self.mode.map(|mode| Rc::new(RegionSettings::of_mode(mode))),
             scaling: None,
         }

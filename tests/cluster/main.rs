@@ -16,6 +16,7 @@ mod door;
 mod durability;
 mod elections;
 mod faults;
+mod global;
 mod indexes;
 mod journal;
 mod keys;

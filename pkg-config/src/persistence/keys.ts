@@ -6,6 +6,7 @@
 // | `page/{term}-{number}` | rows, changes of a stream, or a catalogue |
 // | `journal/{term}-{first group}-{attempt}{predecessor}` | groups; a predecessor is named only if there are terms between the two |
 // | `key` | the key of an encrypted database |
+// | `next-key` | the same, sealed with the application's next key: while that is being changed for several regions |
 // | `ballot/{round}-{owner}`, and with `.proposal` | nothing, and a proposal for `key`: while it is being agreed on, in a storage without locks |
 // | `term/{term}-{owner}` | nothing: that somebody owns the database, in a storage without locks |
 //
@@ -29,6 +30,7 @@ export const journalKey = (database: string, term: number, first: number, attemp
 
 /** Where the key of an encrypted database is. */
 export const cipherKey = (database: string): string => `${database}/key`;
+export const nextCipherKey = (database: string): string => `${database}/next-key`;
 
 export const ballotPrefix = (database: string): string => `${database}/ballot/`;
 export const ballotKey = (database: string, round: number, owner: number): string =>

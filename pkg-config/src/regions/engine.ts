@@ -1,57 +1,35 @@
-// What regions need of the wasm module, which knows what they tell each other.
-import type { Engine } from '../engine.js';
+// What regions need of the wasm module, which makes all decisions of the replication protocol.
 
 /** Rows on their way to another region. */
 export interface ReplicationBatch {
-  /** When the oldest of them was written. */
+  /** Its part of the backlog, until it is delivered: see {@link RegionEngine.forgetVersions}. */
   readonly oldest: number;
-  free(): void;
-}
-
-/** What other regions have to do for a table. */
-export interface RegionJob {
-  /** `RegionWork` in `src/table/global.rs` explains each. */
-  readonly kind: 'make' | 'drop' | 'witness' | 'unwitness' | 'pay' | 'part' | 'leave';
-  readonly table: string;
-  readonly regions: readonly string[];
-  free(): void;
-}
-
-/** A change of settings that replicas share. */
-export interface OwedChange {
+  readonly rows: number;
   free(): void;
 }
 
 /** An engine among others. */
 export interface RegionEngine {
-  catalogVersion(): number;
-  tableNames(): string[];
-  knowRegion(name: string, tables: string[]): void;
-  /** Goes on with making and deleting replicas where the region was closed. It has to know the others by then. */
-  resumeGlobal(now: number): void;
-  nextRegionJob(): RegionJob | undefined;
-  makeReplica(now: number, source: Engine, table: string): boolean;
-  noteReplica(now: number, table: string, region: string, isThere: boolean): void;
-  /** Whether another region keeps the latest writes of a table, and has no table itself. */
-  noteWitness(now: number, table: string, region: string, isThere: boolean): void;
-  /** Forgets what this region has kept like that. */
-  endWitness(table: string): void;
-  /** The next change that the replica of a table in another region has yet to make. */
-  nextOwed(table: string, region: string): OwedChange | undefined;
-  /** Another region has made that change. */
-  notePaid(now: number, table: string, region: string): void;
-  /** Makes a change that another region owes this one. Returns false if that takes time, and it is to be asked again. */
-  pay(now: number, table: string, owed: OwedChange): boolean;
-  dropReplica(now: number, table: string): void;
-  /** Both know then which of two writes of one moment came later. */
-  joinRegion(other: Engine): void;
-  /** Finds out what has changed in global tables. Returns whether something that has arrived is still to be written. */
+  /** Shares the clock that orders the writes of both regions. */
+  joinRegion(other: RegionEngine): void;
+  /** Whether something has happened since the last call for which all pairs of regions are to be coordinated. */
+  needsCoordination(): boolean;
+  /** Does what the definitions of this region's global tables need of another region. Returns when it is to be called again in any case. */
+  coordinate(now: number, other: RegionEngine): number | undefined;
+  /** Applies what was received. Returns whether something is still to be applied. */
   settleGlobal(now: number): boolean;
-  /** Forgets when rows were written before a moment. No region may have an older write to tell. */
-  forgetVersions(before: number): void;
   takeBatch(to: string): ReplicationBatch | undefined;
   /** Another region has got what was written here. */
   noteArrival(now: number, to: string, batch: ReplicationBatch): void;
   /** Returns how many more writes of this region are lost, because later ones did not know of them. It can be below 0. */
   receiveBatch(now: number, batch: ReplicationBatch): number;
+  /** A mark for the present state, if other regions wait for it to be stored. */
+  storageMark(): number | undefined;
+  noteStored(mark: number): void;
+  /** Whether a request with a timeout waits for this region's storage. */
+  isStorageAwaited(): boolean;
+  /** The lowest count among the versions that this region has yet to send, apply or store. */
+  backlog(): number;
+  /** Forgets the versions that no region needs any more. `horizon` is the minimum over all backlogs and all batches in flight. */
+  forgetVersions(horizon: number): void;
 }

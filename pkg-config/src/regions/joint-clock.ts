@@ -14,6 +14,8 @@ export class JointClock {
   readonly #isVirtual: boolean;
   /** What is to happen next, by whoever has asked for it. */
   readonly #appointments = new Map<object, Appointment>();
+  /** While it is not empty, a virtual clock does not move by itself. */
+  readonly #holders = new Set<object>();
 
   constructor(clock: Clock, isVirtual: boolean) {
     this.#clock = clock;
@@ -37,6 +39,14 @@ export class JointClock {
 
   cancel(owner: object): void {
     if (this.#appointments.delete(owner)) this.#schedule();
+  }
+
+  /** Keeps a virtual clock from moving by itself, or releases it. It would otherwise jump to a timeout while real I/O is in progress. */
+  hold(owner: object, isHeld: boolean): void {
+    if (!this.#isVirtual || isHeld === this.#holders.has(owner)) return;
+    if (isHeld) this.#holders.add(owner);
+    else this.#holders.delete(owner);
+    this.#schedule();
   }
 
   /** Moves a virtual clock. What is due on the way for anybody else happens at its time. */
@@ -88,7 +98,7 @@ export class JointClock {
       return;
     }
     const all = [...this.#appointments.values()];
-    const needed = all.some((appointment) => appointment.needed);
+    const needed = this.#holders.size === 0 && all.some((appointment) => appointment.needed);
     const isPatient = !all.some((appointment) => appointment.needed && !appointment.isPatient);
     this.#clock.schedule(first[1].deadline, needed, () => this.#pass(), isPatient);
   }

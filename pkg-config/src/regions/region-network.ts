@@ -1,15 +1,9 @@
 // The network between regions: messages take time, arrive in order, and wait where the way is cut.
 import type { JointClock } from './joint-clock.js';
-
-interface Message {
-  readonly due: number;
-  /** When the oldest write in it was made. */
-  readonly oldest: number;
-  deliver(): void;
-}
+import { MessageQueue } from './message-queue.js';
 
 interface Way {
-  readonly messages: Message[];
+  readonly messages: MessageQueue;
   isCut: boolean;
 }
 
@@ -31,13 +25,12 @@ export class RegionNetwork {
 
   /** Whether nothing is on its way, but for what is cut off. */
   get isQuiet(): boolean {
-    return [...this.#ways.values()].every(({ messages, isCut }) => isCut || messages.length === 0);
+    return [...this.#ways.values()].every(({ messages, isCut }) => isCut || messages.first === undefined);
   }
 
-  /** When the oldest write was made that is on its way, also where that is cut; the present if there is none. */
+  /** The lowest `oldest` among the messages in flight, also on links that are cut; infinite without any. */
   get oldest(): number {
-    const messages = [...this.#ways.values()].flatMap((way) => way.messages);
-    return messages.reduce((oldest, message) => Math.min(oldest, message.oldest), this.#clock.now());
+    return Math.min(...[...this.#ways.values()].map(({ messages }) => messages.oldest));
   }
 
   send(from: string, to: string, oldest: number, deliver: () => void): void {
@@ -45,7 +38,7 @@ export class RegionNetwork {
     const [least, most] = this.#latencyMs;
     const due = this.#clock.now() + least + this.#draw() * (most - least);
     // No message overtakes another one.
-    way.messages.push({ due: Math.max(due, way.messages.at(-1)?.due ?? 0), oldest, deliver });
+    way.messages.push({ due: Math.max(due, way.messages.last?.due ?? 0), oldest, deliver });
     this.#arrive(way, false);
   }
 
@@ -66,8 +59,8 @@ export class RegionNetwork {
       for (const way of this.#ways.values()) this.#arrive(way, true);
       await new Promise<void>((resolve) => {
         const [next] = [...this.#ways.values()]
-          .filter(({ isCut, messages }) => !isCut && messages.length > 0)
-          .map(({ messages }) => messages[0]!.due)
+          .filter(({ isCut, messages }) => !isCut && messages.first !== undefined)
+          .map(({ messages }) => messages.first!.due)
           .sort((one, other) => one - other);
         if (next === undefined) resolve();
         else this.#clock.meet({}, next, true, resolve);
@@ -77,16 +70,17 @@ export class RegionNetwork {
 
   #way(from: string, to: string): Way {
     const name = `${from} ${to}`;
-    const known = this.#ways.get(name) ?? { messages: [], isCut: false };
+    const known = this.#ways.get(name) ?? { messages: new MessageQueue(), isCut: false };
     this.#ways.set(name, known);
     return known;
   }
 
   /** Delivers what is due, and comes back for the next message. */
   #arrive(way: Way, needed: boolean): void {
-    while (!way.isCut && way.messages.length > 0 && way.messages[0]!.due <= this.#clock.now()) way.messages.shift()!.deliver();
-    if (way.isCut || way.messages.length === 0) this.#clock.cancel(way);
-    else this.#clock.meet(way, way.messages[0]!.due, needed, () => this.#arrive(way, needed));
+    const { messages } = way;
+    while (!way.isCut && messages.first !== undefined && messages.first.due <= this.#clock.now()) messages.shift()!.deliver();
+    if (way.isCut || messages.first === undefined) this.#clock.cancel(way);
+    else this.#clock.meet(way, messages.first.due, needed, () => this.#arrive(way, needed));
   }
 
   /** The next random number from 0 to below 1: a seed gives the same ones. */

@@ -213,6 +213,7 @@ impl Admin {
             ControlMessage::Request { request, control } => match *control {
                 Control::Create(spec) => self.create(request, *spec, out),
                 Control::Of(planned, ask) => self.on_ask(request, &planned, ask, out),
+                Control::Shared(shared) => self.on_shared(request, *shared, out),
                 Control::DeleteBackup(id) => self.delete_backup(request, id, out),
                 Control::Restore(restore) => self.restore_from(request, *restore, out),
                 Control::CancelTransfer(id) => self.cancel_transfer(request, id, out),

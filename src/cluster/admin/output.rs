@@ -12,7 +12,7 @@ use crate::cluster::sweeper::Sweeper;
 use crate::error::Error;
 use crate::replica::{Replica, Reply};
 use crate::request::plan::Restore;
-use crate::table::{Recovery, RegionTask, Table, TableId, TransferId};
+use crate::table::{Recovery, Table, TableId, TransferId};
 use crate::time::Span;
 use std::rc::Rc;
 
@@ -45,8 +45,6 @@ pub enum Effect {
     Recover(TableId, Option<Recovery>),
     /// A table is made of rows that were.
     Restore(RequestId, Box<Restore>),
-    /// Another region has to do something for a table of this one.
-    Region(RegionTask),
     /// The rows of a table's past are kept until the host has them.
     Export(TransferId, Rc<Table>, Exported),
 }

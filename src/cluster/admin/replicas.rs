@@ -1,15 +1,14 @@
-//! Replicas of tables in other regions, as far as this region knows of them. The host has the other regions do their part.
+//! Replicas of tables in other regions, as far as this region knows of them. `region::global::coordination` has the other regions do their part.
 
-use super::{Admin, Effect, Output};
+use super::{Admin, Output};
 use crate::cluster::message::RequestId;
 use crate::error::Error;
 use crate::ordered::OrderedSet;
-use crate::request::plan::TableAsk;
+use crate::request::plan::{SharedAsk, Sharing, TableAsk};
 use crate::table::{
-    BillingMode, Ceiling, Encryption, IndexChange, OnDemandChange, Owed, RegionReplica, RegionReplicaStatus,
-    RegionSettings, RegionTask, RegionWitness, RegionWork, ReplicaChange, ReplicaOverrides, ReplicaSource,
-    SharedChange, Stream, StreamView, Table, TableChange, TableId, TableStatistics, TableStatus, Throughput,
-    WarmChange,
+    BillingMode, Ceiling, Encryption, IndexChange, Membership, OnDemandChange, RegionReplica, RegionReplicaStatus,
+    RegionSettings, RegionWitness, ReplicaChange, ReplicaOverrides, ReplicaSource, SharedChange, Stream, StreamView,
+    Table, TableChange, TableId, TableStatistics, TableStatus, Throughput, WarmChange,
 };
 use crate::time::Time;
 use std::rc::Rc;
@@ -58,16 +57,10 @@ impl Admin {
         match change {
             ReplicaChange::Create(replica) => {
                 global.source = Some(source);
-                ask(table, RegionWork::Make(Rc::clone(&replica.region)), out);
                 global.replicas.push(replica);
             }
             ReplicaChange::Unite(replicas, witness) => {
                 global.source = Some(source);
-                let made = replicas
-                    .iter()
-                    .map(|replica| RegionWork::Make(Rc::clone(&replica.region)));
-                let kept = witness.iter().map(|region| RegionWork::Witness(Rc::clone(region)));
-                made.chain(kept).for_each(|work| ask(table, work, out));
                 global.replicas.extend(replicas);
                 settings.is_strong = true;
                 settings.witness = witness.map(|region| RegionWitness {
@@ -78,28 +71,28 @@ impl Admin {
             ReplicaChange::Separate => {
                 for known in &mut global.replicas {
                     known.status = RegionReplicaStatus::Deleting;
-                    ask(table, RegionWork::Drop(Rc::clone(&known.region)), out);
                 }
                 if let Some(witness) = &mut settings.witness {
                     witness.status = RegionReplicaStatus::Deleting;
-                    ask(table, RegionWork::Unwitness(Rc::clone(&witness.region)), out);
                 }
             }
             ReplicaChange::Override(region, asked) => {
                 if let Some(known) = global.replicas.iter_mut().find(|known| known.region == region) {
                     known.overrides = std::mem::take(&mut known.overrides).with(&asked);
                     let change = SharedChange::Override(region, known.overrides.clone());
-                    owe(&mut next, &change, out);
+                    next.owe(&change);
                 }
             }
-            ReplicaChange::Leave => ask(table, RegionWork::Part(global.regions()), out),
+            ReplicaChange::Leave => {
+                let leaving = global.regions().into_iter().map(|region| (region, Membership::Leave));
+                next.sync_mut().unconfirmed.extend(leaving);
+            }
             ReplicaChange::Protect(is_protected) => settings.may_leave = !is_protected,
             ReplicaChange::Mode(mode) => settings.mode = Some(mode),
             ReplicaChange::Delete(region) => {
                 if let Some(known) = global.replicas.iter_mut().find(|known| known.region == region) {
                     known.status = RegionReplicaStatus::Deleting;
                 }
-                ask(table, RegionWork::Drop(region), out);
             }
         }
         if !has_stream {
@@ -120,39 +113,86 @@ impl Admin {
         self.answer(request, Rc::new(shown), TableStatistics::default(), out);
     }
 
-    /// Takes note of what has become of a replica in another region; `None` if it is gone. With the last one, the table is a regional one.
+    /// Changes a shared setting, and notes that for the other replicas or for the region that has sent it.
+    #[inline(never)]
+    pub(super) fn on_shared(&mut self, request: RequestId, shared: SharedAsk, out: &mut Output<'_>) {
+        let SharedAsk { table, ask, sharing } = shared;
+        self.grow(out);
+        if let (Sharing::Receive(..), TableAsk::TimeToLive(_)) = (&sharing, &ask) {
+            // The sender has kept the interval between changes. A replica that catches up gets them in quick succession.
+            let forget_time = |table: &mut Table| table.time_to_live.iter_mut().for_each(|live| live.changed_ms = 0);
+            self.edit_table(table.id, forget_time, out);
+        }
+        let before = self.table(table.id).cloned();
+        self.on_ask(request, &table, ask, out);
+        let after = self.table(table.id).filter(|after| after.global.is_some());
+        // A request that is rejected leaves the table as it is.
+        if before
+            .zip(after)
+            .is_some_and(|(before, after)| !Rc::ptr_eq(&before, after))
+        {
+            let note = |table: &mut Table| match sharing {
+                Sharing::Send(change) => table.owe(&change),
+                Sharing::Receive(region, number) => drop(table.sync_mut().applied.insert(region, number)),
+            };
+            self.edit_table(table.id, note, out);
+        }
+    }
+
+    /// Publishes a changed copy of a table. Returns false if it is the same.
+    pub(in crate::cluster) fn edit_table(
+        &mut self,
+        id: TableId,
+        edit: impl FnOnce(&mut Table),
+        out: &mut Output<'_>,
+    ) -> bool {
+        let Some(table) = self.table(id) else { return false };
+        let mut next = Table::clone(table);
+        edit(&mut next);
+        let has_changed = next != **table;
+        if has_changed {
+            self.publish(next, out);
+        }
+        has_changed
+    }
+
+    pub(in crate::cluster) fn shows_transient_states(&self) -> bool {
+        self.options.transient_states
+    }
+
+    /// Takes note of whether another region has a replica. Without any, the table is a regional one.
     pub(in crate::cluster) fn note_replica(
         &mut self,
         id: TableId,
         region: &Rc<str>,
-        replica: Option<RegionReplica>,
+        is_there: bool,
         out: &mut Output<'_>,
     ) {
-        let Some(table) = self.table(id).cloned() else { return };
+        let Some(table) = self.table(id) else { return };
+        let mut next = Table::clone(table);
         let mut global = table.global.as_deref().cloned().unwrap_or_default();
         // Only the region that was asked for a replica knows with which settings.
         let mut own = ReplicaOverrides::default();
-        match replica {
-            None => global.replicas.retain(|known| known.region != *region),
-            Some(replica) => match global.replicas.iter_mut().find(|known| known.region == *region) {
-                Some(known) => {
-                    if known.status == RegionReplicaStatus::Creating {
-                        own = known.overrides.clone();
-                    }
-                    known.status = replica.status;
+        match global.replicas.iter_mut().find(|known| known.region == *region) {
+            _ if !is_there => {
+                next.end_sync(region);
+                global.replicas.retain(|known| known.region != *region);
+            }
+            Some(known) => {
+                if known.status == RegionReplicaStatus::Creating {
+                    own = known.overrides.clone();
                 }
-                None => global.replicas.push(replica),
-            },
+                known.status = RegionReplicaStatus::Active;
+            }
+            None => global.replicas.push(RegionReplica::active(Rc::clone(region))),
         }
-        let mut next = Table::clone(&table);
-        next.owed.retain(|owed| global.replica(&owed.region).is_some());
         next.global = (!global.replicas.is_empty()).then(|| Rc::new(global));
         if next.global.is_none() {
             let mode = next.regions.as_deref().and_then(|settings| settings.mode);
             next.regions = mode.map(|mode| Rc::new(RegionSettings::of_mode(mode)));
         }
         if own != ReplicaOverrides::default() {
-            owe(&mut next, &SharedChange::Override(Rc::clone(region), own), out);
+            next.owe(&SharedChange::Override(Rc::clone(region), own));
         }
         self.publish(next, out);
     }
@@ -236,68 +276,6 @@ impl Admin {
         }
     }
 
-    /// Has the other replicas of a table make a change, too.
-    pub(in crate::cluster) fn owe(&mut self, id: TableId, change: &SharedChange, out: &mut Output<'_>) {
-        if let Some(table) = self.table(id) {
-            let mut next = Table::clone(table);
-            owe(&mut next, change, out);
-            self.publish(next, out);
-        }
-    }
-
-    /// A region has made the first change that a table owed it.
-    pub(in crate::cluster) fn note_paid(&mut self, id: TableId, region: &str, out: &mut Output<'_>) {
-        let Some(table) = self.table(id) else { return };
-        if let Some(first) = table.owed.iter().position(|owed| &*owed.region == region) {
-            let mut next = Table::clone(table);
-            next.owed.remove(first);
-            self.publish(next, out);
-        }
-    }
-
-    /// Tells the other regions that this one has no replica any more.
-    pub(super) fn leave_replicas(table: &Table, out: &mut Output<'_>) {
-        if let Some(global) = table.global.as_deref() {
-            ask(table, RegionWork::Leave(global.regions()), out);
-        }
-    }
-
-    /// Asks again for what the other regions were to do when this one was closed, and forgets replicas that are gone since.
-    pub(in crate::cluster) fn resume_global(&mut self, out: &mut Output<'_>) {
-        let tables: Vec<Rc<Table>> = self.catalog.after(None).cloned().collect();
-        for table in tables {
-            if let Some(RegionWitness { region, status }) = table.witness() {
-                match status {
-                    RegionReplicaStatus::Creating => ask(&table, RegionWork::Witness(Rc::clone(region)), out),
-                    RegionReplicaStatus::Deleting => ask(&table, RegionWork::Unwitness(Rc::clone(region)), out),
-                    RegionReplicaStatus::Updating | RegionReplicaStatus::Active => {}
-                }
-            }
-            if !table.owed.is_empty() {
-                let regions = table.global.iter().flat_map(|global| global.regions());
-                ask(&table, RegionWork::Pay(regions.collect()), out);
-            }
-            let replicas = table.global.iter().flat_map(|global| &global.replicas);
-            for RegionReplica { region, status, .. } in replicas {
-                // A region that is not open now keeps its replica.
-                let Some(theirs) = self.catalog.region(region) else {
-                    continue;
-                };
-                let is_there = theirs.contains(table.name.as_str());
-                match status {
-                    RegionReplicaStatus::Creating if is_there => {
-                        let made = RegionReplica::active(Rc::clone(region));
-                        self.note_replica(table.id, region, Some(made), out);
-                    }
-                    RegionReplicaStatus::Creating => ask(&table, RegionWork::Make(Rc::clone(region)), out),
-                    RegionReplicaStatus::Deleting if is_there => ask(&table, RegionWork::Drop(Rc::clone(region)), out),
-                    _ if !is_there => self.note_replica(table.id, region, None, out),
-                    _ => {}
-                }
-            }
-        }
-    }
-
     /// Forgets the other regions.
     pub(in crate::cluster) fn forget_regions(&mut self, out: &mut Output<'_>) {
         self.catalog.forget_regions();
@@ -309,24 +287,6 @@ impl Admin {
         self.catalog.know_region(name, tables);
         self.tell_router(out);
     }
-}
-
-/// Notes a change that the other replicas of a table have yet to make, and has them make it. One that is being made begins with it.
-fn owe(table: &mut Table, change: &SharedChange, out: &mut Output<'_>) {
-    let regions: Vec<Rc<str>> = table
-        .global
-        .iter()
-        .flat_map(|global| global.present())
-        .cloned()
-        .collect();
-    let owed = regions.iter().map(|region| {
-        Rc::new(Owed {
-            region: Rc::clone(region),
-            change: change.clone(),
-        })
-    });
-    table.owed.extend(owed);
-    ask(table, RegionWork::Pay(regions), out);
 }
 
 /// The changes that give the indexes of a replica settings of their own.
@@ -352,10 +312,4 @@ fn index_changes(table: &Table, overrides: &ReplicaOverrides) -> Vec<IndexChange
         })
     });
     changes.collect()
-}
-
-/// Has other regions do something for a table of this one.
-fn ask(table: &Table, work: RegionWork, out: &mut Output<'_>) {
-    let table = table.name.clone();
-    out.effects.push(Effect::Region(RegionTask { table, work }));
 }

@@ -103,7 +103,6 @@ impl Admin {
     pub(super) fn delete(&mut self, request: RequestId, table: &Rc<Table>, out: &mut Output<'_>) {
         let id = table.id;
         self.back_up_deleted(table, out);
-        Admin::leave_replicas(table, out);
         let deleting = Table {
             status: TableStatus::Deleting,
             ..Table::clone(table)

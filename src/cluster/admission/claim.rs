@@ -78,6 +78,10 @@ impl Claim {
     pub fn least_of(write: &Write) -> Units {
         capacity::write_units(match &write.action {
             Action::Put(item) => write.table.stored_size(item),
+            Action::Replace(replacement) => replacement
+                .item
+                .as_ref()
+                .map_or(0, |item| write.table.stored_size(item)),
             Action::Update { .. } | Action::Delete | Action::Expire { .. } | Action::Check => 0,
         })
     }

@@ -114,6 +114,20 @@ impl Past {
         self.current = self.current.max(second);
     }
 
+    /// Dates all later changes to this second, and continues with it: the clock was set back.
+    pub fn set_back(&mut self, second: u64) {
+        self.current = self.current.min(second);
+        let later = self.seconds.partition_point(|noted| noted.at <= second);
+        for replaced in self
+            .seconds
+            .split_off(later)
+            .into_iter()
+            .flat_map(|noted| noted.replaced)
+        {
+            self.push(second, replaced);
+        }
+    }
+
     /// Distinguishes this history from one that the table had before PITR was disabled. Zero for one that was read from storage.
     pub fn epoch(&self) -> u64 {
         self.epoch

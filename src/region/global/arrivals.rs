@@ -1,37 +1,54 @@
-//! Rows that other regions have written, and that are yet to be written here.
+//! Writes of other regions that this region has received and has yet to apply.
 //!
-//! A row is written once at a time. Of two writes under way, the older one could come last, and stay.
+//! Each row has at most one write in flight: of two, the older could be applied last. The write is conditional on the row being unchanged,
+//! because a local write that is queued before it is the later one and must win.
 
+use super::WrittenRow;
 use crate::btree::{self, Tree};
 use crate::time::{Span, Time};
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
+use std::collections::VecDeque;
 
-/// A write that has failed is made again after this time.
-const PAUSE: Span = Span::from_ms(1000);
+/// A failed write is retried after this time.
+const RETRY_DELAY: Span = Span::from_ms(1000);
+
+/// How the write of a received row has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WriteOutcome {
+    Applied,
+    /// The row had changed.
+    Overtaken,
+    /// It may have been applied or not.
+    Failed,
+}
 
 #[derive(Clone, Debug)]
 struct Arrival {
-    row: OrderedBytes,
-    /// The number of the first arrival that the row does not have.
+    /// The latest known version, which the row is to have.
+    target: WrittenRow,
+    /// The number of the first arrival that the row lacks.
     first: u64,
-    writing: Option<Writing>,
-    /// It is not written before.
-    not_before: Time,
+    /// The lowest count among the versions that it lacks.
+    oldest: u64,
+    attempt: Option<Attempt>,
 }
 
-/// What is being written to a row.
+/// A write in flight.
 #[derive(Clone, Debug)]
-struct Writing {
-    item: Option<Item>,
-    /// The number of the first arrival since it began.
-    next: Option<u64>,
-    is_done: bool,
+struct Attempt {
+    row: WrittenRow,
+    /// The number of the first arrival since it began, and the lowest count since then.
+    next: Option<(u64, u64)>,
+    /// True once its item was seen in the table.
+    is_visible: bool,
+    /// True once any change of the row was seen.
+    has_row_changed: bool,
 }
 
 impl btree::Row for Arrival {
     fn key(&self) -> &[u8] {
-        self.row.as_bytes()
+        self.target.bytes.as_bytes()
     }
     fn weight(&self) -> usize {
         1
@@ -41,18 +58,21 @@ impl btree::Row for Arrival {
     }
 }
 
-/// The rows of one table for which something has arrived.
+/// The rows of one table that lack a received write.
 #[derive(Debug, Default)]
 pub struct Arrivals {
     rows: Tree<Arrival>,
-    /// How many there have been.
+    /// How many writes have arrived.
     count: u64,
+    /// Rows that may be written now.
+    due: Vec<OrderedBytes>,
+    /// Rows whose write has failed, in the order of their retries.
+    delayed: VecDeque<(Time, OrderedBytes)>,
 }
 
 impl Arrivals {
-    /// The rows.
-    pub fn rows(&self) -> impl Iterator<Item = &OrderedBytes> {
-        self.rows.iter().map(|arrival| &arrival.row)
+    pub fn keys(&self) -> impl Iterator<Item = &OrderedBytes> {
+        self.rows.iter().map(|arrival| &arrival.target.bytes)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -62,6 +82,11 @@ impl Arrivals {
     /// The number of the latest arrival.
     pub fn count(&self) -> u64 {
         self.count
+    }
+
+    /// The version that a row is to have.
+    pub fn target(&self, row: &[u8]) -> Option<&WrittenRow> {
+        self.rows.get(row).map(|arrival| &arrival.target)
     }
 
     /// Whether a row lacks something that had arrived by that number.
@@ -74,81 +99,102 @@ impl Arrivals {
         self.rows.iter().any(|arrival| arrival.first <= by)
     }
 
-    /// Takes note that a row is to be written.
-    pub fn add(&mut self, row: OrderedBytes, now: Time) {
+    /// The lowest count among the versions that are not applied.
+    pub fn backlog(&self) -> Option<u64> {
+        self.rows.iter().map(|arrival| arrival.oldest).min()
+    }
+
+    /// Adds a version that a row is to have.
+    pub fn add(&mut self, target: WrittenRow) {
         self.count += 1;
-        let number = self.count;
-        let arrival = match self.rows.get(row.as_bytes()).cloned() {
-            Some(mut known) => {
-                if let Some(writing) = &mut known.writing {
-                    writing.next.get_or_insert(number);
-                }
-                known
+        let count = target.version.count;
+        let (first, oldest, mut attempt) = match self.rows.remove(target.bytes.as_bytes()) {
+            Some(known) => (known.first, known.oldest.min(count), known.attempt),
+            None => (self.count, count, None),
+        };
+        match &mut attempt {
+            Some(Attempt { next, .. }) => {
+                *next = Some(next.map_or((self.count, count), |(first, oldest)| (first, oldest.min(count))));
             }
-            None => Arrival {
-                row,
-                first: number,
-                writing: None,
-                not_before: now,
-            },
-        };
-        self.rows.insert(arrival);
-    }
-
-    /// Begins to write an item to a row. Returns false if another one is being written: then [`Arrivals::settle`] names the row again.
-    pub fn begin(&mut self, row: &OrderedBytes, item: Option<&Item>) -> bool {
-        let arrival = self.rows.get(row.as_bytes()).cloned();
-        let Some(mut arrival) = arrival.filter(|arrival| arrival.writing.is_none()) else {
-            return false;
-        };
-        arrival.writing = Some(Writing {
-            item: item.cloned(),
-            next: None,
-            is_done: false,
+            None => self.due.push(target.bytes.clone()),
+        }
+        self.rows.insert(Arrival {
+            target,
+            first,
+            oldest,
+            attempt,
         });
+    }
+
+    /// A local write has replaced what a row was to have.
+    pub fn supersede(&mut self, local: &WrittenRow) {
+        self.update(local.bytes.as_bytes(), |arrival| arrival.target = local.clone());
+    }
+
+    /// Explains a change of a row: returns the received version that it has now, or `None` if a local write has changed it.
+    pub fn explain(&mut self, row: &[u8], item: Option<&Item>) -> Option<WrittenRow> {
+        self.update(row, |arrival| {
+            if let Some(attempt) = &mut arrival.attempt {
+                attempt.has_row_changed = true;
+                if !attempt.is_visible && attempt.row.item.as_ref() == item {
+                    attempt.is_visible = true;
+                    return Some(attempt.row.clone());
+                }
+            }
+            // A write that was reported as failed may be applied later.
+            (arrival.target.item.as_ref() == item).then(|| arrival.target.clone())
+        })?
+    }
+
+    /// The rows that may be written now.
+    pub fn take_due(&mut self, now: Time) -> Vec<OrderedBytes> {
+        while let Some((_, row)) = self.delayed.pop_front_if(|(at, _)| *at <= now) {
+            self.due.push(row);
+        }
+        std::mem::take(&mut self.due)
+    }
+
+    /// Begins to write a row. Returns its target, unless a write is in flight.
+    pub fn begin(&mut self, row: &[u8]) -> Option<WrittenRow> {
+        self.update(row, |arrival| {
+            arrival.attempt.is_none().then(|| {
+                arrival.attempt = Some(Attempt {
+                    row: arrival.target.clone(),
+                    next: None,
+                    is_visible: false,
+                    has_row_changed: false,
+                });
+                arrival.target.clone()
+            })
+        })?
+    }
+
+    /// Ends the write in flight. Returns its version if it was applied and no change of the row was seen: a local write has undone it.
+    pub fn finish(&mut self, row: &OrderedBytes, now: Time, outcome: WriteOutcome) -> Option<WrittenRow> {
+        match outcome {
+            WriteOutcome::Applied | WriteOutcome::Overtaken => self.due.push(row.clone()),
+            WriteOutcome::Failed => self.delayed.push_back((now + RETRY_DELAY, row.clone())),
+        }
+        self.update(row.as_bytes(), |arrival| {
+            let attempt = arrival.attempt.take().filter(|_| outcome == WriteOutcome::Applied)?;
+            (arrival.first, arrival.oldest) = attempt.next.unwrap_or((arrival.first, arrival.oldest));
+            (!attempt.has_row_changed).then_some(attempt.row)
+        })?
+    }
+
+    /// Removes a row that has its target's item and no write in flight. Returns the target, and the lowest count that it covers.
+    pub fn complete(&mut self, row: &[u8], item: Option<&Item>) -> Option<(WrittenRow, u64)> {
+        let arrival = self.rows.get(row)?;
+        if arrival.attempt.is_some() || arrival.target.item.as_ref() != item {
+            return None;
+        }
+        self.rows.remove(row).map(|arrival| (arrival.target, arrival.oldest))
+    }
+
+    fn update<T>(&mut self, row: &[u8], change: impl FnOnce(&mut Arrival) -> T) -> Option<T> {
+        let mut arrival = self.rows.get(row)?.clone();
+        let result = change(&mut arrival);
         self.rows.insert(arrival);
-        true
-    }
-
-    /// Whether this item is being written to a row: then it is no write of this region.
-    pub fn is_writing(&self, row: &[u8], item: Option<&Item>) -> bool {
-        let writing = self.rows.get(row).and_then(|arrival| arrival.writing.as_ref());
-        writing.is_some_and(|writing| writing.item.as_ref() == item)
-    }
-
-    /// Takes note that a row has been written, or that this has failed.
-    pub fn finish(&mut self, row: &OrderedBytes, now: Time, is_written: bool) {
-        let Some(mut arrival) = self.rows.get(row.as_bytes()).cloned() else {
-            return;
-        };
-        if !is_written {
-            arrival.not_before = now + PAUSE;
-        }
-        if let Some(writing) = &mut arrival.writing {
-            writing.is_done = true;
-            writing.next = writing.next.filter(|_| is_written);
-        }
-        self.rows.insert(arrival);
-    }
-
-    /// Forgets the rows that are as they should be. Returns those that are to be written now.
-    pub fn settle(&mut self, now: Time, is_there: impl Fn(&OrderedBytes) -> bool) -> Vec<OrderedBytes> {
-        let is_free = |arrival: &&Arrival| arrival.writing.as_ref().is_none_or(|writing| writing.is_done);
-        let free: Vec<Arrival> = self.rows.iter().filter(is_free).cloned().collect();
-        let mut due = Vec::new();
-        for mut arrival in free {
-            if is_there(&arrival.row) {
-                self.rows.remove(arrival.row.as_bytes());
-                continue;
-            }
-            if arrival.not_before <= now {
-                due.push(arrival.row.clone());
-            }
-            if let Some(writing) = arrival.writing.take() {
-                arrival.first = writing.next.unwrap_or(arrival.first);
-                self.rows.insert(arrival);
-            }
-        }
-        due
+        Some(result)
     }
 }

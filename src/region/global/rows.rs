@@ -1,13 +1,14 @@
-//! The rows of one global table: what has changed here, and what has arrived.
+//! The rows of one global table: their versions, what has changed here, and what was received.
 
-use super::arrivals::Arrivals;
+use super::arrivals::{Arrivals, WriteOutcome};
+use super::outbox::Outbox;
 use crate::btree::{self, Tree};
 use crate::cluster::{Share, cut};
 use crate::ordered::OrderedMap;
 use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table};
 use crate::time::Time;
 use crate::value::Item;
-use crate::value::key::OrderedBytes;
+use crate::value::key::{OrderedBytes, hash_of};
 use std::rc::Rc;
 
 /// A row that has been written lately.
@@ -39,63 +40,42 @@ impl btree::Row for WrittenRow {
     }
 }
 
-/// What a region was told by another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
-    /// A write that is to be made here, too.
-    New {
-        /// How many more writes of this region are lost now. It is -1 if one was not lost after all: the write has it among its ancestors.
-        lost: i32,
-    },
-    /// It had this write, or a later one.
-    Known,
+/// A row of a STRONG table whose latest version is not known to have reached a quorum in time.
+#[derive(Clone, Debug)]
+struct Doubt {
+    row: OrderedBytes,
+    /// A second region that receives the version before this time completes the quorum.
+    until: Time,
 }
 
-/// So many versions and keys are kept in any case: looking for those that nobody needs costs time.
+impl btree::Row for Doubt {
+    fn key(&self) -> &[u8] {
+        self.row.as_bytes()
+    }
+    fn weight(&self) -> usize {
+        1
+    }
+    fn same(&self, other: &Self) -> bool {
+        self.until == other.until
+    }
+}
+
+/// What becomes of a local write.
+#[derive(Clone, Copy, Debug)]
+pub enum Verdict {
+    /// It is replicated.
+    Accepted,
+    /// A round of a STRONG table that began `at` has made it, and must reach a quorum before `until`.
+    Proposed { at: Time, until: Time },
+    /// It was applied after its round had timed out. Other regions may have written the row since, so it is rolled back.
+    Late,
+}
+
+/// So many versions are kept in any case: looking for those to forget costs time.
 const KEPT_MIN: usize = 1024;
 
-/// What another replica has yet to be sent.
-#[derive(Debug)]
-struct Outbox {
-    /// What the regions had seen when the replica came.
-    since: u64,
-    /// The keys of the rows; one may be there several times.
-    rows: Vec<OrderedBytes>,
-    /// At this length, duplicates are removed. While the other region is closed, nobody takes the keys, and the list would grow with each write.
-    crowded: usize,
-}
-
-impl Outbox {
-    fn new(since: u64, rows: Vec<OrderedBytes>) -> Self {
-        let crowded = KEPT_MIN.max(2 * rows.len());
-        Outbox { since, rows, crowded }
-    }
-
-    fn push(&mut self, row: OrderedBytes) {
-        self.rows.push(row);
-        if self.rows.len() >= self.crowded {
-            let rows = self.take();
-            *self = Outbox::new(self.since, rows);
-        }
-    }
-
-    /// Empties it. Each row is there once, in the order of keys.
-    fn take(&mut self) -> Vec<OrderedBytes> {
-        let mut rows = std::mem::take(&mut self.rows);
-        crate::sort::by(&mut rows, |a, b| a.cmp(b));
-        rows.dedup();
-        rows
-    }
-}
-
-fn tell_all(outboxes: &mut OrderedMap<Rc<str>, Outbox>, row: &OrderedBytes) {
-    for (_, outbox) in outboxes.iter_mut() {
-        outbox.push(row.clone());
-    }
-}
-
-/// The other regions that are told what is written in a table.
-fn taking_part(table: &Table) -> Vec<Rc<str>> {
+/// The other regions that are sent the writes of a table.
+fn recipients(table: &Table) -> Vec<Rc<str>> {
     let replicas = table.global.iter().flat_map(|global| &global.replicas);
     let replicas = replicas.map(|replica| (&replica.region, replica.status));
     let witness = table.witness().map(|witness| (&witness.region, witness.status));
@@ -105,46 +85,74 @@ fn taking_part(table: &Table) -> Vec<Rc<str>> {
     active.map(|(region, _)| Rc::clone(region)).collect()
 }
 
+/// The item of a key among the rows of a table.
+pub fn item_of<'r>(rows: &'r [Share], key: &[u8]) -> Option<&'r Item> {
+    let hash = hash_of(key);
+    let behind = rows.partition_point(|share| Some(share.first) <= hash);
+    let row = rows.get(behind.checked_sub(1)?)?.rows.get(key)?;
+    Some(row.item())
+}
+
 /// What a region knows of the rows of a global table.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Followed {
     /// The rows, as they were seen last.
     rows: Vec<Share>,
-    /// The versions of rows, as far as another region may not have heard of them.
+    /// The versions of exactly those rows, so that both are stored together. A version is kept until all regions have stored it.
     versions: Tree<WrittenRow>,
-    /// Of each other region with a replica.
+    /// For each other region with a replica.
     outboxes: OrderedMap<Rc<str>, Outbox>,
-    /// What has arrived and was not seen in the rows yet.
     arrivals: Arrivals,
+    /// Writes of received rows that have ended since the rows were seen last.
+    finished: Vec<(OrderedBytes, Time, WriteOutcome)>,
+    doubts: Tree<Doubt>,
+    /// The lowest count among the versions that were added since [`Followed::take_unrecorded`].
+    unrecorded: Option<u64>,
+    /// Counts the versions that became known.
+    revision: u64,
+    /// The revision up to which another region is known to have stored all versions.
+    confirmed: u64,
     /// From this number of versions on, [`Followed::forget`] looks for old ones.
     crowded: usize,
     /// What was sent before this count was meant for an earlier table of that name.
     since: u64,
-    /// The regions that have come to take part since somebody asked.
+    /// The regions that have joined since [`Followed::take_met`].
     met: Vec<Rc<str>>,
 }
 
 impl Followed {
-    pub fn new(rows: Vec<Share>, versions: Tree<WrittenRow>, since: u64) -> Self {
+    pub fn new(rows: Vec<Share>, since: u64) -> Self {
         Followed {
             rows,
-            versions,
-            outboxes: OrderedMap::new(),
-            arrivals: Arrivals::default(),
-            crowded: KEPT_MIN,
             since,
-            met: Vec::new(),
+            ..Followed::default()
         }
     }
 
-    /// The versions of the rows that are in the table now. One that has arrived is left out until its row is written: a copy of the table would
-    /// otherwise have the old row under the new version.
-    pub fn versions(&self) -> Tree<WrittenRow> {
-        let mut versions = self.versions.clone();
-        for key in self.arrivals.rows() {
-            versions.remove(key.as_bytes());
+    /// For a new replica, whose rows are a copy of this one's. Writes in flight may be older than those rows.
+    pub fn copy(&self, rows: Vec<Share>, since: u64) -> Self {
+        Followed {
+            versions: self.versions.clone(),
+            doubts: self.doubts.clone(),
+            unrecorded: Some(0),
+            ..Followed::new(rows, since)
         }
-        versions
+    }
+
+    /// Adds a stored version. Whether it has reached a quorum is not stored.
+    pub fn restore(&mut self, row: WrittenRow, is_strong: bool) {
+        self.set_doubt(&row.bytes, is_strong.then(Time::default));
+        self.versions.insert(row);
+    }
+
+    /// The versions of the rows as they were seen last.
+    pub fn versions(&self) -> &Tree<WrittenRow> {
+        &self.versions
+    }
+
+    /// The lowest count among the versions that were added since the last call.
+    pub fn take_unrecorded(&mut self) -> Option<u64> {
+        self.unrecorded.take()
     }
 
     /// Whether something was sent to this very table.
@@ -152,101 +160,139 @@ impl Followed {
         self.since <= sent
     }
 
-    /// Takes note of what has changed in the rows. If `is_agreed`, regions agree on each write, and `written_at` knows when those were begun that
-    /// are made here. Any other change has come too late: others may have written the row since, and nobody has heard of it. So it is taken back.
-    pub fn follow(
-        &mut self,
-        table: &Table,
-        now: Vec<Share>,
-        version: &RowVersion,
-        is_agreed: bool,
-        written_at: impl Fn(&[u8]) -> Option<Time>,
-    ) {
-        self.meet(&taking_part(table), version.count);
-        if self.rows.len() != now.len() {
-            self.rows = cut(std::mem::take(&mut self.rows), now.iter().map(|share| share.first));
-        }
-        for (before, after) in self.rows.iter().zip(&now) {
-            for change in before.rows.diff(&after.rows) {
-                let Some(row) = change.after.or(change.before) else {
-                    continue;
-                };
-                let item = change.after.map(|row| row.item().clone());
-                // It has come from another region, or the row was written again as it was: then nobody is told, and its version stays.
-                let known = self.versions.get(row.key());
-                if known.is_some_and(|known| known.item == item) || self.arrivals.is_writing(row.key(), item.as_ref()) {
-                    continue;
-                }
-                let bytes = OrderedBytes::new(row.key());
-                let version = match written_at(row.key()) {
-                    Some(at) => RowVersion { at, ..version.clone() },
-                    None if is_agreed => {
-                        if known.is_none() {
-                            self.versions.insert(WrittenRow {
-                                bytes: bytes.clone(),
-                                key: table.key_of(row.item().attributes()),
-                                item: change.before.map(|row| row.item().clone()),
-                                version: RowVersion {
-                                    at: Time::default(),
-                                    ..version.clone()
-                                },
-                                ancestors: Ancestors::default(),
-                                lost: None,
-                            });
-                        }
-                        self.arrivals.add(bytes, version.at);
-                        continue;
-                    }
-                    None => version.clone(),
-                };
-                tell_all(&mut self.outboxes, &bytes);
-                let replaced = self.versions.get(row.key());
-                let ancestors = replaced.map(|known| known.ancestors.and(&known.version, &version.region));
-                self.versions.insert(WrittenRow {
-                    bytes,
-                    key: table.key_of(row.item().attributes()),
-                    item,
-                    version,
-                    ancestors: ancestors.unwrap_or_default(),
-                    lost: None,
-                });
-            }
-        }
-        self.rows = now;
+    /// The latest version of a row, applied or not.
+    fn known(&self, row: &[u8]) -> Option<&WrittenRow> {
+        self.arrivals.target(row).or_else(|| self.versions.get(row))
     }
 
-    /// Takes note of the other regions that take part. A new replica was copied from one region, and one that was stored may have missed what was
-    /// on its way: each hears all that was written lately.
+    fn set_version(&mut self, row: WrittenRow, oldest: u64) {
+        self.unrecorded = Some(self.unrecorded.map_or(oldest, |known| known.min(oldest)));
+        self.versions.insert(row);
+    }
+
+    fn enqueue(&mut self, row: &WrittenRow, except: Option<&str>) {
+        self.revision += 1;
+        for (region, outbox) in self.outboxes.iter_mut() {
+            if except != Some(region) {
+                outbox.push(row.bytes.clone(), row.version.count);
+            }
+        }
+    }
+
+    /// Compares the rows with those seen last, and gives local writes the new `version`.
+    pub fn follow(&mut self, table: &Table, rows: Vec<Share>, version: &RowVersion, judge: impl Fn(&[u8]) -> Verdict) {
+        self.meet(&recipients(table), version.count);
+        let mut before = std::mem::replace(&mut self.rows, rows.clone());
+        if before.len() != rows.len() {
+            before = cut(before, rows.iter().map(|share| share.first));
+        }
+        let pairs = before.iter().zip(&rows);
+        for change in pairs.flat_map(|(before, after)| before.rows.diff(&after.rows)) {
+            let Some(row) = change.after.or(change.before) else {
+                continue;
+            };
+            let item = change.after.map(|row| row.item());
+            if let Some(received) = self.arrivals.explain(row.key(), item) {
+                let count = received.version.count;
+                self.set_version(received, count);
+                continue;
+            }
+            let replaced = self.versions.get(row.key()).cloned().unwrap_or_else(|| WrittenRow {
+                bytes: OrderedBytes::new(row.key()),
+                key: table.key_of(row.item().attributes()),
+                item: change.before.map(|row| row.item().clone()),
+                version: version.unknown(),
+                ancestors: Ancestors::default(),
+                lost: None,
+            });
+            self.write_locally(replaced, item.cloned(), version, judge(row.key()));
+        }
+        for (key, at, outcome) in std::mem::take(&mut self.finished) {
+            let item = item_of(&rows, key.as_bytes());
+            if let Some(undone) = self.arrivals.finish(&key, at, outcome) {
+                self.write_locally(undone, item.cloned(), version, judge(key.as_bytes()));
+            }
+            self.complete(key.as_bytes());
+        }
+    }
+
+    /// A write of this region has replaced a version. Received versions that were not applied are not among its ancestors: they are lost.
+    fn write_locally(&mut self, replaced: WrittenRow, item: Option<Item>, version: &RowVersion, verdict: Verdict) {
+        let (at, doubt) = match verdict {
+            Verdict::Accepted => (version.at, None),
+            Verdict::Proposed { at, until } => (at, Some(until)),
+            Verdict::Late => {
+                // If it is stored before it is rolled back, it must lose against every other version.
+                let late = WrittenRow {
+                    item,
+                    version: RowVersion {
+                        count: 0,
+                        ..version.unknown()
+                    },
+                    ..replaced.clone()
+                };
+                self.set_version(late, version.count);
+                let target = self.arrivals.target(replaced.bytes.as_bytes()).cloned();
+                return self.arrivals.add(target.unwrap_or(replaced));
+            }
+        };
+        let written = WrittenRow {
+            item,
+            version: RowVersion { at, ..version.clone() },
+            ancestors: replaced.ancestors.and(&replaced.version, &version.region),
+            lost: None,
+            ..replaced
+        };
+        self.set_doubt(&written.bytes, doubt);
+        self.enqueue(&written, None);
+        self.arrivals.supersede(&written);
+        self.set_version(written, version.count);
+    }
+
+    /// Sets the regions that are sent writes. A new replica was copied from one region, and a reopened one may have missed what was in
+    /// flight: each gets all versions.
     pub fn meet(&mut self, regions: &[Rc<str>], since: u64) {
         self.outboxes.retain(|region, _| regions.contains(region));
         for region in regions {
-            let (versions, met) = (&self.versions, &mut self.met);
-            self.outboxes.get_or_insert_with(Rc::clone(region), || {
-                met.push(Rc::clone(region));
-                Outbox::new(since, versions.iter().map(|known| known.bytes.clone()).collect())
-            });
+            if !self.outboxes.contains_key(region) {
+                let mut outbox = Outbox::new(since);
+                let keys = self.versions.iter().map(|known| &known.bytes);
+                keys.chain(self.arrivals.keys())
+                    .for_each(|key| outbox.push(key.clone(), 0));
+                self.outboxes.insert(Rc::clone(region), outbox);
+                self.met.push(Rc::clone(region));
+            }
         }
     }
 
-    /// The regions that have come to take part since this was asked last.
+    /// Treats a region as new at the next [`Followed::meet`]: its replica was deleted and created again.
+    pub fn reset(&mut self, region: &str) {
+        self.outboxes.remove(region);
+    }
+
+    /// The regions that have joined since the last call.
     pub fn take_met(&mut self) -> Vec<Rc<str>> {
         std::mem::take(&mut self.met)
     }
 
-    /// What a region has yet to be sent.
-    pub fn take(&mut self, to: &str) -> impl Iterator<Item = WrittenRow> {
-        let outbox = self.outboxes.get_mut(to);
-        let keys = outbox.map(Outbox::take).unwrap_or_default();
-        keys.into_iter()
-            .filter_map(|key| self.versions.get(key.as_bytes()).cloned())
+    /// Empties the outbox for a region: each row with its [`Doubt::until`], and the lowest count that they cover.
+    pub fn take(&mut self, to: &str) -> Option<(Vec<(WrittenRow, Option<Time>)>, u64)> {
+        let outbox = self.outboxes.get_mut(to)?;
+        let oldest = outbox.backlog()?;
+        let rows = outbox.take().into_iter().filter_map(|key| {
+            let doubt = self.doubts.get(key.as_bytes()).map(|doubt| doubt.until);
+            Some((self.known(key.as_bytes())?.clone(), doubt))
+        });
+        Some((rows.collect(), oldest))
     }
 
-    /// Takes in what another region has sent.
-    pub fn receive(&mut self, mut row: WrittenRow, sent: u64, own: &str, now: Time) -> Told {
-        let known = self.versions.get(row.bytes.as_bytes());
-        if known.is_some_and(|known| known.version >= row.version) {
-            return Told::Known;
+    /// Receives a row of an eventually consistent table. Returns how many more writes of this region are lost: -1 if one turns out to be an
+    /// ancestor of this version.
+    pub fn receive(&mut self, mut row: WrittenRow, sent: u64, own: &str) -> i32 {
+        if self.knows(&row) {
+            return 0;
         }
+        let known = self.known(row.bytes.as_bytes());
         // Only the region that has made a write counts its loss: so it counts once.
         let made = known.filter(|known| &*known.version.region == own);
         let made = made.map(|known| known.version.count);
@@ -256,85 +302,145 @@ impl Followed {
             .or(made)
             .filter(|count| !is_own && !row.ancestors.include(own, *count));
         let lost = i32::from(row.lost.is_some()) - i32::from(before.is_some());
-        // The region that wrote the row tells all others itself, unless its replica was deleted since. Then this one does. A new replica in
-        // that region does not know of the row either.
+        // The region that wrote the row sends it to all others, unless its replica was deleted since. Then this one does. A new replica in
+        // that region lacks the row, too.
         let writer = self.outboxes.get(&row.version.region);
         if writer.is_none_or(|writer| writer.since > sent) {
-            tell_all(&mut self.outboxes, &row.bytes);
+            self.enqueue(&row, None);
         }
-        self.arrivals.add(row.bytes.clone(), now);
-        self.versions.insert(row);
-        Told::New { lost }
+        self.arrivals.add(row);
+        lost
     }
 
-    /// Whether a row is known as it is told, or has been written later.
+    /// Whether this version of a row is known, or a later one.
     pub fn knows(&self, row: &WrittenRow) -> bool {
-        let known = self.versions.get(row.bytes.as_bytes());
+        let known = self.known(row.bytes.as_bytes());
         known.is_some_and(|known| known.version >= row.version)
     }
 
-    /// Keeps what another region has told, for the others. Returns false if it was known.
-    pub fn keep(&mut self, row: WrittenRow, from: &str) -> bool {
-        if self.knows(&row) {
-            return false;
+    /// Receives a row of a STRONG table and forwards it to the third region. Returns false if it was known.
+    fn relay(&mut self, row: &WrittenRow, doubt: Option<Time>, from: &str) -> bool {
+        let known = self.known(row.bytes.as_bytes()).map(|known| &known.version);
+        let is_new = known.is_none_or(|known| *known < row.version);
+        if is_new || (known == Some(&row.version) && doubt.is_none()) {
+            self.set_doubt(&row.bytes, doubt);
         }
-        for (_, outbox) in self.outboxes.iter_mut().filter(|(region, _)| &***region != from) {
-            outbox.push(row.bytes.clone());
-        }
-        self.versions.insert(row);
-        true
-    }
-
-    /// The same in a region that has the table: the row is to be written there, too.
-    pub fn take_in(&mut self, row: WrittenRow, from: &str, now: Time) -> bool {
-        let bytes = row.bytes.clone();
-        let is_new = self.keep(row, from);
         if is_new {
-            self.arrivals.add(bytes, now);
+            self.enqueue(row, Some(from));
         }
         is_new
     }
 
-    /// Looks which rows are there of those that have arrived. Returns the ones that are to be written.
-    pub fn settle(&mut self, now: Time) -> Vec<OrderedBytes> {
-        let (rows, versions) = (&self.rows, &self.versions);
-        self.arrivals.settle(now, |key| {
-            let row = rows.iter().find_map(|share| share.rows.get(key.as_bytes()));
-            versions
-                .get(key.as_bytes())
-                .is_none_or(|known| known.item.as_ref() == row.map(|row| row.item()))
-        })
+    /// Receives a row of a STRONG table in its witness, which keeps only the version.
+    pub fn keep(&mut self, row: WrittenRow, doubt: Option<Time>, from: &str) {
+        if self.relay(&row, doubt, from) {
+            let count = row.version.count;
+            self.set_version(row, count);
+        }
     }
 
-    /// What is to be written to a row for which something has arrived, from now on; `None` while something else is being written there.
-    pub fn begin(&mut self, row: &OrderedBytes) -> Option<WrittenRow> {
-        let known = self.versions.get(row.as_bytes())?;
-        self.arrivals.begin(row, known.item.as_ref()).then(|| known.clone())
+    /// Receives a row of a STRONG table in a replica. Returns false if it was known.
+    pub fn take_in(&mut self, row: WrittenRow, doubt: Option<Time>, from: &str) -> bool {
+        let is_new = self.relay(&row, doubt, from);
+        if is_new {
+            self.arrivals.add(row);
+        }
+        is_new
     }
 
-    /// Takes note that a row has been written, or that this has failed.
-    pub fn finish(&mut self, row: &OrderedBytes, now: Time, is_written: bool) {
-        self.arrivals.finish(row, now, is_written);
+    fn set_doubt(&mut self, row: &OrderedBytes, until: Option<Time>) {
+        let row = row.clone();
+        match until {
+            Some(until) => drop(self.doubts.insert(Doubt { row, until })),
+            None => drop(self.doubts.remove(row.as_bytes())),
+        }
     }
 
-    /// What has arrived and is not written yet.
+    /// Whether the latest version of a row may have missed its quorum.
+    pub fn is_in_doubt(&self, row: &[u8], now: Time) -> bool {
+        self.doubts.get(row).is_some_and(|doubt| doubt.until <= now)
+    }
+
+    /// All such rows.
+    pub fn in_doubt(&self, now: Time) -> impl Iterator<Item = &OrderedBytes> {
+        let overdue = self.doubts.iter().filter(move |doubt| doubt.until <= now);
+        overdue.map(|doubt| &doubt.row)
+    }
+
+    /// Gives a row that is in doubt a new version, which a round proposes.
+    pub fn propose_again(&mut self, row: &[u8], version: &RowVersion, until: Time) {
+        if let Some(known) = self.versions.get(row).cloned() {
+            let (item, at) = (known.item.clone(), version.at);
+            self.write_locally(known, item, version, Verdict::Proposed { at, until });
+        }
+    }
+
+    /// The round that ends at `until` has reached its quorum for a row.
+    pub fn resolve_doubt(&mut self, row: &[u8], until: Time) {
+        if self.doubts.get(row).is_some_and(|doubt| doubt.until == until) {
+            self.doubts.remove(row);
+        }
+    }
+
+    /// The present revision, unless another region is known to have stored it.
+    pub fn unconfirmed(&self) -> Option<u64> {
+        (self.confirmed < self.revision).then_some(self.revision)
+    }
+
+    /// Another region has stored all versions up to a revision.
+    pub fn confirm(&mut self, revision: u64) {
+        self.confirmed = self.confirmed.max(revision);
+    }
+
+    /// Begins the writes that are due. Returns each version, with the item that its row must still have.
+    pub fn begin_writes(&mut self, now: Time) -> Vec<(WrittenRow, Option<Item>)> {
+        let mut writes = Vec::new();
+        for key in self.arrivals.take_due(now) {
+            self.complete(key.as_bytes());
+            if let Some(target) = self.arrivals.begin(key.as_bytes()) {
+                writes.push((target, item_of(&self.rows, key.as_bytes()).cloned()));
+            }
+        }
+        writes
+    }
+
+    /// Ends an arrival if its row has the item.
+    fn complete(&mut self, row: &[u8]) {
+        if let Some((target, oldest)) = self.arrivals.complete(row, item_of(&self.rows, row)) {
+            self.set_version(target, oldest);
+        }
+    }
+
+    /// The write of a received row has ended. The next [`Followed::follow`] evaluates it.
+    pub fn finish(&mut self, row: OrderedBytes, now: Time, outcome: WriteOutcome) {
+        self.finished.push((row, now, outcome));
+    }
+
+    /// What was received and is not applied yet.
     pub fn arrivals(&self) -> &Arrivals {
         &self.arrivals
     }
 
-    /// Forgets versions from before a moment.
-    pub fn forget(&mut self, before: Time) {
-        if self.versions.len() < self.crowded {
+    /// The lowest count among the versions that are yet to be applied, or to be sent to a region that is open.
+    pub fn backlog(&self, is_open: impl Fn(&str) -> bool) -> Option<u64> {
+        let open = self.outboxes.iter().filter(|(region, _)| is_open(region));
+        let unsent = open.filter_map(|(_, outbox)| outbox.backlog());
+        unsent.chain(self.arrivals.backlog()).chain(self.unrecorded).min()
+    }
+
+    /// Forgets the versions with a count below `before`, if all regions of the table are open.
+    pub fn forget(&mut self, before: u64, is_open: impl Fn(&str) -> bool) {
+        if self.versions.len() < self.crowded.max(KEPT_MIN) || !self.outboxes.keys().all(|region| is_open(region)) {
             return;
         }
-        let is_sent = self.outboxes.values().all(|outbox| outbox.rows.is_empty()) && self.arrivals.is_empty();
-        if is_sent {
-            let old = self.versions.iter().filter(|known| known.version.at < before);
-            let old: Vec<OrderedBytes> = old.map(|known| known.bytes.clone()).collect();
-            for key in old {
-                self.versions.remove(key.as_bytes());
-            }
+        // The latest version stays: after a restart, the version clock continues from it.
+        let latest = self.versions.iter().map(|known| &known.version).max();
+        let is_old = |known: &&WrittenRow| known.version.count < before && Some(&known.version) != latest;
+        let old = self.versions.iter().filter(is_old);
+        for key in old.map(|known| known.bytes.clone()).collect::<Vec<_>>() {
+            self.versions.remove(key.as_bytes());
+            self.doubts.remove(key.as_bytes());
         }
-        self.crowded = KEPT_MIN.max(2 * self.versions.len());
+        self.crowded = 2 * self.versions.len();
     }
 }

@@ -75,11 +75,7 @@ impl Journal {
         for token in self.ledger.iter().filter_map(|row| token_of(row, now)) {
             catalogue.token(&token)?;
         }
-        for (table, versions) in self.versions.iter() {
-            for row in versions.iter() {
-                catalogue.written(*table, &row.key, &row.version, &row.ancestors);
-            }
-        }
+        self.versions.write(&mut catalogue);
         Ok(Checkpoint {
             term,
             next_page,

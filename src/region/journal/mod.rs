@@ -18,7 +18,8 @@ pub use fallback::Fallback;
 pub(super) use fallback::is_eventual;
 pub use replay::{Groups, Order, Replay};
 
-use super::{Region, WrittenRow};
+use super::Region;
+use super::global::StoredVersions;
 use crate::btree::Tree;
 use crate::cluster::{Committed, Seen, Share, cut, even_shares, token_of};
 use crate::ordered::OrderedMap;
@@ -30,6 +31,7 @@ use crate::store::snapshot::RegionRecord;
 use crate::table::{
     Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, Transfer,
 };
+use crate::time::Time;
 use history::StoredPast;
 use pages::Pages;
 use std::rc::Rc;
@@ -49,7 +51,9 @@ pub struct Journal {
     /// Answers to calls of other tabs.
     pub answers: KeptAnswers,
     /// When rows of global tables were written.
-    versions: OrderedMap<TableId, Tree<WrittenRow>>,
+    versions: StoredVersions,
+    /// The time of the opening, if its clock was behind the stored PITR history and no group says so yet.
+    set_back: Option<Time>,
 }
 
 /// What is stored of a table, or of a backup, whose rows are stored as a table's.
@@ -91,6 +95,9 @@ impl Journal {
     pub fn take(&mut self, region: &Region, out: &mut RecordWriter) -> Result<bool, Corrupt> {
         let committed = region.committed();
         let before = out.len();
+        if let Some(time) = self.set_back.take() {
+            out.set_back(time);
+        }
         self.write_region(&committed.region, out)?;
         if self.catalog != Some(committed.catalog) {
             // A backup begins with what its table was in the group before.
@@ -102,7 +109,7 @@ impl Journal {
         for (table, rows) in committed.tables {
             self.write_table(region, table, rows, out)?;
         }
-        self.write_versions(region, out);
+        self.versions.write_changes(region, out);
         for (stream, seen) in committed.streams {
             self.write_stream(stream, seen, out)?;
         }
@@ -121,18 +128,6 @@ impl Journal {
             }
         }
         Ok(has_changed)
-    }
-
-    fn write_versions(&mut self, region: &Region, out: &mut RecordWriter) {
-        let now: OrderedMap<TableId, Tree<WrittenRow>> = region.versions();
-        for (table, versions) in now.iter() {
-            let none = Tree::new();
-            let stored = self.versions.get(table).unwrap_or(&none);
-            for row in stored.diff(versions).filter_map(|change| change.after) {
-                out.written(*table, &row.key, &row.version, &row.ancestors);
-            }
-        }
-        self.versions = now;
     }
 
     /// Takes everything that the region has for stored, in a checkpoint that is to begin before anything changes: a region that comes from
@@ -162,7 +157,8 @@ impl Journal {
             self.tables.insert(backup.rows, stored);
         }
         self.transfers = region.cluster.transfers().to_vec();
-        self.versions = region.versions();
+        self.versions = StoredVersions::of(region);
+        self.set_back = None;
         self.streams = OrderedMap::new();
         for (stream, seen) in committed.streams {
             let mut stored = StoredStream::new(stream);

@@ -5,6 +5,7 @@ use super::pages::{Pages, RowPage};
 use super::{Journal, KeptAnswers, StoredPast, StoredStream, StoredTable, without_records};
 use crate::cluster::{Past, Replaced, Restored, restore_tokens};
 use crate::ordered::OrderedMap;
+use crate::region::global::{RecoveredVersions, StoredVersions};
 use crate::region::{Region, RegionOptions, Restore};
 use crate::replica::Row;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
@@ -13,11 +14,9 @@ use crate::store::snapshot::{RegionRecord, Sink};
 use crate::store::token::StoredToken;
 use crate::store::{Corrupt, group};
 use crate::table::{
-    Ancestors, Backup, ChangeStream, History, RecordNumber, Recovery, RowVersion, StreamId, StreamRecord, Table,
-    TableId, Transfer, TransferId,
+    Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
 };
 use crate::time::Time;
-use crate::value::Item;
 use crate::value::key::OrderedBytes;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -36,7 +35,7 @@ pub struct Replay {
     answers: KeptAnswers,
     tokens: Vec<StoredToken>,
     /// When rows of global tables were written, by their keys.
-    versions: OrderedMap<TableId, Vec<(Item, RowVersion, Ancestors)>>,
+    versions: RecoveredVersions,
     /// Pages that the catalogue lists and that have not been read.
     pages: VecDeque<PageEntry>,
     /// True once all pages are read.
@@ -68,7 +67,7 @@ impl Replay {
             transfers: OrderedMap::new(),
             answers: KeptAnswers::default(),
             tokens: Vec::new(),
-            versions: OrderedMap::new(),
+            versions: RecoveredVersions::default(),
             pages: VecDeque::new(),
             has_begun: false,
         }
@@ -161,6 +160,25 @@ impl Replay {
         }
     }
 
+    /// Moves PITR history that is later than `now` to that time, so that the changes which follow are later than all of it. Returns false if
+    /// there is none.
+    fn set_back(&mut self, now: Time) -> bool {
+        let second = now.whole_ms() / 1000;
+        if self.time.whole_ms() / 1000 <= second || self.tables.values().all(|table| table.recovery.is_none()) {
+            return false;
+        }
+        self.time = now;
+        for (_, table) in self.tables.iter_mut() {
+            if let Some((recovery, past)) = &mut table.recovery {
+                recovery.since_ms = recovery.since_ms.min(now.whole_ms());
+                past.set_back(second);
+                // Its pages have the former times.
+                table.past = StoredPast::default();
+            }
+        }
+        true
+    }
+
     /// The region at rest, and what its store has of it.
     ///
     /// # Errors
@@ -168,6 +186,9 @@ impl Replay {
     pub fn finish(mut self) -> Result<(Region, Journal), Corrupt> {
         self.begin_pasts();
         let mut journal = Journal::new();
+        let stored_time = self.time;
+        let now = self.restore.now(stored_time);
+        journal.set_back = self.set_back(now).then_some(now);
         journal.answers = self.answers;
         let mut backups = Vec::new();
         let mut pasts = Vec::new();
@@ -175,7 +196,7 @@ impl Replay {
             return Ok((self.empty, journal));
         };
         self.restore.region(RegionRecord {
-            now_ms: self.time.whole_ms(),
+            now_ms: stored_time.whole_ms(),
             ..record.clone()
         });
         journal.region = Some(record);
@@ -223,8 +244,8 @@ impl Replay {
             journal.streams.insert(id, stored);
         }
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
-        region.restore_versions(self.versions);
-        journal.versions = region.versions();
+        self.versions.restore(&mut region, stored_time);
+        journal.versions = StoredVersions::of(&region);
         restore_tokens(&mut region.cluster, self.tokens);
         journal.ledger = region.committed().ledger;
         Ok((region, journal))
@@ -285,14 +306,16 @@ impl Replay {
                 let table = self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?;
                 table.restored.table_mut().owed = owed.into_iter().map(Rc::new).collect();
             }
-            Record::Written(id, key, version) => {
-                let known = self.versions.get_or_insert_with(id, Vec::new);
-                known.push((key, version, Ancestors::default()));
+            Record::Written(id, key, version) => self.versions.add(id, key, version),
+            Record::Ancestors(id, ancestors) => *self.versions.last(id)?.1 = ancestors,
+            Record::Epoch(id, epoch) => self.versions.last(id)?.0.epoch = epoch,
+            Record::Sync(id, sync) => {
+                let table = self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?;
+                table.restored.table_mut().sync = Some(Rc::from(sync));
             }
-            Record::Ancestors(id, ancestors) => {
-                let written = self.versions.get_mut(&id).and_then(|known| known.last_mut());
-                written.ok_or(Corrupt::Undecodable)?.2 = ancestors;
-            }
+            Record::Witnessed(table) => self.versions.add_witnessed(*table),
+            Record::WitnessedRow(row) => self.versions.add_witnessed_row(*row)?,
+            Record::SetBack(time) => drop(self.set_back(time)),
             Record::Opened(_) => {}
             Record::Transfer(transfer) => drop(self.transfers.insert(transfer.id, Rc::from(transfer))),
             Record::Answer(answer) => self.answers.replay(*answer),

@@ -36,13 +36,16 @@ pub fn evaluate(write: &Write, before: Option<&Item>) -> Result<Evaluated, Error
             Some(stated) if stated == *expiry => left(None),
             Some(_) | None => failed(),
         },
+        Action::Replace(replacement) if replacement.expected.as_ref() == before => left(replacement.item.clone()),
         Action::Check if holds => left(before.cloned()),
         Action::Update { update: None, key, .. } if holds => {
             let item = before.unwrap_or(key);
             keys::check_index_keys(&write.table, item.attributes(), Written::Put)?;
             left(Some(item.clone()))
         }
-        Action::Put(_) | Action::Delete | Action::Check | Action::Update { update: None, .. } => failed(),
+        Action::Put(_) | Action::Delete | Action::Replace(_) | Action::Check | Action::Update { update: None, .. } => {
+            failed()
+        }
         Action::Update {
             update: Some(update), ..
         } if update.carried_bytes() > limits::ITEM_SIZE_BYTES_MAX => Err(bare(ItemFault::UpdatedItemTooLarge)),
@@ -81,6 +84,7 @@ pub fn attempted(action: &Action, before: Option<&Item>) -> Option<Item> {
             ..
         } => update.apply(before, key).ok().map(|updated| updated.item),
         Action::Update { update: None, key, .. } => Some(before.unwrap_or(key).clone()),
+        Action::Replace(replacement) => replacement.item.clone(),
         Action::Delete | Action::Expire { .. } | Action::Check => None,
     }
 }

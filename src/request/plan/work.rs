@@ -7,8 +7,8 @@ use crate::limits;
 use crate::request::token::Token;
 use crate::table::{
     Annotation, AttributeName, Author, Backup, Expiry, IndexId, KinesisChange, LineageId, Origin, RecordNumber,
-    RecoveryWindow, ReplicaChange, RowKey, ScalingChange, ShardId, StreamRecord, Table, TableChange, TableId,
-    TableName, TableSpec, TableStatistics, TimeToLiveChange, Transfer, TransferId,
+    RecoveryWindow, ReplicaChange, RowKey, ScalingChange, ShardId, SharedChange, StreamRecord, Table, TableChange,
+    TableId, TableName, TableSpec, TableStatistics, TimeToLiveChange, Transfer, TransferId,
 };
 use crate::value::Item;
 use crate::value::key::{KeyRange, OrderedBytes, PartitionHash};
@@ -108,15 +108,28 @@ pub enum Action {
         /// The time to live that has passed.
         expiry: Expiry,
     },
+    /// Applies a write of another region, unless the item has changed.
+    Replace(Box<Replacement>),
     /// Leaves the item as it is: only in transactions, where a condition is all that an action may be.
     Check,
+}
+
+/// An item that takes the place of exactly another one. `None` is no item.
+#[derive(Clone, Debug)]
+pub struct Replacement {
+    /// What must be there.
+    pub expected: Option<Item>,
+    /// What is there afterwards.
+    pub item: Option<Item>,
 }
 
 impl Action {
     /// On whose behalf the write is done.
     pub fn author(&self) -> Author {
         match self {
-            Action::Put(_) | Action::Update { .. } | Action::Delete | Action::Check => Author::Caller,
+            Action::Put(_) | Action::Update { .. } | Action::Delete | Action::Replace(_) | Action::Check => {
+                Author::Caller
+            }
             Action::Expire { .. } => Author::TimeToLive,
         }
     }
@@ -352,6 +365,8 @@ pub enum Control {
     Create(Box<TableSpec>),
     /// Something about a table, as it was when that was planned. It may be another by the time the admin actor is asked.
     Of(Rc<Table>, TableAsk),
+    /// The same for a setting that the replicas of a global table share.
+    Shared(Box<SharedAsk>),
     /// DeleteBackup, by the number of its rows: [`Outcome::Answered`].
     DeleteBackup(TableId),
     /// RestoreTableFromBackup, RestoreTableToPointInTime.
@@ -360,6 +375,26 @@ pub enum Control {
     Import(Box<(TransferAsk, TableName)>),
     /// CancelBulkOperation: [`Outcome::Answered`].
     CancelTransfer(TransferId),
+}
+
+/// A change of a shared setting. The table takes note of it in the same step, so that both are stored together.
+#[derive(Clone, Debug)]
+pub struct SharedAsk {
+    /// The table, as in [`Control::Of`].
+    pub table: Rc<Table>,
+    /// The change.
+    pub ask: TableAsk,
+    /// Where it comes from.
+    pub sharing: Sharing,
+}
+
+/// Where a change of a shared setting comes from.
+#[derive(Clone, Debug)]
+pub enum Sharing {
+    /// From a caller in this region. The other replicas are to get it.
+    Send(SharedChange),
+    /// From this other region, which has given it this number.
+    Receive(Rc<str>, u64),
 }
 
 /// A job to begin.

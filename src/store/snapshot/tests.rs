@@ -85,6 +85,7 @@ fn table(name: &str) -> Table {
         restoring: None,
         global: None,
         owed: Vec::new(),
+        sync: None,
         regions: None,
         scaling: None,
         time_to_live: None,

@@ -26,7 +26,13 @@ pub struct Locks(OrderedMap<RowName, Lock>);
 
 impl Locks {
     /// Locks rows. Whoever had them has them no more.
-    pub fn lock(&mut self, rows: &[RowName], region: &Rc<str>, round: RoundNumber, until: Option<Time>) {
+    pub fn lock<'r>(
+        &mut self,
+        rows: impl Iterator<Item = &'r RowName>,
+        region: &Rc<str>,
+        round: RoundNumber,
+        until: Option<Time>,
+    ) {
         for row in rows {
             let region = Rc::clone(region);
             self.0.insert(row.clone(), Lock { region, round, until });

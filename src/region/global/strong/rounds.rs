@@ -15,11 +15,11 @@ use crate::time::{Span, Time};
 use std::rc::Rc;
 
 /// For so long a request waits for other regions. Before, it may have waited as long for others of its own region.
-const PATIENCE: Span = Span::from_ms(2000);
+pub(super) const PATIENCE: Span = Span::from_ms(2000);
 
 /// How far a round is.
 #[derive(Debug)]
-enum Stage {
+pub(super) enum Stage {
     /// Another round of this region has one of its rows.
     Waiting,
     /// Other regions are asked.
@@ -31,23 +31,27 @@ enum Stage {
     },
     /// It is carried out when what has arrived by then is written.
     Ready { since: u64, arrived: Vec<(TableName, u64)> },
+    /// It waits for another round to repair rows that it may show, and starts over no earlier than `not_before`.
+    Repairing { repair: RoundNumber, not_before: Time },
     /// It is carried out.
     Running { since: u64 },
     /// It is still carried out, but its callers have been told that it has failed.
     Late,
-    /// Another region is to confirm its answers.
-    Confirming,
+    /// Another region is to confirm its answers. That also confirms these revisions of its tables.
+    Confirming(Vec<(TableName, u64)>),
 }
 
 /// Requests of this region that others agree on together. There are several if they have waited for the same rows.
 #[derive(Debug)]
 pub struct Round {
     requests: Vec<Request>,
-    scope: Scope,
-    stage: Stage,
+    pub(super) scope: Scope,
+    pub(super) stage: Stage,
     pub(super) until: Time,
     /// When it began to be carried out.
     pub(super) begun: Option<Time>,
+    /// True once it has waited for a repair.
+    pub(super) has_repaired: bool,
 }
 
 #[derive(Debug)]
@@ -61,6 +65,18 @@ struct Request {
 }
 
 impl Round {
+    /// A round without requests so far.
+    pub(super) fn new(scope: Scope, now: Time) -> Self {
+        Round {
+            requests: Vec::new(),
+            scope,
+            stage: Stage::Waiting,
+            until: now + PATIENCE,
+            begun: None,
+            has_repaired: false,
+        }
+    }
+
     fn is_read(&self) -> bool {
         self.scope.writes.is_empty()
     }
@@ -76,7 +92,7 @@ impl Round {
 
     /// Whether it may have written something that no other region has.
     fn is_open(&self) -> bool {
-        let is_begun = matches!(self.stage, Stage::Running { .. } | Stage::Late | Stage::Confirming);
+        let is_begun = matches!(self.stage, Stage::Running { .. } | Stage::Late | Stage::Confirming(_));
         is_begun && !self.is_read()
     }
 }
@@ -141,14 +157,14 @@ impl Region {
             self.cluster.count_refused(now, &error);
             return Some(Answer::Failed(error));
         }
-        self.catalog().regions().next()?;
+        self.cluster.latest_catalog().regions().next()?;
         let scope = Scope::of(&plan.work);
         if scope.tables.is_empty() {
             return None;
         }
         let measured = self.cluster.measure(now, operation, &plan.work);
         let ticket = self.new_ticket(now);
-        let number = self.next_version().count;
+        let number = self.global.clock.tick();
         let request = Request {
             ticket,
             caller: caller.cloned(),
@@ -159,10 +175,7 @@ impl Region {
         };
         let round = Round {
             requests: vec![request],
-            scope,
-            stage: Stage::Waiting,
-            until: now + PATIENCE,
-            begun: None,
+            ..Round::new(scope, now)
         };
         self.global.agreement.rounds.insert(number, round);
         self.ask(now, number);
@@ -170,8 +183,8 @@ impl Region {
     }
 
     /// Asks the other regions, unless another round of this one is at the same rows.
-    fn ask(&mut self, now: Time, number: RoundNumber) {
-        let since = self.next_version().count;
+    pub(super) fn ask(&mut self, now: Time, number: RoundNumber) {
+        let since = self.global.clock.tick();
         let own = Rc::clone(&self.origin.region);
         let agreement = &mut self.global.agreement;
         let waits = |round: &Round| agreement.has_to_wait(number, round, now, &own);
@@ -188,11 +201,11 @@ impl Region {
         let rows = &round.scope.writes;
         let is_free = |row: &&_| agreement.locks.holder(row, now).is_none();
         let free: Vec<_> = rows.iter().filter(is_free).cloned().collect();
-        agreement.locks.lock(&free, &own, number, None);
+        agreement.locks.lock(free.iter(), &own, number, None);
         let ask = Word::Ask {
             round: number,
             tables: round.scope.table_names(),
-            rows: rows.clone(),
+            rows: rows.iter().cloned().collect(),
             until: round.until,
         };
         agreement.tell_all(&round.scope.peers(), &ask);
@@ -221,7 +234,7 @@ impl Region {
         let is_free = |row: &_| locks.holder(row, now).is_none_or(|lock| lock.round == number);
         let Scope { tables, writes, .. } = &round.scope;
         if tables.values().all(has_agreed) && writes.iter().all(is_free) {
-            locks.lock(writes, &own, number, None);
+            locks.lock(writes.iter(), &own, number, None);
             let (since, tables) = (*since, round.scope.table_names());
             let count = |table: &TableName| self.arrivals(table).map_or(0, |arrivals| arrivals.count());
             let arrived = tables.into_iter().map(|table| (table.clone(), count(&table))).collect();
@@ -236,9 +249,19 @@ impl Region {
     /// Takes note that another region has what a round has written.
     pub(super) fn note_confirmed(&mut self, now: Time, number: RoundNumber) {
         let round = self.global.agreement.rounds.get(&number);
-        if round.is_some_and(|round| matches!(round.stage, Stage::Confirming)) {
-            self.end_round(now, number, None);
+        let Some(round) = round else { return };
+        let Stage::Confirming(revisions) = &round.stage else {
+            return;
+        };
+        let (revisions, writes, until) = (revisions.clone(), round.scope.writes.clone(), round.until);
+        for (table, revision) in revisions {
+            if let Some(followed) = self.followed_mut(&table) {
+                followed.confirm(revision);
+                let rows = writes.iter().filter(|row| row.0 == table);
+                rows.for_each(|row| followed.resolve_doubt(row.1.as_bytes(), until));
+            }
         }
+        self.end_round(now, number, None);
     }
 
     /// Carries out what others have agreed to, once all is written here that it has to see.
@@ -260,8 +283,7 @@ impl Region {
 
     /// What has arrived for a table of this region.
     fn arrivals(&self, table: &TableName) -> Option<&Arrivals> {
-        let followed = self.global.tables.get(&self.latest(table)?.id);
-        Some(followed?.arrivals())
+        Some(self.followed(table)?.arrivals())
     }
 
     fn can_run(&self, round: &Round) -> bool {
@@ -270,7 +292,7 @@ impl Region {
         };
         let awaits = |(table, by): &(TableName, u64)| {
             let arrivals = self.arrivals(table);
-            arrivals.is_some_and(|arrivals| round.scope.awaits(table, arrivals, *by))
+            arrivals.is_some_and(|arrivals| round.scope.awaits(table, arrivals, *by)) || !self.has_stored_epoch(table)
         };
         // Nobody knows what becomes of a write that is late.
         let is_late = |other: &Round| matches!(other.stage, Stage::Late) && round.scope.may_show(&other.scope);
@@ -278,19 +300,24 @@ impl Region {
     }
 
     fn run(&mut self, now: Time, number: RoundNumber) {
-        let doubted = self.global.agreement.doubted;
-        let Some(round) = self.global.agreement.rounds.get_mut(&number) else {
+        let round = self.global.agreement.rounds.get(&number);
+        let Some(&Stage::Ready { since, .. }) = round.map(|round| &round.stage) else {
             return;
         };
-        let Stage::Ready { since, .. } = round.stage else {
-            return;
-        };
-        if since < doubted {
+        if since < self.global.agreement.doubted {
             // The others may lack a write that nobody has confirmed.
             return self.ask(now, number);
         }
+        if self.begin_repair(now, number) {
+            return;
+        }
+        let (begun, _) = self.global.clock.stamp(now);
+        self.propose_again(now, number);
+        let Some(round) = self.global.agreement.rounds.get_mut(&number) else {
+            return;
+        };
         round.stage = Stage::Running { since };
-        round.begun = Some(now);
+        round.begun = Some(begun);
         let requests = round.requests.iter();
         let requests = requests.map(|asked| {
             (
@@ -347,11 +374,15 @@ impl Region {
     /// Has another region confirm that it has what a round has written. A read needs that only if it may have shown what no other has.
     fn confirm(&mut self, now: Time, number: RoundNumber) {
         self.follow_global();
-        let doubt = self.next_version().count;
-        let agreement = &mut self.global.agreement;
-        let Some(mut round) = agreement.rounds.remove(&number) else {
+        let doubt = self.global.clock.tick();
+        let Some(mut round) = self.global.agreement.rounds.remove(&number) else {
             return;
         };
+        let unconfirmed = |table: &TableName| Some((table.clone(), self.followed(table)?.unconfirmed()?));
+        let revisions: Vec<_> = round.scope.tables.keys().filter_map(unconfirmed).collect();
+        // A row that was received may be stored in no other region yet.
+        let is_durable = !self.has_storage() || revisions.is_empty();
+        let agreement = &mut self.global.agreement;
         let others = agreement.rounds.values();
         let open = others.filter(|other| other.is_open() && round.scope.may_show(&other.scope));
         let open = open.map(|other| other.until).min();
@@ -366,7 +397,7 @@ impl Region {
             }
             _ => {
                 // A read that can have shown only what others have, too, is answered at once.
-                is_shown = round.is_read() && open.is_none();
+                is_shown = round.is_read() && open.is_none() && is_durable;
                 if round.is_read() {
                     round.until = open.unwrap_or(round.until);
                 }
@@ -378,7 +409,7 @@ impl Region {
                 if !is_shown {
                     agreement.tell_all(&round.scope.peers(), &confirm);
                 }
-                round.stage = Stage::Confirming;
+                round.stage = Stage::Confirming(revisions);
             }
         }
         let is_over = is_shown || matches!(round.stage, Stage::Late);
@@ -393,14 +424,14 @@ impl Region {
         let rounds = self.global.agreement.rounds.iter();
         let late = rounds.filter(|(_, round)| round.has_end() && round.until <= now);
         for number in late.map(|(number, _)| *number).collect::<Vec<_>>() {
-            let doubt = self.next_version().count;
+            let doubt = self.global.clock.tick();
             let agreement = &mut self.global.agreement;
             let Some(round) = agreement.rounds.get_mut(&number) else {
                 continue;
             };
             let error = match &round.stage {
                 Stage::Asking { refused, .. } if !refused.is_empty() => Error::ReplicatedWriteConflictException,
-                Stage::Confirming => {
+                Stage::Confirming(_) => {
                     agreement.doubted = doubt;
                     Error::InternalServerError
                 }

@@ -1,7 +1,7 @@
 //! What a request is about, as far as regions agree on it.
 
 use super::RowName;
-use crate::ordered::OrderedMap;
+use crate::ordered::{OrderedMap, OrderedSet};
 use crate::region::global::arrivals::Arrivals;
 use crate::request::plan::{Get, Walk, Work, Write};
 use crate::table::{Table, TableName};
@@ -33,11 +33,11 @@ pub struct Scope {
     /// The tables, each with the other regions that take part.
     pub tables: OrderedMap<TableName, Vec<Rc<str>>>,
     /// The rows that it writes.
-    pub writes: Vec<RowName>,
+    pub writes: OrderedSet<RowName>,
     /// The single rows that it reads.
-    reads: Vec<RowName>,
+    pub reads: OrderedSet<RowName>,
     /// The tables of which it may read any row.
-    walks: Vec<TableName>,
+    pub walks: Vec<TableName>,
 }
 
 impl Scope {
@@ -67,13 +67,13 @@ impl Scope {
 
     fn write(&mut self, write: &Write) {
         if self.takes(&write.table) {
-            self.writes.push((write.table.name.clone(), write.key.bytes.clone()));
+            self.writes.insert((write.table.name.clone(), write.key.bytes.clone()));
         }
     }
 
     fn read(&mut self, get: &Get) {
         if self.takes(&get.table) {
-            self.reads.push((get.table.name.clone(), get.key.bytes.clone()));
+            self.reads.insert((get.table.name.clone(), get.key.bytes.clone()));
         }
     }
 
@@ -114,7 +114,7 @@ impl Scope {
     /// Whether something is yet to be written here that it has to see: whatever other regions have told by its number of arrivals. A row that it
     /// writes is locked, so nothing more can come for that.
     pub fn awaits(&self, table: &TableName, arrivals: &Arrivals, by: u64) -> bool {
-        let is_missing = |rows: &[RowName], by: u64| {
+        let is_missing = |rows: &OrderedSet<RowName>, by: u64| {
             let mut rows = rows.iter().filter(|row| row.0 == *table);
             rows.any(|row| arrivals.lacks(row.1.as_bytes(), by))
         };

@@ -15,6 +15,8 @@ const MODE: &str = "ENABLED_WITH_OVERRIDES";
 pub(super) struct ReplicaDescription<'a> {
     region_name: &'a str,
     replica_status: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replica_status_description: Option<&'a str>,
     #[serde(rename = "KMSMasterKeyId", skip_serializing_if = "Option::is_none")]
     kms_master_key_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -121,11 +123,17 @@ fn read_ceiling(units: Option<u64>) -> Option<ReadCeiling> {
     units.map(|max_read_request_units| ReadCeiling { max_read_request_units })
 }
 
-fn replica<'a>(replica: &'a RegionReplica, table: &Table) -> ReplicaDescription<'a> {
+fn replica<'a>(replica: &'a RegionReplica, table: &'a Table) -> ReplicaDescription<'a> {
     let overrides = &replica.overrides;
+    let rejection = table
+        .sync
+        .as_ref()
+        .and_then(|sync| sync.rejections.get(&replica.region));
+    let rejection = rejection.filter(|_| replica.status == RegionReplicaStatus::Active);
     ReplicaDescription {
         region_name: &replica.region,
-        replica_status: replica_status(replica.status),
+        replica_status: replica_status(rejection.map_or(replica.status, |_| RegionReplicaStatus::Updating)),
+        replica_status_description: rejection.map(|reason| &**reason),
         kms_master_key_id: overrides.key.as_deref(),
         provisioned_throughput_override: read_override(overrides.read_units),
         on_demand_throughput_override: read_ceiling(overrides.read_max),

@@ -1,0 +1,432 @@
+//! Makes the definitions of a global table agree between two regions: which replicas there are, and their shared settings.
+//!
+//! Nothing here is a task that could be lost. Each call compares the tables of two regions, as they are and as they are stored, and takes the
+//! next step, so recovery from a crash is no special case. Two rules make that safe:
+//!
+//! - A region acts on a change of another one only after that region has stored the change.
+//! - The region that was asked for a change keeps a stored note of it ([`ReplicaSync`]) until the other one has stored its part.
+//!
+//! [`ReplicaSync`]: crate::table::ReplicaSync
+
+use super::receipt::Receipt;
+use super::{copy, settings};
+use crate::ordered::{OrderedMap, OrderedSet};
+use crate::region::Region;
+use crate::table::{Catalog, Membership, RegionReplicaStatus, Table, TableId, TableName, TableStatus};
+use crate::time::{Span, Time};
+use std::rc::Rc;
+
+/// With transient states, a replica or a witness is CREATING or DELETING for so long.
+const TRANSITION: Span = Span::from_ms(10_000);
+
+/// The other regions that were opened together with this one.
+#[derive(Debug, Default)]
+pub(super) struct Peers {
+    peers: OrderedMap<Rc<str>, Peer>,
+    /// The versions of the latest and the stored catalog when the host last asked whether coordination is due.
+    reported: Option<(u64, u64)>,
+}
+
+#[derive(Debug, Default)]
+struct Peer {
+    /// Its tables.
+    catalog: Catalog,
+    /// True once the changes that were stored as unconfirmed have been repeated.
+    is_recovered: bool,
+    /// By table here: the identity of its replica there.
+    replicas: OrderedMap<TableId, TableId>,
+    /// By table here: when a transient state of its replica there ends.
+    transitions: OrderedMap<TableId, Time>,
+    /// Tables here that are being disassociated, and whether a batch has announced that.
+    leaving: OrderedMap<TableName, bool>,
+    /// Tables there that are being disassociated: what is to be stored here before that; `None` once it is.
+    left: OrderedMap<TableName, Option<Receipt>>,
+    /// Tables here that are being disassociated, and of which it has stored all writes.
+    released: OrderedSet<TableId>,
+}
+
+impl Peers {
+    pub fn contains(&self, region: &str) -> bool {
+        self.peers.contains_key(region)
+    }
+
+    /// The tables of another region.
+    pub fn catalog(&self, region: &str) -> Option<&Catalog> {
+        self.peers.get(region).map(|peer| &peer.catalog)
+    }
+
+    /// The disassociations that the next batch to a region announces. It follows all writes of those tables.
+    pub fn take_leaving(&mut self, to: &str) -> Vec<TableName> {
+        let leaving = self
+            .peers
+            .get_mut(to)
+            .into_iter()
+            .flat_map(|peer| peer.leaving.iter_mut());
+        leaving
+            .filter_map(|(table, is_sent)| (!std::mem::replace(is_sent, true)).then(|| table.clone()))
+            .collect()
+    }
+
+    fn peer(&mut self, region: &Rc<str>) -> &mut Peer {
+        self.peers.get_or_insert_with(Rc::clone(region), Peer::default)
+    }
+}
+
+/// Another region is about to disassociate a table, and has sent all its writes.
+pub(super) fn receive_leaving(region: &mut Region, from: &Rc<str>, table: &TableName) {
+    let receipt = Receipt::new(region, std::slice::from_ref(table));
+    let peer = region.global.peers.peer(from);
+    peer.left.insert(table.clone(), Some(receipt));
+}
+
+/// Finds the disassociations for which everything is stored now.
+pub(super) fn poll_leaving(region: &mut Region) {
+    let mut peers = std::mem::take(&mut region.global.peers);
+    for (_, receipt) in peers.peers.iter_mut().flat_map(|(_, peer)| peer.left.iter_mut()) {
+        if receipt.take_if(|receipt| receipt.poll(region)).is_some() {
+            peers.reported = None;
+        }
+    }
+    region.global.peers = peers;
+}
+
+impl Region {
+    /// Whether something has happened since the last call that makes [`coordinate`] necessary for all pairs of regions.
+    pub fn needs_coordination(&mut self) -> bool {
+        let now = (self.cluster.latest_catalog().version(), stored_catalog(self).version());
+        let has_ended = self.global.applying.take_ended();
+        self.global.peers.reported.replace(now) != Some(now) || has_ended
+    }
+}
+
+/// A region's tables as they would be after a crash.
+pub(super) fn stored_catalog(region: &Region) -> &Catalog {
+    if region.has_storage() {
+        region.global.durability.catalog()
+    } else {
+        region.cluster.latest_catalog()
+    }
+}
+
+/// The table of that name, unless it is being deleted.
+fn live<'c>(catalog: &'c Catalog, name: &TableName) -> Option<&'c Rc<Table>> {
+    let table = catalog.get(name.as_str());
+    table.filter(|table| table.status != TableStatus::Deleting)
+}
+
+/// Does what the global tables of `local` need of `remote`. Returns when this pair has more to do, even if nothing else happens.
+///
+/// The host calls it for each ordered pair of open regions while [`Region::needs_coordination`] is true for any of them.
+pub fn coordinate(now: Time, local: &mut Region, remote: &mut Region) -> Option<Time> {
+    for region in [&mut *local, &mut *remote] {
+        region.step(now);
+        region.follow_global();
+    }
+    introduce(local, remote);
+    let peer = local.global.peers.peer(&remote.origin.region);
+    let is_recovering = !std::mem::replace(&mut peer.is_recovered, true);
+    let tables = local.cluster.latest_catalog().after(None);
+    let tables = tables.filter(|table| table.concerns_other_regions());
+    let mut retry_at = None;
+    for name in tables.map(|table| table.name.clone()).collect::<Vec<_>>() {
+        let mut link = Link {
+            now,
+            here: Rc::clone(&local.origin.region),
+            there: Rc::clone(&remote.origin.region),
+            local,
+            remote,
+            name,
+            retry_at,
+        };
+        link.begin_epoch();
+        if is_recovering {
+            link.recover();
+        }
+        link.update_replica();
+        link.update_witness();
+        settings::propagate(&mut link);
+        retry_at = link.retry_at;
+    }
+    end_witnessing(local, remote);
+    local.follow_global();
+    remote.follow_global();
+    retry_at
+}
+
+/// Lets `local` know the tables of `remote`: requests are checked against them.
+fn introduce(local: &mut Region, remote: &Region) {
+    let (region, catalog) = (&remote.origin.region, remote.cluster.latest_catalog());
+    let known = local.global.peers.catalog(region);
+    if known.is_some_and(|known| known.version() == catalog.version()) {
+        return;
+    }
+    local.global.peers.peer(region).catalog = catalog.clone();
+    let names: OrderedSet<Rc<str>> = catalog.after(None).map(|table| table.name.shared()).collect();
+    if local.cluster.latest_catalog().region(region) != Some(&names) {
+        local.cluster.know_region(region, names);
+    }
+}
+
+/// Has `remote` drop what it keeps as a witness for tables of `local` that have no such witness any more.
+fn end_witnessing(local: &Region, remote: &mut Region) {
+    let has_witness = |catalog: &Catalog, name: &TableName| {
+        let witness = live(catalog, name).and_then(|table| table.witness());
+        witness.is_some_and(|witness| witness.region == remote.origin.region)
+    };
+    let catalogs = [local.cluster.latest_catalog(), stored_catalog(local)];
+    let witnessed = &mut remote.global.agreement.witnessed;
+    witnessed.retain(&local.origin.region, |name| {
+        catalogs.iter().any(|catalog| has_witness(catalog, name))
+    });
+    remote.record_global();
+}
+
+/// One table of the local region, and its relation to the remote region.
+pub(super) struct Link<'r> {
+    pub now: Time,
+    pub local: &'r mut Region,
+    pub remote: &'r mut Region,
+    /// The names of both regions.
+    pub here: Rc<str>,
+    pub there: Rc<str>,
+    pub name: TableName,
+    retry_at: Option<Time>,
+}
+
+impl Link<'_> {
+    /// The table in the local region.
+    pub fn table(&self) -> Option<Rc<Table>> {
+        live(self.local.cluster.latest_catalog(), &self.name).cloned()
+    }
+
+    /// The same as it is stored.
+    pub fn stored_table(&self) -> Option<Rc<Table>> {
+        let id = self.table()?.id;
+        let stored = live(stored_catalog(self.local), &self.name);
+        stored.filter(|stored| stored.id == id).cloned()
+    }
+
+    /// The table in the remote region, if it lists the local one as a replica.
+    pub fn replica(&self) -> Option<Rc<Table>> {
+        self.linked(self.remote.cluster.latest_catalog())
+    }
+
+    /// The same as it is stored. It may be an earlier table of that name.
+    pub fn stored_replica(&self) -> Option<Rc<Table>> {
+        self.linked(stored_catalog(self.remote))
+    }
+
+    fn linked(&self, catalog: &Catalog) -> Option<Rc<Table>> {
+        let table = live(catalog, &self.name);
+        table
+            .filter(|table| table.replica_status(&self.here).is_some())
+            .cloned()
+    }
+
+    pub fn retry_after(&mut self, delay: Span) {
+        self.retry_at = self.retry_at.into_iter().chain([self.now + delay]).min();
+    }
+
+    fn peer(&mut self) -> &mut Peer {
+        self.local.global.peers.peer(&self.there)
+    }
+
+    fn set_unconfirmed(&mut self, change: Option<Membership>) {
+        let there = &self.there;
+        self.local.cluster.edit_table(&self.name, |table| {
+            let unconfirmed = &mut table.sync_mut().unconfirmed;
+            match change {
+                Some(change) => unconfirmed.insert(Rc::clone(there), change),
+                None => unconfirmed.remove(there),
+            };
+        });
+    }
+
+    /// Moves a STRONG table to the epoch of this opening.
+    fn begin_epoch(&mut self) {
+        let epoch = self.local.global.clock.epoch();
+        if self
+            .table()
+            .is_some_and(|table| table.is_strong() && table.sync().epoch < epoch)
+        {
+            let cluster = &mut self.local.cluster;
+            cluster.edit_table(&self.name, |table| table.sync_mut().epoch = epoch);
+        }
+    }
+
+    /// Repeats a creation or a deletion that the remote region has lost in a crash.
+    fn recover(&mut self) {
+        let Some(table) = self.table() else { return };
+        match (table.sync().unconfirmed.get(&self.there), self.replica()) {
+            (Some(Membership::Create), None) => {
+                let there = &self.there;
+                let cluster = &mut self.local.cluster;
+                cluster.edit_table(&self.name, |table| table.create_replica_again(there));
+            }
+            (Some(Membership::Delete), Some(replica)) if !is_newcomer(&replica, &table, &self.here) => {
+                self.remote.cluster.drop_replica(self.name.as_str());
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether a transient state has lasted long enough. The first call starts it.
+    fn is_transition_over(&mut self, table: TableId) -> bool {
+        let now = self.now;
+        if !self.local.cluster.shows_transient_states() {
+            return true;
+        }
+        let end = *self.peer().transitions.get_or_insert_with(table, || now + TRANSITION);
+        if now < end {
+            self.retry_after(end.since(now));
+        }
+        end <= now
+    }
+
+    /// Takes the next step for the replica in the remote region.
+    fn update_replica(&mut self) {
+        let Some(table) = self.table() else { return };
+        let unconfirmed = table.sync().unconfirmed.get(&self.there).copied();
+        match table.replica_status(&self.there) {
+            Some(RegionReplicaStatus::Creating) => self.create(&table),
+            Some(RegionReplicaStatus::Deleting) => self.delete(&table),
+            Some(RegionReplicaStatus::Active | RegionReplicaStatus::Updating) => self.maintain(&table, unconfirmed),
+            None if unconfirmed.is_some() && self.stored_replica().is_none() => self.set_unconfirmed(None),
+            None => {}
+        }
+    }
+
+    fn create(&mut self, table: &Table) {
+        if self.replica().is_none() {
+            if self.remote.latest(&self.name).is_some() {
+                // Another table has taken the name.
+                return self.forget(table);
+            }
+            // The copy must have no setting that a crash could take back here.
+            let is_stored = self.stored_table().is_some_and(|stored| {
+                stored.replica_status(&self.there).is_some() && stored.shared_changes() == table.shared_changes()
+            });
+            if !self.is_transition_over(table.id) || !is_stored {
+                return;
+            }
+            copy::create_replica(self.local, table, self.remote);
+        }
+        self.peer().transitions.remove(&table.id);
+        self.local.cluster.note_replica(&self.name, &self.there, true);
+        self.set_unconfirmed(Some(Membership::Create));
+    }
+
+    fn delete(&mut self, table: &Table) {
+        let stored = self
+            .stored_table()
+            .and_then(|stored| stored.replica_status(&self.there));
+        if !self.is_transition_over(table.id) || stored != Some(RegionReplicaStatus::Deleting) {
+            return;
+        }
+        if self.replica().is_some() {
+            self.remote.cluster.drop_replica(self.name.as_str());
+        }
+        self.forget(table);
+        self.set_unconfirmed(Some(Membership::Delete));
+    }
+
+    /// Removes the remote region from the table's replicas.
+    fn forget(&mut self, table: &Table) {
+        let peer = self.peer();
+        peer.transitions.remove(&table.id);
+        peer.replicas.remove(&table.id);
+        peer.leaving.remove(&table.name);
+        peer.released.remove(&table.id);
+        self.local.cluster.note_replica(&self.name, &self.there, false);
+    }
+
+    /// Looks after a replica that the local table lists as active.
+    fn maintain(&mut self, table: &Table, unconfirmed: Option<Membership>) {
+        let Some(replica) = self.replica() else {
+            let theirs = live(self.remote.cluster.latest_catalog(), &self.name);
+            if theirs
+                .is_some_and(|theirs| is_newcomer(table, theirs, &self.there) && have_common_replica(table, theirs))
+            {
+                self.remote.cluster.note_replica(&self.name, &self.here, true);
+            } else if self.stored_replica().is_none() {
+                self.forget(table);
+            }
+            return;
+        };
+        let former = self.peer().replicas.insert(table.id, replica.id);
+        if former.is_some_and(|former| former != replica.id)
+            && let Some(followed) = self.local.global.tables.get_mut(&table.id)
+        {
+            followed.reset(&self.there);
+            self.local.global.seen = None;
+        }
+        let is_stored = self.stored_replica().is_some_and(|stored| stored.id == replica.id);
+        if table
+            .sync()
+            .unconfirmed
+            .values()
+            .any(|change| *change == Membership::Leave)
+        {
+            self.leave(table);
+        } else if is_stored && unconfirmed.is_some() {
+            self.set_unconfirmed(None);
+        }
+    }
+
+    /// Disassociates the local table once all other replicas have stored what was written to it. They notice that they are not listed any more.
+    fn leave(&mut self, table: &Table) {
+        let left = &mut self.remote.global.peers.peer(&self.here).left;
+        if left.get(&self.name).is_some_and(Option::is_none) {
+            left.remove(&self.name);
+            self.peer().released.insert(table.id);
+        }
+        self.peer().leaving.get_or_insert_with(table.name.clone(), || false);
+        let regions = table.global.iter().flat_map(|global| global.present());
+        let regions: Vec<Rc<str>> = regions.cloned().collect();
+        let peers = &self.local.global.peers.peers;
+        if regions
+            .iter()
+            .all(|region| peers.get(region).is_some_and(|peer| peer.released.contains(&table.id)))
+        {
+            for region in table.global.iter().flat_map(|global| global.regions()) {
+                let there = std::mem::replace(&mut self.there, region);
+                self.forget(table);
+                self.there = there;
+            }
+        }
+    }
+
+    /// Takes the next step for the table's witness. A witness needs no table: the replicas' greetings set it up.
+    fn update_witness(&mut self) {
+        let Some(table) = self.table() else { return };
+        let Some(witness) = table.witness() else { return };
+        let status_of = |table: Option<Rc<Table>>| table?.witness().map(|witness| witness.status);
+        let is_there = match witness.status {
+            RegionReplicaStatus::Creating => true,
+            RegionReplicaStatus::Deleting => false,
+            RegionReplicaStatus::Active | RegionReplicaStatus::Updating => return,
+        };
+        let is_due = if witness.region == self.there {
+            self.is_transition_over(table.id) && status_of(self.stored_table()) == Some(witness.status)
+        } else {
+            is_there && status_of(self.replica()) == Some(RegionReplicaStatus::Active)
+        };
+        if is_due {
+            if let Some(peer) = self.local.global.peers.peers.get_mut(&witness.region) {
+                peer.transitions.remove(&table.id);
+            }
+            self.local.cluster.note_witness(&self.name, &witness.region, is_there);
+        }
+    }
+}
+
+/// Whether `table` was created as a replica after `other`, the table in `region`. Earlier releases stored no note of that.
+fn is_newcomer(table: &Table, other: &Table, region: &str) -> bool {
+    table.sync().unconfirmed.get(region) == Some(&Membership::Join) || other.created_ms < table.created_ms
+}
+
+/// Whether two tables of one name have the same key, and list a common third region.
+fn have_common_replica(one: &Table, other: &Table) -> bool {
+    let mut regions = one.global.iter().flat_map(|global| &global.replicas);
+    one.schema == other.schema && regions.any(|replica| other.replica_status(&replica.region).is_some())
+}

@@ -1,0 +1,108 @@
+//! Creates a replica as a copy of another region's table.
+
+use crate::region::Region;
+use crate::request::plan::Source;
+use crate::table::{
+    Encryption, GlobalIndexSpec, GlobalTable, Membership, OnDemandThroughput, RegionReplica, RegionReplicaStatus,
+    ReplicaOverrides, ReplicaSource, ReplicaSync, Table, TableSpec, Throughput, WarmChange,
+};
+use std::rc::Rc;
+
+/// Creates the replica of `source`'s table in `target`, with its rows and their versions.
+pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
+    let (from, own) = (&source.origin.region, Rc::clone(&target.origin.region));
+    let known = table.global.as_deref().cloned().unwrap_or_default();
+    let overrides = known.replica(&own).map(|replica| replica.overrides.clone());
+    let mut restored = target
+        .cluster
+        .begin_filled(spec_of(table, &overrides.unwrap_or_default()));
+    for share in source.cluster.walked(table, Source::Table) {
+        for row in share.rows.iter() {
+            let added = restored.add(row.item().clone());
+            debug_assert!(added.is_ok(), "a replica has the keys of its source");
+        }
+    }
+    let others = known.replicas.into_iter();
+    let others: Vec<RegionReplica> = others
+        .filter(|replica| replica.region != own && replica.status != RegionReplicaStatus::Deleting)
+        .collect();
+    let mut sync = ReplicaSync {
+        applied: table.sync().applied.clone(),
+        epoch: table.sync().epoch,
+        ..ReplicaSync::default()
+    };
+    sync.applied.insert(Rc::clone(from), table.shared_changes());
+    for other in &others {
+        sync.unconfirmed.insert(Rc::clone(&other.region), Membership::Join);
+    }
+    let made = restored.table_mut();
+    made.time_to_live.clone_from(&table.time_to_live);
+    made.scaling = (table.scaling.as_ref()).map(|scaling| Rc::new(scaling.in_region(from)));
+    made.regions = table.regions.clone().filter(|settings| settings.is_strong);
+    made.sync = Some(Rc::new(sync));
+    made.global = Some(Rc::new(GlobalTable {
+        replicas: [vec![RegionReplica::active(Rc::clone(from))], others].concat(),
+        source: known.source.map(|made| ReplicaSource {
+            region: Some(made.region.unwrap_or_else(|| Rc::clone(from))),
+            ..made
+        }),
+    }));
+    target.cluster.make_filled(restored);
+    if let (Some(followed), Some(made)) = (source.global.tables.get(&table.id), target.latest(&table.name).cloned()) {
+        let rows = target.cluster.walked(&made, Source::Table);
+        let copy = followed.copy(rows, target.global.clock.tick());
+        target.global.tables.insert(made.id, copy);
+    }
+}
+
+/// Ceilings with another one for reads, if there is one.
+fn with_ceiling(shared: Option<OnDemandThroughput>, read_max: Option<u64>) -> Option<OnDemandThroughput> {
+    match read_max {
+        None => shared,
+        Some(_) => Some(OnDemandThroughput {
+            read_max,
+            write_max: shared.and_then(|shared| shared.write_max),
+        }),
+    }
+}
+
+/// A table like another one, as far as replicas share their settings.
+fn spec_of(table: &Table, overrides: &ReplicaOverrides) -> TableSpec {
+    let globals = table.global_indexes.iter().map(|index| {
+        let own = overrides.index(&index.name);
+        let read_max = own.and_then(|own| own.read_max);
+        let units = index.throughput.units;
+        GlobalIndexSpec {
+            name: index.name.clone(),
+            schema: index.schema.clone(),
+            projection: index.projection.clone(),
+            throughput: Throughput {
+                read: own.and_then(|own| own.read_units).unwrap_or(units.read),
+                ..units
+            },
+            on_demand: with_ceiling(index.on_demand, read_max),
+            warm: WarmChange::default(),
+        }
+    });
+    TableSpec {
+        billing: table.billing,
+        throughput: Throughput {
+            read: overrides.read_units.unwrap_or(table.throughput.units.read),
+            ..table.throughput.units
+        },
+        on_demand: with_ceiling(table.on_demand, overrides.read_max),
+        class: overrides.class.or(table.class),
+        stream: table.stream.and_then(|stream| stream.view),
+        encryption: table.encryption.as_ref().map(|shared| Encryption {
+            key: overrides.key.clone().or_else(|| shared.key.clone()),
+        }),
+        local_indexes: table.local_indexes.clone(),
+        global_indexes: globals.collect(),
+        vector_indexes: table
+            .vector_indexes
+            .iter()
+            .map(|index| index.definition.clone())
+            .collect(),
+        ..TableSpec::on_demand(table.name.clone(), table.schema.clone(), table.attributes.clone())
+    }
+}

@@ -1,0 +1,98 @@
+//! Tracks how much of a region's replication state is stored.
+//!
+//! Work that one region does for another counts as done only when it is stored. The host asks for a *mark*, stores the region's present state,
+//! and hands the mark back. In a region without storage, nothing ever waits for a mark.
+
+use crate::table::Catalog;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// Names a state of a region that is to be stored. Later states have higher marks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StorageMark(pub u64);
+
+#[derive(Debug)]
+struct Unstored {
+    mark: StorageMark,
+    catalog: Rc<Catalog>,
+    /// The lowest count among the versions that this state is the first to contain.
+    oldest: Option<u64>,
+}
+
+/// The states of a region that are stored, and those that wait for it.
+#[derive(Debug, Default)]
+pub struct Durability {
+    stored: StorageMark,
+    stored_catalog: Rc<Catalog>,
+    /// In the order of their marks.
+    unstored: VecDeque<Unstored>,
+    /// The latest mark that the host has been given. Later changes need a new one.
+    issued: StorageMark,
+}
+
+impl Durability {
+    /// For a region that was just read from its storage.
+    pub fn recovered(catalog: &Catalog) -> Self {
+        Durability {
+            stored_catalog: Rc::new(catalog.clone()),
+            ..Durability::default()
+        }
+    }
+
+    /// Whether other regions have an interest in the storing of a catalog: it has a global table, or had one.
+    pub fn is_concerned(&self, catalog: &Catalog) -> bool {
+        let has_global = |catalog: &Catalog| catalog.after(None).any(|table| table.concerns_other_regions());
+        !self.unstored.is_empty() || has_global(catalog) || has_global(&self.stored_catalog)
+    }
+
+    /// Records the present state: its catalog, and the lowest count among its new versions.
+    pub fn record(&mut self, catalog: &Catalog, oldest: Option<u64>) {
+        let known = self.unstored.back().map_or(&self.stored_catalog, |last| &last.catalog);
+        let is_same = known.version() == catalog.version();
+        if is_same && oldest.is_none() {
+            return;
+        }
+        let catalog = if is_same {
+            Rc::clone(known)
+        } else {
+            Rc::new(catalog.clone())
+        };
+        let mark = StorageMark(self.issued.0 + 1);
+        let open = self.unstored.pop_back_if(|last| last.mark == mark);
+        let oldest = open.and_then(|open| open.oldest).into_iter().chain(oldest).min();
+        self.unstored.push_back(Unstored { mark, catalog, oldest });
+    }
+
+    /// The mark that covers everything recorded so far.
+    pub fn latest(&self) -> StorageMark {
+        self.unstored.back().map_or(self.stored, |last| last.mark)
+    }
+
+    /// The same for the host; `None` if everything is stored.
+    pub fn issue(&mut self) -> Option<StorageMark> {
+        self.issued = self.unstored.back()?.mark;
+        Some(self.issued)
+    }
+
+    /// The state of a mark is stored.
+    pub fn confirm(&mut self, mark: StorageMark) {
+        while let Some(state) = self.unstored.pop_front_if(|state| state.mark <= mark) {
+            self.stored = state.mark;
+            self.stored_catalog = state.catalog;
+        }
+    }
+
+    pub fn is_stored(&self, mark: StorageMark) -> bool {
+        mark <= self.stored
+    }
+
+    /// The tables as they are stored.
+    pub fn catalog(&self) -> &Catalog {
+        &self.stored_catalog
+    }
+
+    /// The lowest count among the versions that are not stored.
+    pub fn backlog(&self) -> Option<u64> {
+        self.unstored.iter().filter_map(|state| state.oldest).min()
+    }
+}

@@ -1,0 +1,292 @@
+//! Propagates changes of the settings that all replicas of a table share.
+//!
+//! A region numbers its changes and keeps each until the other replica has stored it. That replica stores the number with the change, so it
+//! applies each change once and in order.
+
+use super::coordination::Link;
+use crate::cluster::{Completion, Ticket};
+use crate::error::table::ReplicaFault;
+use crate::error::{Error, Exceeded};
+use crate::expression::ExpressionCache;
+use crate::ordered::OrderedMap;
+use crate::region::{Region, room};
+use crate::request::plan::{Control, Plan, SharedAsk, Sharing, Source, TableAsk, Work};
+use crate::request::{Context, Operation, dispatch};
+use crate::table::{
+    Catalog, IndexChange, RegionReplicaStatus, ReplicaChange, SharedChange, Table, TableChange, TableId, WarmChange,
+};
+use crate::time::Span;
+use std::rc::Rc;
+
+/// A change is retried after this time if the table is busy.
+const BUSY_DELAY: Span = Span::from_ms(50);
+/// The same if the region cannot write.
+const UNAVAILABLE_DELAY: Span = Span::from_ms(1000);
+/// The same if it exceeds a quota.
+const QUOTA_DELAY: Span = Span::from_ms(60_000);
+
+/// The changes of other regions that were submitted here.
+#[derive(Debug, Default)]
+pub struct Applying {
+    /// By table and the region that sent it.
+    attempts: OrderedMap<(TableId, Rc<str>), Attempt>,
+    has_ended: bool,
+}
+
+#[derive(Debug)]
+struct Attempt {
+    number: u64,
+    ticket: Ticket,
+    result: Option<Result<(), Error>>,
+}
+
+impl Applying {
+    /// Takes note of a completion, if it is that of a change.
+    pub fn finish(&mut self, completion: &Completion) {
+        let mut attempts = self.attempts.iter_mut().map(|(_, attempt)| attempt);
+        if let Some(attempt) = attempts.find(|attempt| attempt.ticket == completion.ticket) {
+            attempt.result = Some(completion.result.as_ref().map(drop).map_err(Clone::clone));
+            self.has_ended = true;
+        }
+    }
+
+    /// Whether a change has ended since the last call.
+    pub fn take_ended(&mut self) -> bool {
+        std::mem::take(&mut self.has_ended) && !self.attempts.is_empty()
+    }
+}
+
+/// If a request changes a setting that replicas share, has the admin actor note that for them in the same step.
+#[inline]
+pub(in crate::region) fn share(work: &mut Work, operation: Operation, tree: &[u8]) {
+    if let Work::Control(control) = work {
+        share_control(control, operation, tree);
+    }
+}
+
+#[cold]
+fn share_control(control: &mut Control, operation: Operation, tree: &[u8]) {
+    let Control::Of(table, ask) = control else { return };
+    let is_shared = match ask {
+        // Each region protects its own replica.
+        TableAsk::Update(change) => change.deletion_protection.is_none(),
+        TableAsk::TimeToLive(_) | TableAsk::Scale(_) => true,
+        _ => false,
+    };
+    if is_shared {
+        *control = Control::Shared(Box::new(SharedAsk {
+            table: Rc::clone(table),
+            ask: ask.clone(),
+            sharing: Sharing::Send(SharedChange::Request {
+                operation: Rc::from(operation.name()),
+                request: Rc::from(tree),
+            }),
+        }));
+    }
+}
+
+impl Region {
+    /// Rejects a change that the table's rows, or the quotas of its other regions, do not allow.
+    #[inline]
+    pub(in crate::region) fn check_global(&self, plan: &Plan) -> Result<(), Error> {
+        match &plan.work {
+            Work::Control(Control::Of(table, ask)) => check(self, table, ask),
+            _ => Ok(()),
+        }
+    }
+}
+
+#[cold]
+fn check(region: &Region, table: &Table, ask: &TableAsk) -> Result<(), Error> {
+    match ask {
+        TableAsk::Replicas(change) if matches!(**change, ReplicaChange::Unite(..)) => {
+            let rows = region.cluster.walked(table, Source::Table);
+            match rows.iter().all(|share| share.rows.is_empty()) {
+                true => Ok(()),
+                false => Err(Error::invalid(ReplicaFault::StrongWithItems)),
+            }
+        }
+        TableAsk::Update(change) => {
+            let mut others = table.global.iter().flat_map(|global| global.present());
+            others.try_for_each(|other| match region.global.peers.catalog(other) {
+                Some(catalog) => check_quota(catalog, table, change, other),
+                None => Ok(()),
+            })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks a change against the quotas of another region, whose replica may lack an index so far.
+fn check_quota(catalog: &Catalog, table: &Table, change: &TableChange, region: &str) -> Result<(), Error> {
+    let Some(replica) = catalog.get(table.name.as_str()) else {
+        return Ok(());
+    };
+    let mut change = change.clone();
+    change.indexes.retain(|index| match index {
+        IndexChange::Update { name, .. } => replica.global_index(name.as_str()).is_some(),
+        IndexChange::Create(_) | IndexChange::CreateVector(_) | IndexChange::Delete(_) => true,
+    });
+    catalog.check_quota_of_change(replica, &change, region)
+}
+
+/// Has the remote replica apply the next change that the local table has for it, and drops the changes that it has stored.
+pub(super) fn propagate(link: &mut Link<'_>) {
+    let (Some(table), Some(replica)) = (link.table(), link.replica()) else {
+        return;
+    };
+    let (here, there) = (Rc::clone(&link.here), Rc::clone(&link.there));
+    if !table
+        .global
+        .iter()
+        .any(|global| global.present().any(|region| *region == there))
+    {
+        return;
+    }
+    let (last, applied) = (table.shared_changes(), replica.applied_changes(&here));
+    let first = last + 1 - table.owed_to(&there).count() as u64;
+    if applied > last {
+        // The number is that of an earlier table in this region.
+        return note_applied(link, first - 1);
+    }
+    let stored = link.stored_replica().filter(|stored| stored.id == replica.id);
+    let stored = stored.map_or(0, |stored| stored.applied_changes(&here)).min(applied);
+    if stored >= first {
+        let cluster = &mut link.local.cluster;
+        cluster.edit_table(&link.name, |table| table.drop_owed(&there, stored + 1 - first));
+    }
+    if applied + 1 < first && table.owed.len() as u64 > last + 1 - first {
+        // The replica was copied from a third region that lacked some changes.
+        let cluster = &mut link.local.cluster;
+        if cluster.edit_table(&link.name, |table| table.owe_since(&there, applied)) {
+            return;
+        }
+    }
+    let limit = link.stored_table().map_or(0, |stored| stored.shared_changes());
+    let mut owed = (first..=limit).zip(table.owed_to(&there));
+    let Some((number, change)) = owed.find(|(number, _)| *number > applied) else {
+        return note_rejection(link, None);
+    };
+    match apply(link, &replica, number, change) {
+        None => {}
+        Some(Err(Error::ResourceInUseException(_))) => link.retry_after(BUSY_DELAY),
+        Some(Err(Error::ServiceUnavailable(_) | Error::InternalServerError)) => link.retry_after(UNAVAILABLE_DELAY),
+        Some(Err(ref error @ Error::LimitExceededException(ref exceeded))) => match **exceeded {
+            Exceeded::OnlineIndexes => link.retry_after(BUSY_DELAY),
+            Exceeded::Account { .. } if number < last && is_superseded(link, &table, &replica) => {
+                note_applied(link, number);
+            }
+            _ => {
+                note_rejection(link, error.message().map(Rc::from));
+                link.retry_after(QUOTA_DELAY);
+            }
+        },
+        // Any other error means that the replica has this setting already, or one that conflicts with it.
+        Some(Ok(()) | Err(_)) => {
+            note_applied(link, number);
+            note_rejection(link, None);
+        }
+    }
+}
+
+/// Applies a change in the remote region. `None` while that is in progress.
+fn apply(link: &mut Link<'_>, replica: &Table, number: u64, change: &SharedChange) -> Option<Result<(), Error>> {
+    let table = link.table()?;
+    let remote = &mut *link.remote;
+    let key = (replica.id, Rc::clone(&link.here));
+    let attempts = &remote.global.applying.attempts;
+    if attempts.get(&key).is_none_or(|attempt| attempt.number != number) {
+        let (operation, request) = match change {
+            SharedChange::Request { operation, request } => (operation, request),
+            SharedChange::Override(region, overrides) => {
+                let other = (*region != link.there).then_some(region);
+                let is_idle = other.map_or_else(|| replica.check_idle(), |_| Ok(()));
+                let cluster = &mut remote.cluster;
+                let is_active = table.replica_status(region) == Some(RegionReplicaStatus::Active);
+                if other.is_some() && is_active && replica.replica_status(region).is_none() {
+                    // That replica is new, and has not announced itself there yet.
+                    cluster.note_replica(&link.name, region, true);
+                }
+                return Some(is_idle.map(|()| cluster.note_overrides(&link.name, other, overrides.clone())));
+            }
+        };
+        let sharing = Sharing::Receive(Rc::clone(&link.here), number);
+        let ticket = match plan(remote, operation, request, sharing) {
+            Ok(work) => remote.cluster.submit(link.now, work),
+            Err(error) => return Some(Err(error)),
+        };
+        let result = None;
+        let attempts = &mut remote.global.applying.attempts;
+        attempts.insert(key.clone(), Attempt { number, ticket, result });
+        remote.collect();
+    }
+    let attempts = &mut remote.global.applying.attempts;
+    let result = attempts.get_mut(&key)?.result.take()?;
+    attempts.remove(&key);
+    Some(result)
+}
+
+/// Plans another region's request. No caller has sent it here, so neither policies nor injected faults apply.
+fn plan(region: &Region, operation: &str, request: &[u8], sharing: Sharing) -> Result<Work, Error> {
+    let operation = Operation::ALL.iter().find(|known| known.name() == operation);
+    let context = Context {
+        expressions: &mut ExpressionCache::default(),
+        catalog: region.cluster.latest_catalog(),
+        origin: &region.origin,
+    };
+    let Plan { work, .. } = dispatch(*operation.ok_or(Error::UnknownOperationException)?, request, context)?;
+    if let Some(cause) = region.unavailable(room::need(&work, &region.cluster)) {
+        return Err(Error::ServiceUnavailable(cause));
+    }
+    match work {
+        Work::Control(Control::Of(table, ask)) => {
+            let shared = SharedAsk { table, ask, sharing };
+            Ok(Work::Control(Control::Shared(Box::new(shared))))
+        }
+        _ => Err(Error::UnknownOperationException),
+    }
+}
+
+/// Whether later changes have replaced one that exceeds the remote region's quota: only the capacity differs, and the present one fits.
+fn is_superseded(link: &Link<'_>, table: &Table, replica: &Table) -> bool {
+    let indexes = table.global_indexes.iter().map(|index| IndexChange::Update {
+        name: index.name.clone(),
+        throughput: Some(index.throughput.units),
+        on_demand: None,
+        warm: WarmChange::default(),
+    });
+    let present = TableChange {
+        throughput: Some(table.throughput.units),
+        indexes: indexes.collect(),
+        ..TableChange::default()
+    };
+    let mut names = table.global_indexes.iter().map(|index| index.name.as_str());
+    let catalog = link.remote.cluster.latest_catalog();
+    table.billing == replica.billing
+        && names.all(|name| replica.global_index(name).is_some())
+        && check_quota(catalog, table, &present, &link.there).is_ok()
+}
+
+fn note_applied(link: &mut Link<'_>, number: u64) {
+    let here = Rc::clone(&link.here);
+    link.remote.cluster.edit_table(&link.name, |table| {
+        table.sync_mut().applied.insert(here, number);
+    });
+}
+
+/// Sets the reason that DescribeTable shows for a replica that lacks a change.
+fn note_rejection(link: &mut Link<'_>, reason: Option<Rc<str>>) {
+    let there = Rc::clone(&link.there);
+    if link
+        .table()
+        .is_some_and(|table| table.sync().rejections.get(&there) != reason.as_ref())
+    {
+        link.local.cluster.edit_table(&link.name, |table| {
+            let rejections = &mut table.sync_mut().rejections;
+            match reason {
+                Some(reason) => rejections.insert(there, reason),
+                None => rejections.remove(&there),
+            };
+        });
+    }
+}

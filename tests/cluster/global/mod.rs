@@ -1,0 +1,6 @@
+//! Global tables with storage, crashes, latency and clocks that are set back.
+
+mod definitions;
+mod rows;
+mod strong;
+mod world;
