@@ -12,4 +12,5 @@ mod policy;
 mod regions;
 pub mod shaken;
 pub mod snapshot;
+mod subscriptions;
 pub mod transfers;

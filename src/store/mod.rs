@@ -20,6 +20,7 @@ mod replica_sync;
 pub mod root;
 pub mod snapshot;
 mod stored;
+pub mod subscription;
 pub mod token;
 pub mod value;
 pub mod witness;

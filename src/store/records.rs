@@ -41,12 +41,14 @@
 //! | 142 set back | length:varint micros:u64le | the database was opened with a clock that was behind: PITR history after this time is moved to it |
 //! | 143 witnessed | length:varint content | this region is the witness of a table, or is not any more ([`super::witness`]) |
 //! | 144 witnessed row | length:varint content | the latest write of a row in such a table |
+//! | 155 subscription | length:varint definition | a named stream subscription was made, has moved or was removed ([`super::subscription`]) |
 //! | others from 128 on | length:varint bytes | what later releases add, and a release that does not know it may leave out |
 
 use super::answer::{KeptAnswer, Outcome, Sender};
 use super::page::PageEntry;
 use super::stored::v2::{self, Stored};
 use super::stored::{v4, v6, v7, v9};
+use super::subscription::StoredSubscription;
 use super::token::StoredToken;
 use super::value::{
     FORMAT_VERSION, FORMAT_VERSION_BACKUPS, FORMAT_VERSION_MIN, FORMAT_VERSION_REGIONS, FORMAT_VERSION_STRONG,
@@ -121,6 +123,8 @@ pub enum Record {
     Transfer(Box<Transfer>),
     /// What a call of another tab came to.
     Answer(Box<KeptAnswer>),
+    /// A change of a named stream subscription.
+    Subscription(Box<StoredSubscription>),
     /// The idempotency token of a committed transaction.
     Token(Box<StoredToken>),
     /// The group's changes of a table so far were made by the end of this second.
@@ -184,6 +188,7 @@ const EPOCH: u8 = 141;
 const SET_BACK: u8 = 142;
 const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
+const SUBSCRIPTION: u8 = 155;
 
 /// Writes records, one after another.
 #[derive(Debug, Default)]
@@ -444,6 +449,16 @@ impl RecordWriter {
         Ok(())
     }
 
+    /// A change of a named stream subscription.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    pub fn subscription(&mut self, subscription: &StoredSubscription) -> Result<(), Corrupt> {
+        let content = postcard::to_allocvec(subscription).map_err(|_| Corrupt::Undecodable)?;
+        self.skippable(SUBSCRIPTION, &content);
+        Ok(())
+    }
+
     /// The idempotency token of a committed transaction.
     ///
     /// # Errors
@@ -634,6 +649,7 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
                 outcome,
             }))
         }
+        SUBSCRIPTION => Record::Subscription(postcard::from_bytes(skippable(cursor)?).ok()?),
         TOKEN => Record::Token(postcard::from_bytes(skippable(cursor)?).ok()?),
         SECOND => {
             let mut content = Cursor::new(skippable(cursor)?);

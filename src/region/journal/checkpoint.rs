@@ -72,6 +72,7 @@ impl Journal {
             catalogue.transfer(transfer)?;
         }
         self.answers.write(&mut catalogue);
+        self.subscriptions.write(&mut catalogue)?;
         for token in self.ledger.iter().filter_map(|row| token_of(row, now)) {
             catalogue.token(&token)?;
         }

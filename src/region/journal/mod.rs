@@ -11,12 +11,14 @@ mod history;
 mod pages;
 mod replay;
 mod stored_state;
+mod subscriptions;
 
 pub use answers::KeptAnswers;
 pub use checkpoint::Checkpoint;
 pub use fallback::Fallback;
 pub(super) use fallback::is_eventual;
 pub use replay::{Groups, Order, Replay};
+pub use subscriptions::{SubscriptionKey, Subscriptions};
 
 use super::Region;
 use super::global::StoredVersions;
@@ -50,6 +52,8 @@ pub struct Journal {
     ledger: Tree<Row>,
     /// Answers to calls of other tabs.
     pub answers: KeptAnswers,
+    /// The positions of named stream subscriptions.
+    pub subscriptions: Subscriptions,
     /// When rows of global tables were written.
     versions: StoredVersions,
     /// The time of the opening, if its clock was behind the stored PITR history and no group says so yet.
@@ -119,6 +123,7 @@ impl Journal {
             out.token(&token)?;
         }
         self.ledger = committed.ledger;
+        self.subscriptions.take(out)?;
         let has_changed = out.len() > before;
         if has_changed {
             self.answers.take(out);
@@ -157,6 +162,7 @@ impl Journal {
             self.tables.insert(backup.rows, stored);
         }
         self.transfers = region.cluster.transfers().to_vec();
+        self.subscriptions.adopt();
         self.versions = StoredVersions::of(region);
         self.set_back = None;
         self.streams = OrderedMap::new();

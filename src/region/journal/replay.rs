@@ -2,7 +2,7 @@
 //! actor runs.
 
 use super::pages::{Pages, RowPage};
-use super::{Journal, KeptAnswers, StoredPast, StoredStream, StoredTable, without_records};
+use super::{Journal, KeptAnswers, StoredPast, StoredStream, StoredTable, Subscriptions, without_records};
 use crate::cluster::{Past, Replaced, Restored, restore_tokens};
 use crate::ordered::OrderedMap;
 use crate::region::global::{RecoveredVersions, StoredVersions};
@@ -33,6 +33,7 @@ pub struct Replay {
     streams: OrderedMap<StreamId, StoredStream>,
     transfers: OrderedMap<TransferId, Rc<Transfer>>,
     answers: KeptAnswers,
+    subscriptions: Subscriptions,
     tokens: Vec<StoredToken>,
     /// When rows of global tables were written, by their keys.
     versions: RecoveredVersions,
@@ -66,6 +67,7 @@ impl Replay {
             streams: OrderedMap::new(),
             transfers: OrderedMap::new(),
             answers: KeptAnswers::default(),
+            subscriptions: Subscriptions::default(),
             tokens: Vec::new(),
             versions: RecoveredVersions::default(),
             pages: VecDeque::new(),
@@ -190,6 +192,8 @@ impl Replay {
         let now = self.restore.now(stored_time);
         journal.set_back = self.set_back(now).then_some(now);
         journal.answers = self.answers;
+        journal.subscriptions = self.subscriptions;
+        journal.subscriptions.adopt();
         let mut backups = Vec::new();
         let mut pasts = Vec::new();
         let Some(record) = self.record else {
@@ -319,6 +323,7 @@ impl Replay {
             Record::Opened(_) => {}
             Record::Transfer(transfer) => drop(self.transfers.insert(transfer.id, Rc::from(transfer))),
             Record::Answer(answer) => self.answers.replay(*answer),
+            Record::Subscription(change) => self.subscriptions.replay(*change),
             Record::Token(token) => self.tokens.push(*token),
             Record::Second(id, second) => self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?.end_second(second),
             Record::Backup(backup, copied) => self.backup(*backup, copied)?,

@@ -1,0 +1,60 @@
+//! The commands by which the package keeps the positions of named subscriptions (`pkg-config/src/streams/positions.ts`).
+
+use super::engine::Engine;
+use crate::region::journal::SubscriptionKey;
+use crate::request::plan::ShardIterator;
+use crate::table::{RecordNumber, ShardId};
+use wasm_bindgen::prelude::*;
+
+#[wasm_bindgen]
+impl Engine {
+    /// Runs a command on a named subscription. `shards` and `places` are pairs.
+    ///
+    /// | Action | A place is | Returns |
+    /// |---|---|---|
+    /// | `open` | where a new subscription starts: an iterator, or an empty string to skip the shard | shard ids and iterators, alternating |
+    /// | `advance` | the sequence number of the last record that was handled | nothing |
+    /// | `remove` | | the name, if there was such a subscription |
+    /// | `list` | | the names of the source's subscriptions |
+    ///
+    /// # Errors
+    /// A JS `TypeError` for any other action.
+    pub fn subscriptions(
+        &mut self,
+        action: &str,
+        source: String,
+        name: String,
+        shards: Vec<String>,
+        places: Vec<String>,
+    ) -> Result<Vec<String>, JsValue> {
+        let key = SubscriptionKey { source, name };
+        let subscriptions = &mut self.journal.subscriptions;
+        let pairs = shards.iter().zip(&places);
+        let pairs = pairs.filter_map(|(shard, place)| Some((ShardId::parse(shard)?, place)));
+        let before = subscriptions.revision();
+        let result = match action {
+            "open" => {
+                let next = |iterator: &str| ShardIterator::parse(iterator).ok().map(|parsed| parsed.place.next);
+                subscriptions.register(&key, pairs.map(|(shard, iterator)| (shard, next(iterator))));
+                let iterators = subscriptions.iterators(&key, &self.region).into_iter();
+                iterators
+                    .flat_map(|(shard, iterator)| [shard.to_string(), iterator])
+                    .collect()
+            }
+            "advance" => {
+                for (shard, handled) in pairs.filter_map(|(shard, number)| Some((shard, RecordNumber::parse(number)?)))
+                {
+                    subscriptions.advance(&key, shard, handled, &self.region);
+                }
+                Vec::new()
+            }
+            "remove" => subscriptions.remove(&key).then_some(key.name).into_iter().collect(),
+            "list" => subscriptions.names(&key.source).map(str::to_owned).collect(),
+            _ => return Err(js_sys::TypeError::new("unknown action on a subscription").into()),
+        };
+        if subscriptions.revision() != before {
+            self.revision = self.revision.wrapping_add(1);
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,169 @@
+//! The positions of named stream subscriptions.
+//!
+//! A subscription has a position in each shard that it has read or is to skip. It reads any other shard from the oldest record, so splits
+//! and new streams need no bookkeeping. Positions are in the same journal as the records, and therefore never ahead of them after a crash.
+
+use crate::ordered::OrderedMap;
+use crate::region::{FeedShard, Region};
+use crate::request::plan::{ShardIterator, ShardPlace};
+use crate::store::Corrupt;
+use crate::store::records::RecordWriter;
+use crate::store::subscription::{StoredPosition, StoredSubscription, SubscriptionChange};
+use crate::table::{RecordNumber, ShardId};
+use std::rc::Rc;
+
+/// Identifies a named subscription.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SubscriptionKey {
+    /// The table's name, or the ARN of a Kinesis data stream.
+    pub source: String,
+    /// The name that the application gave it.
+    pub name: String,
+}
+
+/// By shard, the first record that was not handled.
+type Positions = OrderedMap<ShardId, RecordNumber>;
+
+/// The named subscriptions of a database.
+#[derive(Debug, Default)]
+pub struct Subscriptions {
+    current: OrderedMap<SubscriptionKey, Rc<Positions>>,
+    /// What the journal has.
+    stored: OrderedMap<SubscriptionKey, Rc<Positions>>,
+    /// Counts the changes of `current`.
+    revision: u64,
+    stored_revision: u64,
+}
+
+impl Subscriptions {
+    /// Equal numbers mean that nothing has changed.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// The names of a source's subscriptions, in order.
+    pub fn names<'a>(&'a self, source: &'a str) -> impl Iterator<Item = &'a str> {
+        let own = self.current.keys().filter(move |key| key.source == source);
+        own.map(|key| key.name.as_str())
+    }
+
+    /// Registers a subscription, unless it exists. `start` has the first record to deliver of each shard, or none to skip the shard.
+    pub fn register(&mut self, key: &SubscriptionKey, start: impl Iterator<Item = (ShardId, Option<RecordNumber>)>) {
+        if self.current.contains_key(key) {
+            return;
+        }
+        let positions = start.map(|(shard, next)| (shard, next.unwrap_or(RecordNumber::from_u64(u64::MAX))));
+        self.current.insert(key.clone(), Rc::new(positions.collect()));
+        self.revision += 1;
+    }
+
+    /// An iterator for each shard in which a subscription has a position. They do not expire.
+    pub fn iterators(&self, key: &SubscriptionKey, region: &Region) -> Vec<(ShardId, String)> {
+        let resumed = |shard: FeedShard| {
+            let oldest = ShardIterator::parse(&shard.oldest).ok()?;
+            let place = ShardPlace {
+                next: *self.current.get(key)?.get(&oldest.shard)?,
+                horizon: false,
+                issued_ms: None,
+            };
+            Some((oldest.shard, ShardIterator { place, ..oldest }.write()))
+        };
+        let shards = region.feeds().into_iter().flat_map(|feed| feed.shards);
+        shards.filter_map(resumed).collect()
+    }
+
+    /// Notes that a shard's records up to `handled` were handled. A position never moves back, and a removed subscription stays removed.
+    pub fn advance(&mut self, key: &SubscriptionKey, shard: ShardId, handled: RecordNumber, region: &Region) {
+        let Some(positions) = self.current.get_mut(key) else {
+            return;
+        };
+        if positions.get(&shard).is_some_and(|next| *next > handled) {
+            return;
+        }
+        let positions = Rc::make_mut(positions);
+        if positions.insert(shard, handled.next()).is_none() {
+            // Only a new shard adds an entry, so this keeps their number at that of the shards.
+            let shards = || region.cluster.lineages().flat_map(|lineage| &lineage.history().shards);
+            positions.retain(|id, _| shards().any(|shard| shard.id == *id));
+        }
+        self.revision += 1;
+    }
+
+    /// Removes a subscription. Returns false if there is none.
+    pub fn remove(&mut self, key: &SubscriptionKey) -> bool {
+        let is_removed = self.current.remove(key).is_some();
+        self.revision += u64::from(is_removed);
+        is_removed
+    }
+
+    /// Writes what has changed since the last group.
+    pub(super) fn take(&mut self, out: &mut RecordWriter) -> Result<(), Corrupt> {
+        if self.stored_revision == self.revision {
+            return Ok(());
+        }
+        for key in self.stored.keys().filter(|key| !self.current.contains_key(*key)) {
+            write(key, SubscriptionChange::Removed, out)?;
+        }
+        for (key, positions) in self.current.iter() {
+            let change = match self.stored.get(key) {
+                Some(stored) if stored == positions => continue,
+                Some(stored) if stored.keys().all(|shard| positions.contains_key(shard)) => {
+                    let moved = positions
+                        .iter()
+                        .filter(|(shard, next)| stored.get(*shard) != Some(*next));
+                    SubscriptionChange::Advanced(moved.map(stored_position).collect())
+                }
+                Some(_) | None => whole(positions),
+            };
+            write(key, change, out)?;
+        }
+        self.adopt();
+        Ok(())
+    }
+
+    /// Marks the current state as stored.
+    pub(super) fn adopt(&mut self) {
+        self.stored.clone_from(&self.current);
+        self.stored_revision = self.revision;
+    }
+
+    /// Writes all that are stored, for a checkpoint.
+    pub(super) fn write(&self, out: &mut RecordWriter) -> Result<(), Corrupt> {
+        let mut all = self.stored.iter();
+        all.try_for_each(|(key, positions)| write(key, whole(positions), out))
+    }
+
+    /// Applies a stored change. [`Subscriptions::adopt`] follows on the last one.
+    pub(super) fn replay(&mut self, StoredSubscription { source, name, change }: StoredSubscription) {
+        let key = SubscriptionKey { source, name };
+        let position =
+            |StoredPosition { shard, next }| (ShardId::from_parts(shard.0, shard.1), RecordNumber::from_u64(next));
+        match change {
+            SubscriptionChange::Set(all) => {
+                self.current
+                    .insert(key, Rc::new(all.into_iter().map(position).collect()));
+            }
+            SubscriptionChange::Advanced(moved) => {
+                let positions = self.current.get_or_insert_with(key, Rc::default);
+                Rc::make_mut(positions).extend(moved.into_iter().map(position));
+            }
+            SubscriptionChange::Removed => drop(self.current.remove(&key)),
+        }
+    }
+}
+
+fn stored_position((shard, next): (&ShardId, &RecordNumber)) -> StoredPosition {
+    StoredPosition {
+        shard: shard.parts(),
+        next: next.as_u64(),
+    }
+}
+
+fn whole(positions: &Positions) -> SubscriptionChange {
+    SubscriptionChange::Set(positions.iter().map(stored_position).collect())
+}
+
+fn write(key: &SubscriptionKey, change: SubscriptionChange, out: &mut RecordWriter) -> Result<(), Corrupt> {
+    let SubscriptionKey { source, name } = key.clone();
+    out.subscription(&StoredSubscription { source, name, change })
+}
