@@ -74,7 +74,10 @@ impl Admin {
     #[inline(never)]
     pub(super) fn scale(&mut self, id: TableId, out: &mut Output<'_>) {
         self.followed.remove(&id);
-        let Some(table) = self.table(id).cloned() else { return };
+        // A cluster without expiry shows a fixed state.
+        let Some(table) = self.table(id).filter(|_| !self.is_expiry_paused).cloned() else {
+            return;
+        };
         let now = out.runtime.now();
         let mut is_at_rest = true;
         let change = self.capacity_change(&table, &mut |target, current| {

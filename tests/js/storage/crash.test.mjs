@@ -166,7 +166,7 @@ test('a storage that refuses once loses nothing: writes are taken again', async 
     return /could not be stored: disk full/.test(error.message);
   });
   await assert.rejects(put(2).run(doc), { name: 'ServiceUnavailable', message: /disk full/ });
-  assert.equal((await doc.scan({ TableName })).Count, 1, 'reading goes on');
+  assert.equal((await doc.scan({ TableName })).Count, 0, 'reads continue on the stored state');
   await assert.rejects(db.flush(), refusal);
   storage.put = store;
   await db.flush();

@@ -320,3 +320,56 @@ test('with relaxed durability, acknowledged writes stay readable while the stora
   await assert.rejects(put(3), { name: 'ServiceUnavailable' });
   assert.deepEqual((await doc.get({ TableName, Key, ConsistentRead: true })).Item, item(2));
 });
+
+test('auto scaling does not change the capacity that is described while the storage fails', async (t) => {
+  const { db, put, fail } = await opened(t, { clock: 'virtual' });
+  const ProvisionedThroughput = { ReadCapacityUnits: 50, WriteCapacityUnits: 50 };
+  await db.createTable({ ...ID_TABLE, TableName: 'Scaled', BillingMode: 'PROVISIONED', ProvisionedThroughput });
+  await db.autoscale({ TableName: 'Scaled', write: { min: 1, max: 100, target: 70 } });
+  fail();
+  await assert.rejects(put(2), NOT_STORED);
+  for (let minute = 0; minute < 30; minute += 1) {
+    await db.documentClient().get({ TableName: 'Scaled', Key });
+    assert.equal((await db.describeTable({ TableName: 'Scaled' })).Table.ProvisionedThroughput.WriteCapacityUnits, 50);
+    db.cluster.advance(60_000);
+  }
+});
+
+test('a region whose storage fails serves no strongly consistent read of a table that is strong across regions', async (t) => {
+  const names = ['eu-west-1', 'eu-west-2', 'eu-central-1'];
+  const storage = new AppendingStorage();
+  const regions = await Snowglobe.openRegions(names, { storage });
+  const [failing, healthy] = names.map((name) => regions.get(name));
+  failing.on('storage', () => {});
+  await failing.createTable(ID_TABLE);
+  await failing.createTable({ ...ID_TABLE, TableName: 'Local' });
+  const ReplicaUpdates = names.slice(1).map((RegionName) => ({ Create: { RegionName } }));
+  await failing.updateTable({ TableName, MultiRegionConsistency: 'STRONG', ReplicaUpdates });
+  await regions.replicated();
+  const doc = failing.documentClient();
+  await doc.put({ TableName, Item: item(1) });
+  const { append } = storage;
+  storage.append = (key, bytes) =>
+    key.includes(names[0]) ? Promise.reject(new Error('disk full')) : append.call(storage, key, bytes);
+  t.after(() => {
+    storage.append = append;
+    return regions.close();
+  });
+  await assert.rejects(doc.put({ TableName: 'Local', Item: Key }));
+  await healthy.documentClient().put({ TableName, Item: item(2) });
+  await assert.rejects(doc.get({ TableName, Key, ConsistentRead: true }), { name: 'ServiceUnavailable' });
+  assert.deepEqual((await doc.get({ TableName, Key })).Item, item(1));
+});
+
+test('without memory for the indexes of the stored state, reads fail until the storage recovers', async (t) => {
+  const { doc, fail, recover } = await opened(t, { memoryLimitBytes: 96 * 2 ** 20 });
+  await Promise.all(Array.from({ length: 5_000 }, (_, at) => doc.put({ TableName, Item: { id: 2 + at, kind: 'k' } })));
+  await assert.rejects(async () => {
+    for (let id = -1; ; id -= 1) await doc.put({ TableName, Item: { id, text: 'x'.repeat(390_000) } });
+  }, /no memory left/);
+  fail();
+  await assert.rejects(doc.delete({ TableName, Key }), NOT_STORED);
+  await assert.rejects(doc.get({ TableName, Key }), { name: 'ServiceUnavailable', message: /no memory left/ });
+  await recover();
+  assert.equal((await doc.get({ TableName, Key })).Item, undefined);
+});
