@@ -335,7 +335,7 @@ fn a_statement_has_the_attributes_that_it_names() {
         ExecuteStatement,
         json!({"Statement": "SELECT pk FROM films WHERE secret = 1"}),
     );
-    let get = json!({"Keys": [{"pk": {"S": "a"}}], "ProjectionExpression": "title, secret.inner"});
+    let get = json!({"Keys": [{"pk": {"S": "a"}}], "ProjectionExpression": "title, secret.part"});
     guarded.denied(ALICE, BatchGetItem, json!({"RequestItems": {ARN: get}}));
     let item = json!({"pk": {"S": "a"}, "secret": {"N": "1"}});
     guarded.denied(

@@ -233,10 +233,13 @@ async function run(command: Command): Promise<void> {
   const signalled = new Promise<void>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
   });
-  const { url, openRoutes } = server;
-  const openNotice = `\nThese routes need no access key: ${openRoutes.join(', ')}. --private requires one on all of them.`;
-  console.log(`listening on ${url}${openRoutes.length > 0 ? openNotice : ''}`);
-  if (command.isUndecided) console.log('The data is in memory and is lost when this process ends; --data DIR keeps it.');
+  const lines = [`listening on ${server.url}`];
+  if (command.isUndecided) lines.push('The data is in memory and is lost when this process ends; --data DIR keeps it.');
+  if (server.openRoutes.length > 0) {
+    lines.push(`These routes need no access key: ${server.openRoutes.join(', ')}. --private requires one on all of them.`);
+  }
+  // In one write, so that a program that waits for the first line has the others too.
+  console.log(lines.join('\n'));
   if (command.faults !== undefined) void causeFaults(db, command.faults);
   await signalled;
   await server.stop();
