@@ -40,7 +40,7 @@ async function isolate(t, { useSQLite = true, compatibilityDate = '2026-04-26' }
   const call = async (name, method, args) => {
     const response = await miniflare.dispatchFetch('http://worker/', {
       method: 'POST',
-      body: JSON.stringify({ name, method, args }),
+      body: JSON.stringify({ name, method, args: args.filter((arg) => arg !== undefined) }),
     });
     const { result, error } = await response.json();
     if (error !== undefined) throw Object.assign(new Error(), error);

@@ -8,13 +8,19 @@ import { runMovies, verifyMovies } from '../movie-workload.mjs';
 const TableName = 'Orders';
 const TEXT = 'x'.repeat(380);
 
+/** By object id, for the object's next instance. */
+const latestOptions = new Map();
+/** The methods that need no open database. */
+const OPENING = ['open', 'create', 'addOne', 'abort'];
+
 export class Shop extends DurableObject {
   instance = crypto.randomUUID();
   results = [];
   changes = [];
 
   /** Opens the database unless this instance has done so. Returns the id of the instance. */
-  async open(options = {}) {
+  async open(options = latestOptions.get(this.ctx.id.toString())) {
+    latestOptions.set(this.ctx.id.toString(), options);
     this.opening ??= Snowglobe.open({ ...options, storage: new DurableObjectStorage(this.ctx.storage) });
     this.db = await this.opening;
     this.doc ??= this.db.documentClient();
@@ -154,9 +160,12 @@ const isolate = {
 export default {
   async fetch(request, env) {
     const { name, method, args } = await request.json();
-    const call = (name) => {
+    const call = async (name) => {
       const stub = env.SHOP.get(env.SHOP.idFromName(name));
-      return method in isolate ? isolate[method](stub) : stub[method](...args);
+      if (method in isolate) return isolate[method](stub);
+      // On a slow machine, the host may evict the object between any two calls.
+      if (!OPENING.includes(method)) await stub.open();
+      return stub[method](...args);
     };
     try {
       if (!Array.isArray(name)) return Response.json({ result: await call(name) });
