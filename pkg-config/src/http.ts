@@ -9,6 +9,7 @@ import { Status } from './engine.js';
 import { AbortError } from './errors.js';
 import { hostMicrotask } from './host-timers.js';
 import type { Session } from './session.js';
+import { Rerouted } from './tabs/rerouted.js';
 
 /** An HTTP request, taken apart. Header names are in lower case. */
 export interface HttpRequest {
@@ -139,13 +140,18 @@ export class HttpEndpoint {
       const stored = this.session.whenStored(response.status >= 400);
       return stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined);
     }
+    return this.pending(signal, mayRetry ? request : undefined);
+  }
+
+  /** The response to the last exchange, which the engine has not answered yet. */
+  private pending(signal: AbortSignalLike | undefined, retried: HttpRequest | undefined): Promise<HttpResponse> {
     let takeBack: () => void = () => undefined;
     let giveUp: (reason: unknown) => void = () => undefined;
     const pending = new Promise<HttpResponse>((resolve, reject) => {
       const done = (address: number): void => {
         const response = this.read(address);
         const stored = this.session.whenStored(response.status >= 400);
-        resolve(stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined));
+        resolve(stored === undefined ? response : this.once(stored, response, retried));
       };
       takeBack = this.session.wait({ done, failed: reject });
       giveUp = reject;
@@ -166,6 +172,10 @@ export class HttpEndpoint {
       await stored;
       return response;
     } catch (cause) {
+      if (cause instanceof Rerouted) {
+        cause.resend();
+        return this.pending(undefined, retried);
+      }
       if (!isWrite && retried !== undefined) return this.send(retried, undefined, false);
       const { name, message, $metadata } = isWrite ? this.session.notStored(cause) : this.session.unavailable(cause);
       const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));

@@ -1,10 +1,38 @@
-// The end of a page, by a reload, a link or a closed tab.
+// The life cycle of a page: it is left by a reload, a link or a closed tab, and may be restored from the back/forward cache.
 
-/** Calls `left` when this page is left; returns what ends that. Elsewhere than in pages it does nothing. */
-export function onPageLeft(left: () => void): () => void {
-  if (!('document' in globalThis) || typeof globalThis.addEventListener !== 'function') return () => {};
-  // Not `beforeunload`, which also comes when the user stays, and not whenever a tab is closed.
-  const listener = () => left();
-  globalThis.addEventListener('pagehide', listener);
-  return () => globalThis.removeEventListener('pagehide', listener);
+/** False in workers, and on other hosts than browsers. */
+export const isPage = (): boolean =>
+  (globalThis as { document?: unknown }).document !== undefined && typeof globalThis.addEventListener === 'function';
+
+function listen(type: 'pagehide' | 'pageshow', handler: (isCached: boolean) => void): () => void {
+  if (!isPage()) return () => {};
+  const listener = ({ persisted }: PageTransitionEvent) => handler(persisted === true);
+  globalThis.addEventListener(type, listener);
+  return () => globalThis.removeEventListener(type, listener);
+}
+
+/**
+ * Calls `left` when this page is left, with whether it may come back. Returns a function that removes the listener. `beforeunload` would not do:
+ * it also fires when the user stays, and not whenever a tab is closed.
+ */
+export const onPageLeft = (left: (isCached: boolean) => void): (() => void) => listen('pagehide', left);
+
+/** Calls `restored` when this page comes back from the back/forward cache. Returns a function that removes the listener. */
+export const onPageRestored = (restored: () => void): (() => void) =>
+  listen('pageshow', (isCached) => {
+    if (isCached) restored();
+  });
+
+/**
+ * Calls `leaving` when this page may be left soon. WebKit drops a transaction that starts at `pagehide`, and commits one that starts now.
+ * Returns a function that removes the listeners.
+ */
+export function beforePageLeft(leaving: () => void): () => void {
+  if (!isPage()) return () => {};
+  const types = ['beforeunload', 'visibilitychange'];
+  const listener = (): void => leaving();
+  for (const type of types) globalThis.addEventListener(type, listener);
+  return () => {
+    for (const type of types) globalThis.removeEventListener(type, listener);
+  };
 }

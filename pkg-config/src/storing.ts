@@ -17,12 +17,13 @@ import { release, share } from './persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from './persistence/storage-events.js';
 import { DurableObjectStorage } from './storage/durable-object.js';
 import { Folder } from './storage/folder.js';
-import { type DatabaseLock, IndexedDbStorage, refusalOf, storeName } from './storage/indexeddb.js';
+import { IndexedDbStorage, refusalOf } from './storage/indexeddb.js';
 import { StorageError } from './storage/storage-error.js';
+import type { HeldLock } from './storage/web-lock.js';
 import { isStorageAdapter, type StorageAdapter } from './storage-adapter.js';
 import { sharedOptions } from './tabs/options.js';
 import type { SharedDatabase } from './tabs/shared-database.js';
-import { type LocalDatabase, type OpenHere, type StoredHere, Tab } from './tabs/tab.js';
+import { type LocalDatabase, type OpenHere, type OwnedDatabase, Tab } from './tabs/tab.js';
 
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';
@@ -42,7 +43,7 @@ export async function openStored(settings: Settings, seed: number | undefined): 
     const keys: Keys = { encryptionKey: settings.encryptionKey };
     const openIt: OpenHere = (lock, tell) => openHere(settings, keys, lock, tell);
     try {
-      const tab = await Tab.open(storeName(settings.name), sharedOptions(settings, seed), openIt, keys);
+      const tab = await Tab.open(settings.name, sharedOptions(settings, seed), openIt, keys);
       if (tab.here === undefined) await checkKey(settings, tab);
       return keptBy(tab);
     } catch (error) {
@@ -102,19 +103,20 @@ async function checkKey({ name, encryptionKey }: Settings, tab: Tab): Promise<vo
 async function openHere(
   settings: Settings,
   keys: Keys,
-  lock: DatabaseLock | undefined,
+  lock: HeldLock | undefined,
   tell: (event: StorageEvent) => void,
-): Promise<LocalDatabase> {
+): Promise<OwnedDatabase> {
   // The module is loaded while the store is opened.
   const loading = engineModule();
   loading.catch(() => {});
   await abandonedStores();
-  const storage = share(await IndexedDbStorage.open(settings.name, lock));
+  const storage = await IndexedDbStorage.open(settings.name, lock);
+  share(storage);
   const module = await loading.catch(async (error) => {
     await release(storage);
     throw error;
   });
-  return fromStorage(module, settings, keys, storage, tell);
+  return { ...(await fromStorage(module, settings, keys, storage, tell)), ownership: storage.ownership, lock };
 }
 
 /**
@@ -129,12 +131,13 @@ export async function restoreKept(settings: Settings, seed: number | undefined, 
   try {
     if (isShared(settings)) {
       const keys: Keys = { encryptionKey: settings.encryptionKey };
-      const store = async (tell: (event: StorageEvent) => void): Promise<StoredHere> => {
+      const store = async (tell: (event: StorageEvent) => void): Promise<OwnedDatabase> => {
         const storage = (await openStorage(settings)) as IndexedDbStorage;
-        return { local: await intoStorage(module, settings, storage, engine, tell), lost: storage.lost };
+        const { ownership, lock } = storage;
+        return { ...(await intoStorage(module, settings, storage, engine, tell)), ownership, lock };
       };
       const openIt: OpenHere = (lock, tell) => openHere(settings, keys, lock, tell);
-      return keptBy(await Tab.around(storeName(settings.name), sharedOptions(settings, seed), store, openIt, keys));
+      return keptBy(await Tab.around(settings.name, sharedOptions(settings, seed), store, openIt, keys));
     }
     const storage = await openStorage(settings);
     if (storage === undefined) {

@@ -1,5 +1,5 @@
 // One database in several tabs of a browser that is made of fakes. A seed says in which order messages, locks and the storage are served, and
-// when tabs are opened, frozen and killed.
+// when tabs are opened, frozen, cached and killed.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -13,7 +13,10 @@ const TABLE = {
   BillingMode: 'PAY_PER_REQUEST',
   AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
   KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
 };
+
+const ABORT_RULES = ['any', 'last', 'none'];
 
 /** Opens the database in a tab. */
 async function open(tab, options) {
@@ -34,6 +37,8 @@ async function open(tab, options) {
   return { tab, db, doc, add };
 }
 
+const wake = (tab) => (tab.isCached ? tab.show() : tab.thaw());
+
 /** Tabs that come, go and freeze while they count. */
 class Crowd {
   /** The tabs that have the database open. */
@@ -46,10 +51,13 @@ class Crowd {
   under = [];
   /** What live queries have told last. */
   told = new Map();
+  /** The counter's values that each tab's subscription has got. */
+  streamed = new Map();
   opened = 0;
 
   constructor(seed) {
     this.browser = browserOf(seed);
+    this.browser.abortRule = ABORT_RULES[seed % ABORT_RULES.length];
   }
 
   wait(what, page, promise) {
@@ -59,13 +67,19 @@ class Crowd {
 
   async open() {
     this.opened += 1;
-    const page = await open(this.browser.tab(`tab ${this.opened}`));
+    const tab = this.browser.tab(`tab ${this.opened}`);
+    tab.isWorker = this.browser.draw(4) === 0;
+    const page = await open(tab);
     this.pages.push(page);
     return page;
   }
 
   follow(page) {
     page.tab.run(() => page.db.live({ TableName: 'Counters' }, ({ Items }) => this.told.set(page, Items)));
+    const values = [];
+    this.streamed.set(page, values);
+    const handler = ({ Records }) => void values.push(...Records.map(({ dynamodb }) => Number(dynamodb.NewImage.n.N)));
+    page.tab.run(() => page.db.streams.subscribe('Counters', handler, { startingPosition: 'TRIM_HORIZON' }));
   }
 
   async add(page) {
@@ -73,6 +87,8 @@ class Crowd {
       this.seen.push(await page.add('n'));
     } catch (error) {
       if (error.name !== 'InternalServerError') throw error;
+      // Only a lost connection hides whether a write was stored.
+      if (!page.hasLostConnection && !page.isClosing) throw error;
       this.unknown += 1;
     }
   }
@@ -89,7 +105,7 @@ class Crowd {
     const { browser, pages } = this;
     const page = pages[browser.draw(pages.length)];
     const mayGo = pages.length > 1 && !page.tab.isFrozen;
-    const deed = browser.draw(20);
+    const deed = browser.draw(23);
     if (deed < 3 && this.opened < 7) {
       const opening = this.open().then((made) => this.follow(made));
       this.wait('an opening', undefined, opening);
@@ -99,6 +115,7 @@ class Crowd {
       page.tab.kill();
     } else if (deed === 4 && mayGo) {
       pages.splice(pages.indexOf(page), 1);
+      page.isClosing = true;
       const close = () => page.db.close();
       this.wait('a close', page, page.tab.run(close));
     } else if (deed < 8 && mayGo) {
@@ -107,29 +124,37 @@ class Crowd {
     } else if (deed < 11) {
       await browser.pass(browser.draw(9_000));
     } else if (deed === 11) {
-      const ask = () => (browser.draw(2) === 0 ? page.db.flush() : page.db.snapshot());
+      const ask = () => (browser.draw(2) === 0 || page.thawAt !== undefined ? page.db.flush() : page.db.snapshot());
       this.wait('a question', page, page.tab.run(ask));
     } else if (deed === 12 && page.thawAt === undefined) {
       this.wait('a read', page, this.read(page));
-    } else {
+    } else if ((deed === 13 || deed === 14) && !page.tab.isFrozen) {
+      await page.tab.hide();
+      page.thawAt = round + 1 + browser.draw(8);
+    } else if (deed === 15) {
+      page.hasLostConnection = true;
+      page.tab.loseConnections();
+    } else if (!page.tab.isCached) {
       for (let n = browser.draw(4); n >= 0; n -= 1) this.wait('a write', page, this.add(page));
     }
-    for (const { tab, thawAt } of pages) if (thawAt === round) tab.thaw();
+    for (const { tab, thawAt } of pages) if (thawAt === round) await wake(tab);
     for (let steps = browser.draw(30); steps > 0; steps -= 1) await browser.step(browser.now);
   }
 
   /** Lets everything come to its end; returns how many writes went with their tabs. */
   async settle() {
-    for (const { tab } of this.pages) tab.thaw();
+    for (const { tab } of this.pages) await wake(tab);
     let lost = 0;
     for (const { what, page, promise } of this.under) {
       if (page?.tab.isGone) {
         if (what === 'a write') lost += 1;
         continue;
       }
-      // Whoever closes the database while it asks may get an error.
-      const isClosed = page !== undefined && !this.pages.includes(page);
-      const settled = isClosed && what === 'a question' ? promise.catch(() => {}) : promise;
+      // Whoever closes the database while it asks may get an error. So does a former owner whose last writes cannot be stored.
+      const isTaken = (error) => what === 'a close' && error.reason === 'taken';
+      const settled = promise.catch((error) => {
+        if (!page?.isClosing || !(what === 'a question' || isTaken(error))) throw error;
+      });
       await this.browser.until(settled, `${what} of ${page?.tab.name}`);
     }
     return lost;
@@ -145,6 +170,8 @@ async function shake(seed) {
   for (let round = 0; round < 40; round += 1) await crowd.act(round);
   const lost = await crowd.settle();
 
+  // Workers notice within seconds that they were away.
+  await browser.pass(10_000);
   const [{ tab, doc }] = pages;
   const read = () => doc.get({ TableName: 'Counters', Key: { id: 'n' } });
   const n = (await browser.until(tab.run(read))).Item?.n ?? 0;
@@ -152,8 +179,14 @@ async function shake(seed) {
   assert.ok(n >= seen.length, `${seen.length - n} writes are lost`);
   assert.ok(n <= seen.length + crowd.unknown + lost, 'writes were done twice');
 
+  assert.deepEqual(browser.staleWrites, [], 'a former owner has written');
+
   await browser.pass(1_000);
-  for (const page of pages) assert.equal(crowd.told.get(page)?.[0]?.n.N ?? '0', String(n), `${page.tab.name} does not follow`);
+  const counted = Array.from({ length: n }, (_, at) => at + 1);
+  for (const page of pages) {
+    assert.equal(crowd.told.get(page)?.[0]?.n.N ?? '0', String(n), `${page.tab.name} does not follow`);
+    assert.deepEqual(crowd.streamed.get(page), counted, `the subscription of ${page.tab.name}`);
+  }
   const { messages } = browser;
   await browser.pass(10_000);
   assert.equal(browser.messages, messages, 'tabs that do nothing say nothing');
@@ -166,8 +199,8 @@ async function shake(seed) {
 }
 
 /** Tabs of a browser, with the table. The first one is the owner, and the others wait for that in their order. */
-async function openAll(seed, count, options) {
-  const browser = browserOf(seed);
+async function openAll(seed, count, options, behaviour) {
+  const browser = Object.assign(browserOf(seed), behaviour);
   const pages = [];
   for (let n = 0; n < count; n += 1) {
     pages.push(await browser.until(open(browser.tab(`tab ${n}`), options)));
@@ -275,9 +308,105 @@ test('a change of the key is interrupted at any moment: the next owner can open 
   }
 });
 
+const counterOf = ({ tab, doc }) =>
+  tab.run(() => doc.get({ TableName: 'Counters', Key: { id: 'n' }, ConsistentRead: true })).then(({ Item }) => Item?.n);
+
+/** The owner is frozen, and the second tab takes over and counts to 1. */
+async function takenOver(seed, options, behaviour) {
+  const { browser, pages } = await openAll(seed, 2, options, behaviour);
+  // With latency, the table takes a moment to become active.
+  await browser.pass(1_000);
+  pages[0].tab.freeze();
+  assert.equal(await browser.until(pages[1].add('n')), 1);
+  return { browser, former: pages[0], owner: pages[1] };
+}
+
+describe('a former owner', () => {
+  for (const abortRule of ABORT_RULES) {
+    for (const durability of ['strict', 'relaxed']) {
+      test(`sends its calls to the new owner in their order: ${durability}, ${abortRule} failure aborts`, async () => {
+        const { browser, former } = await takenOver(1, { durability }, { abortRule });
+        const calls = [counterOf(former), former.add('n'), former.add('n'), counterOf(former)];
+        former.tab.thaw();
+        await browser.step();
+        calls.push(former.add('n'));
+        assert.deepEqual(await browser.until(Promise.all(calls)), [1, 2, 3, 3, 4]);
+        assert.deepEqual(browser.staleWrites, []);
+      });
+    }
+  }
+
+  test('reports relaxed writes that it had acknowledged and not stored', async () => {
+    const { browser, pages } = await openAll(1, 2, { durability: 'relaxed' });
+    const [former, owner] = pages;
+    const flush = () => former.tab.run(() => former.db.flush());
+    await browser.until(flush());
+    const events = [];
+    former.db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+    assert.equal(await former.add('lost'), 1);
+    former.tab.freeze();
+    await browser.until(owner.add('n'));
+    former.tab.thaw();
+    await assert.rejects(browser.until(flush()), { name: 'StorageError', reason: 'taken' });
+    assert.deepEqual(events, ['taken', 'saved']);
+    await browser.until(flush());
+  });
+
+  test('cannot write after any number of later owners, which leave a bounded number of marks', async () => {
+    const { browser, former, owner } = await takenOver(1, {}, { abortRule: 'last' });
+    const sizes = new Set();
+    let last = owner;
+    for (let n = 2; n <= 30; n += 1) {
+      last.tab.kill();
+      last = await browser.until(open(browser.tab(`owner ${n}`)));
+      assert.equal(await browser.until(last.add('n')), n);
+      if (n > 10) sizes.add([...browser.databases.get('snowglobe:shop').keys()].filter((key) => key < '\x01').length);
+    }
+    assert.equal(sizes.size, 1);
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 31);
+    assert.deepEqual(browser.staleWrites, []);
+  });
+
+  test('cannot write without Web Locks', async () => {
+    const { browser, former } = await takenOver(1, {}, { hasLocks: false });
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 2);
+    assert.deepEqual(browser.staleWrites, []);
+  });
+});
+
+test('a connection is lost at any moment of a write: it is stored once', async () => {
+  for (const abortRule of ABORT_RULES) {
+    for (let steps = 0; steps < 4; steps += 1) {
+      const { browser, pages } = await openAll(steps, 2, {}, { abortRule });
+      pages[0].tab.kill();
+      await browser.pass(1_000);
+      // The first write begins a journal value, and the second one appends to it.
+      for (const n of [1, 2]) {
+        const added = pages[1].add('n');
+        for (let step = 0; step < steps; step += 1) await browser.step(browser.now);
+        pages[1].tab.loseConnections();
+        assert.equal(await browser.until(added), n);
+      }
+      pages[1].tab.kill();
+      assert.equal(await browser.until(counterOf(await browser.until(open(browser.tab('next'))))), 2);
+    }
+  }
+});
+
+test('a put that the browser rejects is not acknowledged, also if its transaction completes', async () => {
+  const { browser, pages } = await openAll(1, 1, {}, { abortRule: 'last' });
+  pages[0].db.on('storage', () => {});
+  browser.isRejected = (key) => key.startsWith('shop/');
+  await assert.rejects(browser.until(pages[0].add('n')), ({ cause }) => cause.reason === 'full');
+});
+
 describe('tabs in any order of events', () => {
   const first = Number(process.env.TABS_SEED ?? 1);
-  const count = Number(process.env.TABS_SEEDS ?? 15);
+  const count = Number(process.env.TABS_SEEDS ?? 30);
   for (let seed = first; seed < first + count; seed += 1) {
     test(`seed ${seed}`, () => shake(seed));
   }

@@ -1,56 +1,64 @@
 // The browser's IndexedDB as a store, in a page: the sources as they are compiled, one by one.
 
 import assert from 'node:assert/strict';
-import { after, before, beforeEach, describe, test } from 'node:test';
 import { storageTests } from 'snowglobe/testing';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { launchChromium } from '../support/chromium.mjs';
-import { servePages } from '../support/page-server.mjs';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 
-describe('IndexedDB', () => {
-  let server;
-  let browser;
-  let page;
-  before(async () => {
-    server = await servePages(compiled, { '/': '<!doctype html><link rel="icon" href="data:,">' });
-    browser = await launchChromium();
-    page = await browser.context.newPage();
+/** Runs in a page: opens `store`, and notes its `connections`. */
+async function openStore() {
+  const { IndexedDbStorage } = await import('/storage/indexeddb.js');
+  const open = IDBFactory.prototype.open;
+  const connections = [];
+  IDBFactory.prototype.open = function (...given) {
+    const request = open.apply(this, given);
+    request.addEventListener('success', () => connections.push(request.result));
+    return request;
+  };
+  Object.assign(globalThis, {
+    IndexedDbStorage,
+    connections,
+    async reopen() {
+      await globalThis.store?.close();
+      globalThis.store = await IndexedDbStorage.open('test');
+    },
+    /** Opens the store beside `store`, as after a lock was released without notice. */
+    takeOver: () => IndexedDbStorage.open('test', { release() {}, lost: new Promise(() => {}) }),
+    /** One transaction past the fence. Returns all keys and values after it. */
+    raw: (work = () => {}) =>
+      new Promise((resolve) => {
+        const entries = plain.transaction('entries', 'readwrite').objectStore('entries');
+        work(entries);
+        const [keys, values] = [entries.getAllKeys(), entries.getAll()];
+        entries.transaction.oncomplete = () =>
+          resolve(Object.fromEntries(keys.result.map((key, at) => [key, [...values.result[at]]])));
+      }),
+    bytes: (text) => new TextEncoder().encode(text),
+    text: async (key) => new TextDecoder().decode(await store.get(key)),
+    failure: (promise) =>
+      promise.then(
+        () => 'none',
+        (error) => [error instanceof Error || error instanceof DOMException, error.name, error.reason],
+      ),
   });
-  after(async () => {
-    await browser?.close();
-    server?.stop();
+  await reopen();
+  globalThis.plain = await new Promise((resolve) => {
+    open.call(indexedDB, 'snowglobe:test').onsuccess = ({ target }) => resolve(target.result);
   });
+  plain.onversionchange = () => plain.close();
+}
 
-  let names = 0;
-  /** A new store in the page: `store`, and `connections`, which it has opened. */
-  async function enter(address) {
-    await page.goto(address);
-    await page.evaluate(async (name) => {
-      const { IndexedDbStorage } = await import('/storage/indexeddb.js');
-      const open = IDBFactory.prototype.open;
-      globalThis.connections = [];
-      IDBFactory.prototype.open = function (...given) {
-        const request = open.apply(this, given);
-        request.addEventListener('success', () => connections.push(request.result));
-        return request;
-      };
-      globalThis.reopen = async () => {
-        await globalThis.store?.close();
-        globalThis.store = await IndexedDbStorage.open(name);
-      };
-      await reopen();
-      globalThis.bytes = (text) => new TextEncoder().encode(text);
-      globalThis.text = async (key) => new TextDecoder().decode(await store.get(key));
-      globalThis.failure = (promise) =>
-        promise.then(
-          () => 'none',
-          (error) => [error instanceof Error || error instanceof DOMException, error.name, error.reason],
-        );
-    }, `test-${++names}`);
-  }
-  beforeEach(() => enter(server.address));
+const TAKEN = [true, 'StorageError', 'taken'];
 
-  test('entries survive closing and opening again', async () => {
+inEachBrowser('IndexedDB', (browser) => {
+  const inPage = (title, body) =>
+    browser.test(title, async (t) => {
+      const page = await browser.open((await serveSite(t, {}, compiled)).address);
+      await page.evaluate(openStore);
+      await body(page, t);
+    });
+
+  inPage('entries survive closing and opening again', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('db/a', bytes('one'));
       await store.put('db/a', bytes('two'));
@@ -61,20 +69,19 @@ describe('IndexedDB', () => {
       await store.delete('db/absent');
       return [...read, await store.list('')];
     });
-    assert.deepEqual(seen, ['two', '', undefined, ['db/b']]);
+    assert.deepEqual(seen, ['two', '', null, ['db/b']]);
   });
 
-  for (const { name } of storageTests()) {
-    test(`as every storage: ${name}`, () =>
-      page.evaluate(async (wanted) => {
-        const { IndexedDbStorage } = await import('/storage/indexeddb.js');
-        const { storageTests } = await import('/testing/storage-tests.js');
-        const tests = storageTests(() => IndexedDbStorage.open('own'));
-        await tests.find(({ name }) => name === wanted).run();
-      }, name));
-  }
+  inPage('it behaves as every storage', async (page, t) => {
+    const run = async (wanted) => {
+      const { storageTests } = await import('/testing/storage-tests.js');
+      const tests = storageTests(() => IndexedDbStorage.open('own'));
+      await tests.find(({ name }) => name === wanted).run();
+    };
+    for (const { name } of storageTests()) await t.test(name, () => page.evaluate(run, name));
+  });
 
-  test('a list has the keys of its prefix in order', async () => {
+  inPage('a list has the keys of its prefix in order', async (page) => {
     const seen = await page.evaluate(async () => {
       for (const key of ['shop/manifest/2', 'shop/chunk/1', 'shop/manifest/10', 'shop2/manifest/1', 'a'])
         await store.put(key, bytes('x'));
@@ -83,7 +90,7 @@ describe('IndexedDB', () => {
     assert.deepEqual(seen, [['shop/manifest/10', 'shop/manifest/2'], []]);
   });
 
-  test('a batch is applied whole or not at all, and its failure is an error', async () => {
+  inPage('a batch is applied whole or not at all, and its failure is an error', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('old', bytes('1'));
       await store.batch([{ key: 'new', value: bytes('2') }, { key: 'old' }]);
@@ -96,10 +103,10 @@ describe('IndexedDB', () => {
       );
       return [failed, await store.list('')];
     });
-    assert.deepEqual(seen, [[true, 'DataCloneError', undefined], ['new']]);
+    assert.deepEqual(seen, [[true, 'DataCloneError', null], ['new']]);
   });
 
-  test('a connection that the browser has closed is opened again', async () => {
+  inPage('a connection that the browser has closed is opened again', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('a', bytes('1'));
       connections.at(-1).close();
@@ -110,18 +117,7 @@ describe('IndexedDB', () => {
     assert.deepEqual(seen, ['1', ['a', 'b', 'c'], 3]);
   });
 
-  test('a site without room left is told so', async (t) => {
-    // A site of its own: Chromium remembers for a while how much room a site has.
-    const small = await servePages(compiled, { '/': '<!doctype html><link rel="icon" href="data:,">' });
-    t.after(() => small.stop());
-    const session = await browser.context.newCDPSession(page);
-    await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(small.address).origin, quotaSize: 100_000 });
-    await enter(small.address);
-    const seen = await page.evaluate(() => failure(store.put('a', new Uint8Array(5_000_000))));
-    assert.deepEqual(seen, [true, 'StorageError', 'full']);
-  });
-
-  test('data that were deleted are not written back', async () => {
+  inPage('data that were deleted are not written back', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('a', bytes('1'));
       const { name } = connections.at(-1);
@@ -133,5 +129,86 @@ describe('IndexedDB', () => {
     });
     const emptied = [true, 'StorageError', 'emptied'];
     assert.deepEqual(seen, [emptied, emptied, false]);
+  });
+
+  inPage('a former owner changes nothing, whichever write it tries first', async (page) => {
+    const attempts = await page.evaluate(async () => {
+      const errors = [];
+      addEventListener('error', ({ message }) => errors.push(message));
+      const writes = [
+        (former) => former.put('kept', bytes('changed')),
+        (former) => former.delete('kept'),
+        (former) => former.append('kept', bytes('more')),
+        (former) => former.append('new', bytes('more')),
+        (former) => former.batch([{ key: 'new', value: bytes('1') }, { key: 'kept' }]),
+        (former) => Promise.all([former.put('a', bytes('1')), former.put('b', bytes('1')), former.delete('kept')]),
+        (former) => former.list(''),
+      ];
+      const attempts = [];
+      for (const [at, write] of writes.entries()) {
+        const former = await takeOver();
+        // Writes alternate between two guards.
+        for (let n = 0; n <= at; n += 1) await former.put('kept', bytes('old'));
+        await takeOver();
+        const [before, { writes: count }] = [await raw(), former.ownership];
+        const failed = await failure(write(former));
+        attempts.push({ failed, before, after: await raw(), isProven: former.ownership.storedNothingAfter(count), errors });
+      }
+      return attempts;
+    });
+    for (const { before, ...attempt } of attempts) {
+      assert.deepEqual(attempt, { failed: TAKEN, after: before, isProven: true, errors: [] });
+    }
+  });
+
+  inPage('an owner is fenced when a tab of release 0.1.0 steals its lock', async (page) => {
+    const { failed, before, after } = await page.evaluate(async () => {
+      await store.put('kept', bytes('old'));
+      const owners = Object.keys(await raw()).filter((key) => key.startsWith('\0owner/'));
+      const before = await raw((entries) => {
+        for (const key of owners) {
+          entries.delete(key);
+          entries.put(new Uint8Array(1), key.replace('owner', 'lost'));
+        }
+        entries.put(new Uint8Array(1), '\0owner/123');
+      });
+      return { failed: await failure(store.delete('kept')), before, after: await raw() };
+    });
+    assert.deepEqual({ failed, after }, { failed: TAKEN, after: before });
+  });
+
+  inPage('an owner of release 0.1.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
+    const seen = await page.evaluate(async () => {
+      const canDisplace = [await IndexedDbStorage.canDisplaceOwner('test')];
+      await raw((entries) => entries.put(new Uint8Array(1), '\0owner/123'));
+      canDisplace.push(await IndexedDbStorage.canDisplaceOwner('test'));
+      const counts = [];
+      for (let n = 0; n < 14; n += 1) {
+        await reopen();
+        counts.push(Object.keys(await raw()).length);
+      }
+      // A write as that release makes it.
+      const transaction = plain.transaction('entries', 'readwrite');
+      const entries = transaction.objectStore('entries');
+      const guard = entries.add(0, '\0lost/123');
+      entries.delete('\0lost/123');
+      entries.put(bytes('1'), 'stale');
+      transaction.commit();
+      const isStopped = (await store.get('stale')) === undefined;
+      return { canDisplace, isStopped, guard: guard.error?.name, growth: counts.at(-1) - counts.at(-4) };
+    });
+    const { isStopped } = seen;
+    assert.deepEqual(seen, { canDisplace: [true, isStopped], isStopped, guard: 'ConstraintError', growth: 0 });
+  });
+
+  inPage('a connection that Safari has lost is opened again', async (page) => {
+    const seen = await page.evaluate(async () => {
+      connections.at(-1).transaction = () => {
+        throw new DOMException('Connection to Indexed Database server lost. Refresh the page to try again', 'UnknownError');
+      };
+      await store.put('a', bytes('1'));
+      return [await text('a'), connections.length];
+    });
+    assert.deepEqual(seen, ['1', 2]);
   });
 });

@@ -1,39 +1,306 @@
-// A database in IndexedDB through the life cycle of pages, in every browser.
+// A database in IndexedDB through the life cycle of pages and workers, in every browser.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { movieSample } from '../support/movie-sample.mjs';
+import { movieStepCount } from './movie-workload.mjs';
 
-/** Runs in a page. */
-async function openNotes() {
-  const { Snowglobe } = await import('snowglobe');
-  globalThis.db = await Snowglobe.open();
+const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
+
+/** Runs in a page or a worker: opens the database, or connects to `worker`. */
+async function open(options) {
+  const { Snowglobe } = await import('/dist/entries/browser.js');
+  globalThis.db = await (globalThis.worker ? Snowglobe.connect(worker) : Snowglobe.open(options));
   globalThis.doc = db.documentClient();
+  globalThis.put = (id) => doc.put({ TableName: 'Notes', Item: { id } });
+  globalThis.ids = async () => (await doc.scan({ TableName: 'Notes' })).Items.map(({ id }) => id).sort();
   if ((await db.listTables()).TableNames.length > 0) return;
   await db.createTable({
     TableName: 'Notes',
     BillingMode: 'PAY_PER_REQUEST',
     AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
     KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+  });
+  await db.flush();
+}
+
+/** Runs in a page: `seen()` returns what a live query and a subscription have delivered. */
+function follow() {
+  let live = [];
+  const streamed = [];
+  doc.live({ TableName: 'Notes' }, ({ Items }) => {
+    live = Items.map(({ id }) => id).sort();
+  });
+  const handler = ({ Records }) => void streamed.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.S));
+  db.streams.subscribe('Notes', handler, { startingPosition: 'TRIM_HORIZON' });
+  globalThis.seen = () => ({ live, streamed: streamed.toSorted() });
+}
+
+async function assertFollows(tab, ids) {
+  await tab.waitFor(({ length }) => seen().live.length >= length && seen().streamed.length >= length, ids);
+  assert.deepEqual(await tab.evaluate(() => seen()), { live: ids, streamed: ids });
+}
+
+/** A worker that opens the database and serves it. `block()` stops its event loop until the test opens the gate. */
+const WORKER = `
+  function block() {
+    postMessage('blocked');
+    for (let gate; gate !== 'open'; ) {
+      const request = new XMLHttpRequest();
+      request.open('GET', '/gate?' + Math.random(), false);
+      request.send();
+      gate = request.responseText;
+      for (const until = Date.now() + 50; Date.now() < until; );
+    }
+  }
+  addEventListener('message', async ({ data: { run } }) => {
+    if (run !== undefined) postMessage({ outcome: await eval(run)().catch((error) => 'failed: ' + error.message) });
+  });
+  (${open})().then(() => db.serve(globalThis));`;
+
+/** Runs in a page. */
+function startWorker() {
+  globalThis.worker = new Worker('/worker.js', { type: 'module' });
+  worker.addEventListener('message', ({ data }) => {
+    if (data === 'blocked') globalThis.isBlocked = true;
+    else if (data.outcome !== undefined) globalThis.outcome = data.outcome;
   });
 }
 
-const put = (id) => doc.put({ TableName: 'Notes', Item: { id } });
-const ids = async () => (await doc.scan({ TableName: 'Notes' })).Items.map(({ id }) => id).sort();
+async function siteOf(t, browser) {
+  const gate = { body: 'closed' };
+  const { address } = await serveSite(t, { '/other': PAGE, '/worker.js': script(WORKER), '/gate': gate });
+  return {
+    openGate() {
+      gate.body = 'open';
+    },
+    async tab({ inWorker = false } = {}) {
+      const tab = await browser.open(address);
+      if (inWorker) await tab.evaluate(startWorker);
+      await tab.evaluate(open);
+      return tab;
+    },
+  };
+}
+
+const put = (tab, id) => tab.evaluate((id) => put(id), id);
+const ids = (tab) => tab.evaluate(() => ids());
+
+async function idsAfterReload(tab) {
+  await tab.reload();
+  await tab.evaluate(open);
+  return ids(tab);
+}
 
 inEachBrowser('the life cycle', (browser) => {
-  browser.test('items survive a second tab, a closed owner, a reload and Back', async (t) => {
-    const { address } = await serveSite(t, { '/other': PAGE });
-    const [first, second] = [await browser.open(address), await browser.open(address)];
-    await first.evaluate(openNotes);
-    await second.evaluate(openNotes);
-    await first.evaluate(put, 'a');
-    await second.evaluate(put, 'b');
+  /** Goes back, and returns whether the page was restored. WebKit caches a page that holds locks; the others may load it again. */
+  async function back(tab) {
+    await tab.back();
+    const isRestored = await tab.evaluate(() => globalThis.db !== undefined);
+    assert.ok(isRestored || browser.name !== 'WebKit', 'WebKit restores the page');
+    return isRestored;
+  }
+
+  browser.test('the movies keep every acknowledged write through reloads and hand-overs', async (t) => {
+    const sample = movieSample;
+    const { address } = await serveSite(t, {
+      '/workload.js': script(readFileSync(new URL('./movie-workload.mjs', import.meta.url))),
+      '/sample.json': JSON.stringify(sample),
+    });
+    const load = (tab) =>
+      tab.evaluate(async () => {
+        const { Snowglobe } = await import('snowglobe');
+        globalThis.workload = await import('/workload.js');
+        globalThis.sample = await (await fetch('/sample.json')).json();
+        globalThis.db = await Snowglobe.open({ storage: 'indexeddb' });
+      });
+    /** Runs the steps up to `to`, and returns once `from + 10` are acknowledged. */
+    const start = async (tab, from, to) => {
+      await tab.evaluate(
+        (from, to) => {
+          globalThis.done = from;
+          globalThis.running = workload.runMovies(db, sample, from, to, (steps) => {
+            globalThis.done = steps;
+            sessionStorage.done = steps;
+          });
+        },
+        from,
+        to,
+      );
+      await tab.waitFor((steps) => done >= steps, Math.min(from + 10, to));
+    };
+    const finish = (tab) => tab.evaluate(() => running);
+    const verify = (tab, done) => tab.evaluate((done) => workload.verifyMovies(db, sample, done), done);
+    const total = movieStepCount(sample);
+    const sixth = Math.floor(total / 6);
+
+    // The only tab is reloaded while it writes, and continues after its last acknowledged step.
+    const first = await browser.open(address);
+    await load(first);
+    let done = 0;
+    for (const to of [sixth, 2 * sixth]) {
+      await start(first, done, to);
+      await first.reload();
+      await load(first);
+      done = Number(await first.evaluate(() => sessionStorage.done));
+    }
+    // A second tab writes while its owner is reloaded, and then owns the database for the first tab until it is closed.
+    const second = await browser.open(address);
+    await load(second);
+    await start(second, done, 4 * sixth);
+    await first.reload();
+    await finish(second);
+    await load(first);
+    await verify(first, 4 * sixth);
+    await start(first, 4 * sixth, total);
+    await second.close();
+    await finish(first);
+
+    await first.reload();
+    await load(first);
+    assert.equal((await verify(first, total)).items, 3_201);
+  });
+
+  browser.test('a busy owner is replaced, and sends its calls to the new owner', async (t) => {
+    const site = await siteOf(t, browser);
+    const [first, second] = [await site.tab({ inWorker: true }), await site.tab()];
+    await first.evaluate(follow);
+    const work = async () => {
+      // This write is in the engine, and not yet in the storage.
+      const before = put('before');
+      block();
+      const read = ids();
+      await Promise.all([before, ...Array.from({ length: 50 }, (_, n) => put(`after ${n}`))]);
+      return read;
+    };
+    await first.evaluate((run) => worker.postMessage({ run }), `(${work})`);
+    await first.waitFor(() => globalThis.isBlocked);
+    await first.evaluate(() => {
+      globalThis.waiting = put('page');
+    });
+    await put(second, 'second');
+    site.openGate();
+    assert.deepEqual(await first.waitFor(() => globalThis.outcome), ['before', 'second']);
+    // Its page has waited for longer than a tab would, and the call did not fail.
+    await first.evaluate(() => waiting);
+    const all = ['before', 'page', 'second', ...Array.from({ length: 50 }, (_, n) => `after ${n}`)].sort();
+    await assertFollows(first, all);
     await first.close();
-    await second.evaluate(put, 'c');
-    await second.reload();
-    await second.goto('/other');
-    await second.back();
-    await second.evaluate(openNotes);
-    assert.deepEqual(await second.evaluate(ids), ['a', 'b', 'c']);
+    assert.deepEqual(await idsAfterReload(second), all);
+  });
+
+  browser.test('an owner that comes back from the back/forward cache loses no write', async (t) => {
+    const tab = await (await siteOf(t, browser)).tab();
+    await tab.reload();
+    // Added before the database's own listener.
+    await tab.evaluate(() => addEventListener('pageshow', () => Object.assign(globalThis, { shown: put('pageshow') })));
+    await tab.evaluate(open);
+    await tab.evaluate(follow);
+    await put(tab, 'first page');
+    await tab.goto('/other');
+    await tab.evaluate(open);
+    await put(tab, 'second page');
+    const all = ['first page', 'second page'];
+    if (await back(tab)) {
+      await tab.evaluate(() => shown);
+      all.splice(1, 0, 'pageshow');
+      await assertFollows(tab, all);
+    }
+    assert.deepEqual(await idsAfterReload(tab), all);
+  });
+
+  for (const inWorker of [false, true]) {
+    for (const role of ['owner', 'guest']) {
+      browser.test(`a ${inWorker ? 'worker' : 'page'} that was the ${role} resumes after Back`, async (t) => {
+        const site = await siteOf(t, browser);
+        const owner = await site.tab({ inWorker: inWorker && role === 'owner' });
+        const guest = await site.tab({ inWorker: inWorker && role === 'guest' });
+        const [leaving, staying] = role === 'owner' ? [owner, guest] : [guest, owner];
+        for (const tab of [leaving, staying]) await tab.evaluate(follow);
+        await put(leaving, 'a');
+        await assertFollows(leaving, ['a']);
+        await leaving.goto('/other');
+        await put(staying, 'b');
+        if (!(await back(leaving))) {
+          await leaving.evaluate(open);
+          await leaving.evaluate(follow);
+        }
+        await assertFollows(leaving, ['a', 'b']);
+        await put(leaving, 'c');
+        await assertFollows(staying, ['a', 'b', 'c']);
+        // It is in the queue for the lock again.
+        await staying.close();
+        await put(leaving, 'd');
+        await assertFollows(leaving, ['a', 'b', 'c', 'd']);
+        assert.deepEqual(await idsAfterReload(leaving), ['a', 'b', 'c', 'd']);
+      });
+    }
+  }
+
+  if (browser.name !== 'WebKit') {
+    browser.test("a write in the application's own pagehide handler is stored", async (t) => {
+      const site = await siteOf(t, browser);
+      const leave = async (tab, id) => {
+        await tab.evaluate((id) => addEventListener('pagehide', () => put(id)), id);
+        await tab.goto('/other');
+      };
+      const [owner, guest, reader] = [await site.tab(), await site.tab(), await site.tab()];
+      await reader.evaluate(follow);
+      await leave(guest, 'guest');
+      await assertFollows(reader, ['guest']);
+      await leave(owner, 'owner');
+      await assertFollows(reader, ['guest', 'owner']);
+      await leave(reader, 'single');
+      await reader.evaluate(open);
+      assert.deepEqual(await ids(reader), ['guest', 'owner', 'single']);
+    });
+  }
+
+  browser.test('a terminated worker fails waiting calls, later calls and live queries', async (t) => {
+    const tab = await (await siteOf(t, browser)).tab({ inWorker: true });
+    const errors = await tab.evaluate(async () => {
+      const live = new Promise((resolve) => doc.live({ TableName: 'Notes' }, () => {}, resolve));
+      worker.terminate();
+      const failure = (id) => put(id).catch((error) => error);
+      return [await failure('waiting'), await failure('later'), await live].map(({ name }) => name);
+    });
+    assert.deepEqual(errors, Array(3).fill('ServiceUnavailable'));
+  });
+
+  browser.test("with 'relaxed', a page stores its last writes before it is reloaded or left", async (t) => {
+    const options = { durability: 'relaxed' };
+    // The package keeps the `setTimeout` that it finds. With this one, no timer stores the writes, however slowly the page is left.
+    const withoutTimers = async () => {
+      const { setTimeout } = globalThis;
+      globalThis.setTimeout = (call, ms) => setTimeout(call, ms >= 100 ? 600_000 : ms);
+      await import('/dist/entries/browser.js');
+      globalThis.setTimeout = setTimeout;
+    };
+    const tab = await browser.open((await serveSite(t, { '/other': PAGE })).address);
+    await tab.evaluate(withoutTimers);
+    await tab.evaluate(open, options);
+    const all = [];
+    for (let round = 0; round < 4; round += 1) {
+      const written = Array.from({ length: 20 }, (_, n) => `${round}-${n}`);
+      all.push(...written);
+      await tab.evaluate(
+        (written, round) => {
+          globalThis.isOld = true;
+          setTimeout(async () => {
+            for (const id of written) await put(id);
+            if (round % 2 === 0) location.reload();
+            else location.assign(`/other?${round}`);
+          });
+        },
+        written,
+        round,
+      );
+      await tab.waitFor(() => !globalThis.isOld);
+      await tab.evaluate(withoutTimers);
+      await tab.evaluate(open, options);
+      assert.deepEqual(await ids(tab), all.toSorted(), `round ${round}`);
+    }
   });
 });

@@ -1,8 +1,9 @@
-// A browser with tabs, made of fakes: BroadcastChannel, Web Locks, IndexedDB, timers and the time of day. Everything that happens waits in a
+// A browser with tabs, made of fakes: BroadcastChannel, Web Locks, IndexedDB, page events, timers and clocks. Everything that happens waits in a
 // lane, and a seed says which lane is next. So the same seed gives the same order of events, and other seeds give others.
 //
 // Import the package after `install()`: it keeps the timers that it finds.
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { fakeIndexedDb } from './fake-indexeddb.mjs';
 
 const { setImmediate: idle, setTimeout: realTimeout, clearTimeout: clearReal } = globalThis;
 
@@ -25,6 +26,13 @@ class Tab {
   isGone = false;
   /** True if IndexedDB fails in this tab. */
   hasNoStorage = false;
+  /** True while its page is in the back/forward cache. */
+  isCached = false;
+  /** A worker gets no page events. */
+  isWorker = false;
+  /** Its open connections to IndexedDB. */
+  connections = new Set();
+  listeners = { pagehide: new Set(), pageshow: new Set() };
 
   constructor(browser, name) {
     this.browser = browser;
@@ -44,6 +52,32 @@ class Tab {
     this.isFrozen = false;
   }
 
+  /** Enters the back/forward cache as in WebKit: its locks and lock requests are dropped without notice, and so are messages for it. */
+  async hide() {
+    await this.#dispatch('pagehide');
+    this.isFrozen = true;
+    this.isCached = true;
+    this.browser.dropLocks(this);
+  }
+
+  async show() {
+    this.isFrozen = false;
+    this.isCached = false;
+    await this.#dispatch('pageshow');
+  }
+
+  async #dispatch(type) {
+    for (const listener of [...this.listeners[type]]) {
+      this.run(() => listener({ persisted: true }));
+      await quiet();
+    }
+  }
+
+  /** Loses its connections as in Safari. A transaction that is in progress reports an error, whether it is committed or not. */
+  loseConnections() {
+    for (const connection of this.connections) connection.isLost = true;
+  }
+
   /** Ends at once, as a tab does that is closed or crashes. */
   kill() {
     this.isGone = true;
@@ -59,6 +93,13 @@ class Browser {
   isStorageBusy = false;
   /** Counts the messages between tabs. */
   messages = 0;
+  /** Which failed request aborts a transaction after `commit()`: `'any'`, `'last'` as in Firefox, or `'none'`. */
+  abortRule = 'any';
+  hasLocks = true;
+  /** Says for which keys there is no room. */
+  isRejected = () => false;
+  /** The changes that a tab has made to a database after another one had read it as its owner. */
+  staleWrites = [];
   #random;
   /** What is to happen, in lanes: the events of one come in their order. */
   #lanes = new Map();
@@ -112,6 +153,10 @@ class Browser {
       );
     }
     for (const timer of this.#timers) if (timer.tab === tab) this.#timers.delete(timer);
+    this.dropLocks(tab);
+  }
+
+  dropLocks(tab) {
     for (const name of this.locks.keys()) {
       const lock = this.locks.get(name);
       lock.held = lock.held.filter((request) => request.tab !== tab);
@@ -224,7 +269,7 @@ class FakeChannel {
     if (this.isClosed) throw new DOMException('Channel is closed', 'InvalidStateError');
     browser.messages += 1;
     for (const channel of browser.channels) {
-      if (channel === this || channel.name !== this.name) continue;
+      if (channel === this || channel.name !== this.name || channel.tab.isCached) continue;
       const copy = structuredClone(data);
       browser.later(channel, channel.tab, () => {
         if (channel.isClosed) return;
@@ -283,114 +328,6 @@ const fakeLocks = {
   },
 };
 
-/** IndexedDB with one object store in each database, which is all that the package uses. */
-const fakeIndexedDb = {
-  open(name) {
-    const tab = current.getStore();
-    const { databases } = tab.browser;
-    const request = {};
-    tab.browser.later({}, tab, () => {
-      if (tab.hasNoStorage) {
-        request.error = new DOMException('The disk is gone', 'UnknownError');
-        request.onerror?.();
-        return;
-      }
-      const isNew = !databases.has(name);
-      if (isNew) databases.set(name, new Map());
-      request.result = new FakeDatabase(tab, databases.get(name));
-      if (isNew) request.onupgradeneeded?.();
-      request.onsuccess?.();
-    });
-    return request;
-  },
-};
-
-class FakeDatabase {
-  constructor(tab, entries) {
-    this.tab = tab;
-    this.entries = entries;
-  }
-
-  createObjectStore() {}
-
-  transaction() {
-    return new FakeTransaction(this);
-  }
-
-  close() {}
-}
-
-class FakeTransaction {
-  #requests = [];
-  #isAborted = false;
-  #isCommitted = false;
-  error = null;
-
-  constructor({ tab, entries }) {
-    // The browser does it whole, whatever becomes of the tab.
-    tab.browser.later(entries, undefined, () => {
-      const before = new Map(entries);
-      const settled = [];
-      for (const { request, work } of this.#isAborted ? [] : this.#requests) {
-        try {
-          request.result = work(entries);
-          settled.push(() => request.onsuccess?.());
-        } catch (error) {
-          this.error = error;
-          settled.push(() => request.onerror?.());
-          entries.clear();
-          for (const [key, value] of before) entries.set(key, value);
-          break;
-        }
-      }
-      const hasFailed = this.#isAborted || this.error !== null;
-      if (tab.isGone) return;
-      // Others wait until the tab has heard of it, and asks for nothing more.
-      if (!this.#isCommitted) entries.reader = tab;
-      tab.browser.later({}, tab, () => {
-        entries.reader = undefined;
-        for (const settle of settled) settle();
-        if (hasFailed) this.onabort?.();
-        else this.oncomplete?.();
-      });
-    });
-  }
-
-  #ask(work) {
-    const request = {};
-    this.#requests.push({ request, work });
-    return request;
-  }
-
-  objectStore() {
-    const put = (value, key) => {
-      const copy = structuredClone(value);
-      return this.#ask((entries) => void entries.set(key, copy));
-    };
-    return {
-      put,
-      add: (value, key) => {
-        const copy = structuredClone(value);
-        return this.#ask((entries) => {
-          if (entries.has(key)) throw new DOMException('The key is there', 'ConstraintError');
-          entries.set(key, copy);
-        });
-      },
-      delete: (key) => this.#ask((entries) => void entries.delete(key)),
-      get: (key) => this.#ask((entries) => structuredClone(entries.get(key))),
-      getAllKeys: ([from, to]) => this.#ask((entries) => [...entries.keys()].filter((key) => key >= from && key <= to).sort()),
-    };
-  }
-
-  commit() {
-    this.#isCommitted = true;
-  }
-
-  abort() {
-    this.#isAborted = true;
-  }
-}
-
 /** Replaces what this process has of a browser, for good. */
 export function install() {
   const isTab = () => current.getStore() !== undefined;
@@ -402,9 +339,17 @@ export function install() {
   const realRandom = Math.random;
   Math.random = () => (isTab() ? browserNow().random() : realRandom());
   globalThis.BroadcastChannel = FakeChannel;
-  globalThis.indexedDB = fakeIndexedDb;
+  const realElapsed = performance.now.bind(performance);
+  performance.now = () => (isTab() ? browserNow().now : realElapsed());
+  Object.defineProperty(globalThis, 'document', { get: () => (current.getStore()?.isWorker === false ? {} : undefined) });
+  globalThis.addEventListener = (type, listener) => current.getStore().listeners[type]?.add(listener);
+  globalThis.removeEventListener = (type, listener) => current.getStore().listeners[type]?.delete(listener);
+  globalThis.indexedDB = fakeIndexedDb(() => current.getStore());
   globalThis.IDBKeyRange = { bound: (from, to) => [from, to] };
-  Object.defineProperty(globalThis, 'navigator', { value: { locks: fakeLocks }, configurable: true });
+  Object.defineProperty(globalThis, 'navigator', {
+    get: () => (current.getStore()?.browser.hasLocks ? { locks: fakeLocks } : {}),
+    configurable: true,
+  });
 }
 
 export const browserOf = (seed) => new Browser(seed);

@@ -9,6 +9,7 @@ import { Status } from '../engine.js';
 import { AbortError, type DynamoDBServiceException, type ErrorMetadata, serviceException } from '../errors.js';
 import { hostMicrotask } from '../host-timers.js';
 import type { Session } from '../session.js';
+import { Rerouted } from '../tabs/rerouted.js';
 import { type Deferred, DynamoRequest, deferred } from './request.js';
 
 /** An operation as a caller knows it. */
@@ -174,7 +175,10 @@ export class Caller {
     const { session } = this;
     const { isWrite } = session;
     return (cause: unknown): void => {
-      if (isWrite) made.reject(session.notStored(cause));
+      if (cause instanceof Rerouted) {
+        cause.resend();
+        this.pending<Output>(operation, sent).then(made.resolve, made.reject);
+      } else if (isWrite) made.reject(session.notStored(cause));
       else if (sent === undefined) made.reject(session.unavailable(cause));
       else this.retry<Output>(operation, sent).then(made.resolve, made.reject);
     };

@@ -177,11 +177,13 @@ export class Followers {
 
   #hold(query: Query, stored: Promise<void> | undefined, tell: () => void): void {
     const { queue } = query;
+    const isLast = query.id === undefined;
     // Changes are given up when another tab takes over, which then sends the whole result.
     const isStored = stored?.catch(() => this.#session.whenRecovered());
     const delivered: Promise<void> = Promise.all([queue.delivered, isStored]).then(([, outcome]) => {
       if (queue.delivered === delivered) queue.delivered = undefined;
-      if (query.queue === queue && outcome !== false) this.#tell(query, tell);
+      // A query that the engine has ended gets no further result, so its error is delivered in any case.
+      if (query.queue === queue && (outcome !== false || isLast)) this.#tell(query, tell);
     });
     queue.delivered = delivered;
   }

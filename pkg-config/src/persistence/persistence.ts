@@ -5,7 +5,7 @@
 
 import { isTrap } from '../errors.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../host-timers.js';
-import { onPageLeft } from '../page-leaving.js';
+import { beforePageLeft, onPageLeft } from '../page-leaving.js';
 import type { ResponseKind, StorageState } from '../session.js';
 import { StorageError, type StorageErrorReason } from '../storage/storage-error.js';
 import type { StorageAdapter } from '../storage-adapter.js';
@@ -138,7 +138,11 @@ export class Persistence<Engine extends StoredEngine> {
     this.#seen = engine.revision();
     this.#stored = this.#seen;
     this.#tell = tell;
-    this.#ignorePage = onPageLeft(() => this.#leave());
+    const listeners = [onPageLeft(() => this.#leave())];
+    if (!this.#isStrict) listeners.push(beforePageLeft(() => this.#wake()));
+    this.#ignorePage = () => {
+      for (const remove of listeners) remove();
+    };
   }
 
   /** Stores a database that comes from elsewhere, whole. */

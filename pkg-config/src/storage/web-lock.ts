@@ -33,13 +33,19 @@ export function holdLock(locks: LockManagerLike, name: string, options: LockOpti
     const lost = new Promise<void>((resolveIt) => {
       lose = resolveIt;
     });
-    let isHeld = false;
+    let isGranted = false;
     locks
       .request(name, options, () => {
-        isHeld = true;
+        isGranted = true;
         resolve({ release, lost });
         return held;
       })
-      .catch((cause: unknown) => (isHeld ? lose() : reject(cause)));
+      .catch((cause: unknown) => (isGranted ? lose() : reject(cause)));
   });
+}
+
+/** Whether any page or worker of this origin holds a lock. */
+export async function isHeld(locks: LockManagerLike, name: string): Promise<boolean> {
+  const { held = [] } = await locks.query();
+  return held.some((lock) => lock.name === name);
 }

@@ -3,6 +3,7 @@
 import { Tag } from '../codec/layout.js';
 import { MemoryWindow } from '../codec/memory.js';
 import { FlatWriter } from '../codec/writer.js';
+import { Register } from '../engine.js';
 
 const REGISTER_WORDS = 8;
 /** Where the area for requests begins. */
@@ -13,6 +14,16 @@ const FIRST_BYTES = 64 * 1024;
 export class Areas {
   buffer = new ArrayBuffer(FIRST_BYTES);
   #requestBytes = FIRST_BYTES / 2;
+  #recordedOffset = 0;
+
+  /** Each owner counts stream records on its own. Subscriptions read when the count changes, so it must change with the owner. */
+  noteMove(): void {
+    this.#recordedOffset = (this.#recordedOffset + 2 ** 24) >>> 0;
+  }
+
+  setTicket(ticket: number): void {
+    new Uint32Array(this.buffer, 0, REGISTER_WORDS)[Register.Ticket] = ticket;
+  }
 
   /** Makes room for a request of so many bytes, and returns where it begins. */
   request(bytes: number): number {
@@ -37,6 +48,7 @@ export class Areas {
     new Uint8Array(this.buffer).set(answer, address);
     const words = new Uint32Array(this.buffer, 0, REGISTER_WORDS);
     words.set(registers);
+    words[Register.Recorded]! += this.#recordedOffset;
     words[1] = address;
     words[2] = answer.length;
   }
@@ -46,6 +58,7 @@ export class Areas {
     const words = new Uint32Array(this.buffer, 0, REGISTER_WORDS);
     const [, address = 0, length = 0] = words;
     words.set(registers);
+    words[Register.Recorded]! += this.#recordedOffset;
     words[1] = address;
     words[2] = length;
   }

@@ -2,6 +2,7 @@
 import { clearHostTimeout, hostTimeout } from '../host-timers.js';
 import { isPort, isStub, onWorkerError, type Port } from './line.js';
 import { type GuestMessage, PROTOCOL, type SharedOptions } from './messages.js';
+import { PresenceWatch } from './presence.js';
 import { RemoteDatabase } from './remote.js';
 import { SharedDatabase } from './shared-database.js';
 
@@ -15,6 +16,8 @@ export interface ConnectOptions {
 const LONGEST_MS = 2 ** 31 - 1;
 
 export class Connection extends SharedDatabase {
+  #watch: PresenceWatch | undefined;
+
   /** @throws TypeError if that is no port; Error if the other side fails before it serves, takes too long, is gone, or has another release */
   static async open(port: Port, { timeoutMs = Number.POSITIVE_INFINITY }: ConnectOptions = {}): Promise<Connection> {
     if (isStub(port)) {
@@ -32,18 +35,29 @@ export class Connection extends SharedDatabase {
         reject(new Error(`The worker failed before it served a database: ${cause.message}`, { cause }));
       });
       const { remote } = connection;
-      remote.onWelcome = ({ options, protocol }) => {
+      const terminated = 'The worker that served the database has ended';
+      const introduce = (): void => remote.say(RemoteDatabase.introduction(remote.id) as GuestMessage);
+      const watch = new PresenceWatch(introduce, () => remote.refuse(terminated));
+      connection.#watch = watch;
+      // The caller may terminate the worker as soon as it is connected.
+      remote.onPresence = (lock) => void watch.follow(lock, 'terminate' in port).then(resolve);
+      remote.onWelcome = ({ options, protocol, hasPresence }) => {
+        clearHostTimeout(timer);
         Object.assign(connection.options as Record<string, unknown>, options);
-        if (protocol === PROTOCOL) resolve();
-        else reject(new Error('The database is served by another release of Snowglobe'));
+        if (protocol !== PROTOCOL) reject(new Error('The database is served by another release of Snowglobe'));
+        else if (!hasPresence) resolve();
       };
       const gone = 'The database was closed where it is served';
-      remote.onLeave = () => remote.refuse(gone);
+      remote.onLeave = () => {
+        watch.stop();
+        remote.refuse(gone);
+        resolve();
+      };
       remote.listen(port, () => {
         reject(new Error(gone));
         remote.refuse(gone);
       });
-      remote.say(RemoteDatabase.introduction(remote.id) as GuestMessage);
+      introduce();
       if (timeoutMs > LONGEST_MS) return;
       timer = hostTimeout(() => {
         remote.giveUp();
@@ -54,6 +68,9 @@ export class Connection extends SharedDatabase {
     });
     try {
       await welcomed;
+    } catch (error) {
+      connection.#watch?.end();
+      throw error;
     } finally {
       clearHostTimeout(timer);
       ignoreErrors();
@@ -67,6 +84,7 @@ export class Connection extends SharedDatabase {
   }
 
   protected async close(): Promise<void> {
+    this.#watch?.end();
     this.remote.end();
   }
 }

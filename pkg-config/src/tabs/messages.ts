@@ -76,7 +76,13 @@ export type OwnerMessage =
       readonly protocol: number;
       readonly options: SharedOptions;
       readonly news: News;
+      /** Changes when the owner has dropped the guest and serves it again: messages in between were not heard. */
+      readonly link?: number;
+      /** Whether `presence` follows. Release 0.1.0 sends none of these. */
+      readonly hasPresence?: boolean;
     }
+  /** The Web Lock that a worker holds while it serves; undefined if it could not get one. */
+  | { readonly kind: 'presence'; readonly owner: number; readonly lock: string | undefined }
   /** `status` and `response` are as the engine leaves them in its registers. */
   | {
       readonly kind: 'answer';

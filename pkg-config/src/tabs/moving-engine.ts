@@ -6,9 +6,10 @@ import type { ClusterView } from '../cluster/watch.js';
 import type { EncryptedStorage } from '../encryption.js';
 import { type Engine, type EngineModule, Register, Status } from '../engine.js';
 import type { StoredEngine } from '../persistence/format.js';
+import type { Ownership } from '../storage/indexeddb-fence.js';
 import { Areas, errorTree } from './areas.js';
-import type { Call, News } from './messages.js';
-import type { Answer, RemoteDatabase } from './remote.js';
+import type { News } from './messages.js';
+import type { Answer, NumberedCall, RemoteDatabase } from './remote.js';
 
 /** An engine in this tab, with what reaches its memory. */
 export interface LocalEngine {
@@ -18,17 +19,30 @@ export interface LocalEngine {
   readonly encryption?: EncryptedStorage;
 }
 
+/** A call that the engine of this tab has run. It is kept until its response is sent, in case that engine turns out to be a former owner's. */
+export interface LocalCall extends NumberedCall {
+  /** How many storage writes were started before it. None of them has its changes. */
+  readonly writesBefore: number;
+  /** Set if it is another tab's, which sends it to the next owner itself. */
+  isForeign?: true;
+}
+
+interface OwnedEngine extends LocalEngine {
+  readonly ownership: Ownership;
+}
+
 /** Longest request: as the engine has it. */
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
-/** Tickets of calls to another tab. The engine's own ones begin at 0. */
-const REMOTE_TICKETS = 2 ** 31;
+/** Tickets of calls, wherever they run. */
+const TICKETS = 2 ** 31;
 
-const ticketOf = (number: number): number => REMOTE_TICKETS + (number % REMOTE_TICKETS);
+const ticketOf = (number: number): number => TICKETS + (number % TICKETS);
 
 /** What a request has come to that was not answered at once. */
 interface Completion {
   readonly registers: ArrayLike<number>;
   readonly response: Uint8Array;
+  readonly call?: LocalCall;
 }
 
 /** Methods that change the cluster. Their callers need no answer. */
@@ -87,16 +101,16 @@ export interface MovingEngine extends Pick<Engine, Tabled> {}
 export class MovingEngine implements Engine {
   readonly #areas = new Areas();
   readonly #remote: RemoteDatabase;
-  #here: (LocalEngine & { readonly registers: number; readonly numbers: ReadonlyMap<string, number> }) | undefined;
+  #here: (OwnedEngine & { readonly registers: number; readonly numbers: ReadonlyMap<string, number> }) | undefined;
   #completions: Completion[] = [];
   /** News of queries that are followed. */
   #changes: Completion[] = [];
   /** The queries that the engine here follows, with the numbers that they have with any owner. */
   readonly #followed = new Map<number, number>();
-  /** Requests that the engine here has not answered. */
-  readonly #pending = new Set<number>();
-  /** Those of them that were sent to an earlier owner, with the tickets that they had then. */
-  readonly #moved = new Map<number, number>();
+  /** Calls that the engine here has not answered, by its own tickets. */
+  readonly #pending = new Map<number, LocalCall>();
+  /** The call that the last response is for, if the engine here has run it. */
+  lastCall: LocalCall | undefined;
   #views: ClusterView[] = [];
   #viewCount = 0;
   #isObserved = false;
@@ -123,9 +137,10 @@ export class MovingEngine implements Engine {
   }
 
   /** Takes the database in. Calls that an earlier owner has not answered are carried out, unless it has done so. */
-  moveHere(local: LocalEngine, calls: readonly Call[], now: number): void {
+  moveHere(local: OwnedEngine, calls: readonly NumberedCall[], now: number): void {
     const numbers = new Map(local.module.operations().map((name, number) => [name, number]));
     this.#here = { ...local, registers: local.engine.registers(), numbers };
+    this.#areas.noteMove();
     if (this.#isObserved) local.engine.observe(true);
     this.#followHere();
     for (const call of calls) this.#repeat(call, now);
@@ -190,7 +205,7 @@ export class MovingEngine implements Engine {
   }
 
   closeLive(id: number): void {
-    const number = id - REMOTE_TICKETS;
+    const number = id - TICKETS;
     this.#remote.unfollow(number);
     for (const [own, of] of this.#followed) {
       if (of !== number) continue;
@@ -201,50 +216,46 @@ export class MovingEngine implements Engine {
 
   /** Tells a new owner what this tab wants to know. */
   introduce(): void {
+    this.#areas.noteMove();
     if (this.#isObserved) this.observe(true);
   }
 
-  #repeat(call: Call, now: number): void {
-    const { engine } = this.#here!;
-    const ticket = ticketOf(call.number);
-    const known = engine.keptAnswer(call.from, call.number);
-    if (known === undefined && !this.#write(call.request)) {
-      this.#push(ticket);
+  #repeat(sent: NumberedCall, now: number): void {
+    const { engine, numbers, ownership } = this.#here!;
+    const { number, operation, request } = sent;
+    const call: LocalCall = { number, operation, request, writesBefore: ownership.writes };
+    if (engine.keptAnswer(this.#remote.id, number) === undefined && this.#write(request)) {
+      if (operation === undefined) engine.exchange(request.length, now, now);
+      else engine.call(numbers.get(operation) ?? Number.MAX_SAFE_INTEGER, request.length, now);
+    }
+    if (this.#word(Register.Status) === Status.Pending) {
+      this.#pending.set(this.#word(Register.Ticket), call);
       return;
     }
-    const status =
-      known ??
-      (call.operation === undefined
-        ? engine.exchange(call.request.length, now, now)
-        : engine.call(this.#here!.numbers.get(call.operation) ?? Number.MAX_SAFE_INTEGER, call.request.length, now));
-    if (status !== Status.Pending) {
-      this.#push(ticket);
-      return;
-    }
-    const own = this.#word(Register.Ticket);
-    this.#pending.add(own);
-    this.#moved.set(own, ticket);
-  }
-
-  /** Keeps what the engine here has just answered, for whoever waits for `ticket`. */
-  #push(ticket: number): void {
     const registers = this.#registers().slice();
-    registers[Register.Ticket] = ticket;
-    this.#completions.push({ registers, response: this.#response().slice() });
+    registers[Register.Ticket] = ticketOf(number);
+    this.#completions.push({ registers, response: this.#response().slice(), call });
   }
 
-  /** Gives the database away: another tab has it. What was not answered may have happened. */
-  moveAway(): void {
+  /**
+   * Gives the database away. Returns a function that settles the pending calls, to be called when the storage is closed: those without
+   * an effect are sent to the next owner, and the others fail.
+   */
+  moveAway(): () => void {
+    const { ownership } = this.#here!;
+    const calls = [...this.#pending.values()];
     this.#here = undefined;
-    const message = 'Another tab has taken over the database before this call was answered. It may have been carried out';
-    for (const own of this.#pending) {
-      const ticket = this.#moved.get(own) ?? own;
-      const registers = [Status.Failed, 0, 0, ticket, 0, 0, 0, 0];
-      this.#completions.push({ registers, response: errorTree('InternalServerError', 500, message) });
-    }
+    this.lastCall = undefined;
     this.#pending.clear();
-    this.#moved.clear();
     this.#followed.clear();
+    return () => {
+      const message = 'Another tab has taken over the database before this call was answered. It may have been carried out';
+      const response = errorTree('InternalServerError', 500, message);
+      for (const call of calls) {
+        if (!call.isForeign && ownership.storedNothingAfter(call.writesBefore)) this.#remote.resend(call);
+        else this.complete({ number: call.number, status: Status.Failed, response });
+      }
+    };
   }
 
   /** Takes in an answer of the owner. */
@@ -267,21 +278,44 @@ export class MovingEngine implements Engine {
     const name = operationNames[operation];
     const here = this.#here;
     if (here === undefined) return this.#send(name, length);
-    if (this.#write(this.#areas.written(length))) {
-      here.engine.call(here.numbers.get(name!) ?? Number.MAX_SAFE_INTEGER, length, now);
-    }
-    return this.#take();
+    const call = this.#localCall(name, length);
+    if (this.#write(call.request)) here.engine.call(here.numbers.get(name!) ?? Number.MAX_SAFE_INTEGER, length, now);
+    return this.#takeResponse(call);
   }
 
   exchange(length: number, now: number, callersNow: number): number {
     const here = this.#here;
     if (here === undefined) return this.#send(undefined, length);
-    if (this.#write(this.#areas.written(length))) here.engine.exchange(length, now, callersNow);
-    return this.#take();
+    const call = this.#localCall(undefined, length);
+    if (this.#write(call.request)) here.engine.exchange(length, now, callersNow);
+    return this.#takeResponse(call);
+  }
+
+  #localCall(operation: string | undefined, length: number): LocalCall {
+    const request = this.#areas.written(length).slice();
+    return { number: this.#remote.nextNumber(), operation, request, writesBefore: this.#here!.ownership.writes };
+  }
+
+  #takeResponse(call: LocalCall): number {
+    this.lastCall = call;
+    const status = this.#take();
+    if (status !== Status.Pending) return status;
+    this.#pending.set(this.#word(Register.Ticket), call);
+    this.#areas.setTicket(ticketOf(call.number));
+    return status;
   }
 
   #send(operation: string | undefined, length: number): number {
-    const number = this.#remote.call(operation, this.#areas.written(length).slice());
+    return this.#loadPending(this.#remote.call(operation, this.#areas.written(length).slice()));
+  }
+
+  /** Sends a call that has had no effect here to the next owner. */
+  resend(call: LocalCall): void {
+    this.#remote.resend(call);
+    this.#loadPending(call.number);
+  }
+
+  #loadPending(number: number): number {
     const { recorded, noted } = this.#remote.news;
     this.#areas.load([Status.Pending, 0, 0, ticketOf(number), 0, recorded, noted, 0], new Uint8Array(0));
     return Status.Pending;
@@ -311,9 +345,7 @@ export class MovingEngine implements Engine {
   #take(): number {
     const registers = this.#registers();
     this.#areas.load(registers, this.#response());
-    const status = registers[Register.Status]!;
-    if (status === Status.Pending) this.#pending.add(registers[Register.Ticket]!);
-    return status;
+    return registers[Register.Status]!;
   }
 
   step(now: number): number {
@@ -332,16 +364,15 @@ export class MovingEngine implements Engine {
     const completion = this.#completions.shift();
     if (completion !== undefined) {
       this.#areas.load(completion.registers, completion.response);
+      this.lastCall = completion.call;
       return 1;
     }
     if (this.#here === undefined || this.#here.engine.nextCompletion() === 0) return 0;
     const own = this.#word(Register.Ticket);
+    this.lastCall = this.#pending.get(own);
     this.#pending.delete(own);
-    const ticket = this.#moved.get(own);
-    this.#moved.delete(own);
-    const registers = this.#registers().slice();
-    registers[Register.Ticket] = ticket ?? own;
-    this.#areas.load(registers, this.#response());
+    this.#take();
+    if (this.lastCall !== undefined) this.#areas.setTicket(ticketOf(this.lastCall.number));
     return 1;
   }
 
@@ -381,11 +412,13 @@ export class MovingEngine implements Engine {
   }
 
   keepAnswer(sender: number, number: number, answered: number): void {
+    if (this.lastCall !== undefined) this.lastCall.isForeign = true;
     this.#here?.engine.keepAnswer(sender, number, answered);
   }
 
   keptAnswer(sender: number, number: number): number | undefined {
     const status = this.#here?.engine.keptAnswer(sender, number);
+    this.lastCall = undefined;
     if (status !== undefined) this.#take();
     return status;
   }

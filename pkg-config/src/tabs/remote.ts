@@ -19,6 +19,9 @@ import {
   type SharedOptions,
 } from './messages.js';
 
+/** A call of this tab. */
+export type NumberedCall = Pick<Call, 'number' | 'operation' | 'request'>;
+
 /** What a call came to. */
 export interface Answer {
   readonly number: number;
@@ -30,6 +33,7 @@ export interface Answer {
 export interface Welcome {
   readonly options: SharedOptions;
   readonly protocol: number;
+  readonly hasPresence: boolean | undefined;
 }
 
 interface Asked {
@@ -47,14 +51,18 @@ const NOTES_MAX = 1_024;
 /** Sends calls to whoever owns the database. */
 export class RemoteDatabase {
   readonly id = drawId();
-  readonly #calls = new Map<number, Call>();
+  #calls = new Map<number, NumberedCall>();
+  #isUnsorted = false;
   readonly #questions = new Map<number, Asked>();
   readonly #followed = new Map<number, Extract<GuestMessage, { kind: 'follow' }>>();
   #line: Line<GuestMessage & Addressed, OwnerMessage> | undefined;
   #owner: number | undefined;
+  #link: number | undefined;
   /** The last owner that was heard of. */
   #latest = 0;
   #number = 0;
+  /** True while this tab is the owner itself, and until its own calls are back here. */
+  #isPaused = false;
   /** Why nobody answers. */
   #refusal: string | undefined;
   /** What the owner has told of the database. */
@@ -69,6 +77,8 @@ export class RemoteDatabase {
   onWelcome: (welcome: Welcome) => void = () => {};
   /** Called when the owner gives the database up. */
   onLeave: () => void = () => {};
+  /** Called with the name of the lock that a worker holds while it serves. */
+  onPresence: (lock: string | undefined) => void = () => {};
   /** Called whenever the owner is heard. */
   onHeard: () => void = () => {};
 
@@ -99,30 +109,44 @@ export class RemoteDatabase {
 
   /** Sends a call; returns its number. */
   call(operation: string | undefined, request: Uint8Array): number {
-    const number = ++this.#number;
-    const call: Call = {
-      kind: 'call',
-      from: this.id,
-      number,
-      answered: this.#answered(),
-      operation,
-      request,
-      isAgain: false,
-    };
-    this.#calls.set(number, call);
-    if (this.#refusal !== undefined) this.#refuse(this.#refusal);
-    else if (this.#owner !== undefined) this.#send(call);
+    const number = this.nextNumber();
+    this.#add({ number, operation, request }, false);
     return number;
   }
 
-  #send(call: Call): void {
-    this.#line?.saySoon({ ...call, to: this.#owner });
+  /** Numbers a call, also one that this tab runs itself. */
+  nextNumber(): number {
+    return ++this.#number;
+  }
+
+  /** Sends a call that this tab has run as the owner, without effect. It goes before all calls that were made after it. */
+  resend(call: NumberedCall): void {
+    this.#isUnsorted = true;
+    this.#add(call, true);
+  }
+
+  #add(call: NumberedCall, isAgain: boolean): void {
+    this.#calls.set(call.number, call);
+    if (this.#refusal !== undefined) this.#refuse(this.#refusal);
+    else if (this.#owner !== undefined) this.#send(call, isAgain);
+  }
+
+  /** The calls without a response, in the order in which they were made. */
+  #waiting(): ReadonlyMap<number, NumberedCall> {
+    if (this.#isUnsorted) this.#calls = new Map([...this.#calls].sort(([a], [b]) => a - b));
+    this.#isUnsorted = false;
+    return this.#calls;
+  }
+
+  #send({ number, operation, request }: NumberedCall, isAgain: boolean): void {
+    const answered = this.#answered();
+    this.#line?.saySoon({ kind: 'call', from: this.id, number, answered, operation, request, isAgain, to: this.#owner });
   }
 
   /** Up to which call all are answered. */
   #answered(): number {
-    const [first] = this.#calls.keys();
-    return (first ?? this.#number) - 1;
+    const [first] = this.#waiting().keys();
+    return first! - 1;
   }
 
   /** Follows a query; returns its number. */
@@ -185,6 +209,9 @@ export class RemoteDatabase {
       case 'news':
         this.#learn(message.news);
         break;
+      case 'presence':
+        this.onPresence(message.lock);
+        break;
       case 'leave':
         this.#owner = undefined;
         this.onLeave();
@@ -192,15 +219,16 @@ export class RemoteDatabase {
     }
   }
 
-  #welcome({ owner, options, protocol, news }: Extract<OwnerMessage, { kind: 'welcome' }>): void {
-    if (owner === this.#owner || owner < this.#latest) return;
+  #welcome({ owner, link, options, protocol, news, hasPresence }: Extract<OwnerMessage, { kind: 'welcome' }>): void {
+    if (this.#isPaused || (owner === this.#owner && link === this.#link) || owner < this.#latest) return;
+    this.#link = link;
     this.#refusal = undefined;
     this.#latest = owner;
     const isFirst = this.#owner === undefined && this.news === NO_NEWS;
     this.#owner = owner;
     this.#learn(news);
-    this.onWelcome({ options, protocol });
-    for (const call of this.#calls.values()) this.#send(isFirst ? call : { ...call, isAgain: true });
+    this.onWelcome({ options, protocol, hasPresence });
+    for (const call of this.#waiting().values()) this.#send(call, !isFirst);
     for (const followed of this.#followed.values()) this.say(followed);
     for (const [number, asked] of this.#questions) this.#ask(number, asked);
   }
@@ -229,8 +257,8 @@ export class RemoteDatabase {
   }
 
   /** Hands over everything that waits, because this tab has become the owner. It gets a name for that. */
-  takeOver(): { readonly owner: number; readonly calls: Call[]; readonly questions: Asked[] } {
-    const calls = [...this.#calls.values()];
+  takeOver(): { readonly owner: number; readonly calls: NumberedCall[]; readonly questions: Asked[] } {
+    const calls = [...this.#waiting().values()];
     const questions = [...this.#questions.values()];
     this.#calls.clear();
     this.#questions.clear();
@@ -264,6 +292,16 @@ export class RemoteDatabase {
   /** Sends nothing to the owner any more: it is gone. */
   forget(): void {
     this.#owner = undefined;
+  }
+
+  /** Accepts no owner until {@link resume}. */
+  pause(): void {
+    this.forget();
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
   }
 
   /** Tells the owner that it is not needed for now. */

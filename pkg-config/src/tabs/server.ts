@@ -13,12 +13,15 @@ import { Line, type Port } from './line.js';
 import {
   type Addressed,
   type Call,
+  drawId,
   type GuestMessage,
   type News,
   type OwnerMessage,
   PROTOCOL,
   type SharedOptions,
 } from './messages.js';
+import { Presence } from './presence.js';
+import { Rerouted } from './rerouted.js';
 
 /** The database that is served. */
 export interface Served {
@@ -40,8 +43,11 @@ const DESCRIBE_MS = 100;
 export class DatabaseServer {
   readonly #database: Served;
   readonly #owner: number;
+  readonly #link = drawId();
   readonly #line: Line<OwnerMessage, GuestMessage & Addressed>;
   readonly #ended: () => void;
+  /** Set if a worker serves through a port. Tabs learn of their owner's end by the database's lock. */
+  readonly #presence: Presence | undefined;
   /** What the guest knows. */
   #told = { recorded: Number.NaN, noted: 0, catalog: Number.NaN };
   #description: ReturnType<typeof hostTimeout> | undefined;
@@ -57,6 +63,7 @@ export class DatabaseServer {
     this.#database = database;
     this.#owner = owner;
     this.#ended = ended;
+    this.#presence = database.isStored ? undefined : Presence.ofWorker(owner);
     this.#line = new Line<OwnerMessage, GuestMessage & Addressed>(
       port,
       (message) => this.#hear(message),
@@ -70,7 +77,11 @@ export class DatabaseServer {
     if (!session.isOpen) return;
     const { chronicle, cluster, feeds, ...counts } = this.#news(true)!;
     const news = { ...counts, feeds: feeds!, chronicle: chronicle!, cluster: cluster! };
-    this.#line.say({ kind: 'welcome', owner: this.#owner, protocol: PROTOCOL, options, news });
+    const owner = this.#owner;
+    const presence = this.#presence;
+    const link = this.#link;
+    this.#line.say({ kind: 'welcome', owner, link, protocol: PROTOCOL, options, news, ...(presence && { hasPresence: true }) });
+    void presence?.hold().then((lock) => this.#line.say({ kind: 'presence', owner, lock }));
     this.#untouch ??= session.onTouched(() => this.#touch());
     this.#unhear ??= events.listen(({ state, reason, error }) => {
       const cause = error && { message: error.message };
@@ -86,6 +97,7 @@ export class DatabaseServer {
 
   end(): void {
     this.#line.end();
+    this.#presence?.release();
     clearHostTimeout(this.#description);
     for (const unfollow of this.#followed.values()) unfollow();
     this.#followed.clear();
@@ -119,7 +131,9 @@ export class DatabaseServer {
         this.#followed.delete(message.number);
         break;
       case 'bye':
-        this.end();
+        // A tab may be back already, and then has to introduce itself again.
+        if (this.#database.isStored) this.leave();
+        else this.end();
         break;
     }
   }
@@ -226,6 +240,12 @@ export class DatabaseServer {
     try {
       await session.whenStored(status === Status.Failed);
     } catch (error) {
+      if (error instanceof Rerouted) {
+        // Another tab sends its call to the new owner itself.
+        if (this.#database.isStored) return;
+        error.resend();
+        return this.#wait(call, mayRetry);
+      }
       if (isWrite || !mayRetry) throw error;
       return this.#answer(call, false);
     }

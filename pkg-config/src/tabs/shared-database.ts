@@ -12,7 +12,7 @@ import type { Served } from './server.js';
 export abstract class SharedDatabase {
   protected readonly remote = new RemoteDatabase();
   readonly engine = new MovingEngine(this.remote);
-  readonly keeper = new MovingKeeper(this.remote, () => this.close());
+  readonly keeper = new MovingKeeper(this.remote, this.engine, () => this.close());
   readonly events = new StorageEvents();
   /** What others are served by; undefined while the database is being opened. */
   protected served: Served | undefined;

@@ -1,13 +1,15 @@
 // A database in the tabs of a site. Whoever holds its Web Lock owns it: has it open, and answers the others. When the owner is closed or
-// crashes, the next one in the queue gets the lock. An owner that says nothing for some seconds is frozen, and loses the lock.
+// crashes, the next one in the queue gets the lock. An owner that says nothing for some seconds is frozen, and loses the lock. A page that
+// enters the back/forward cache leaves, and joins again when it is restored.
 
 import type { EncryptedStorage, OwnKey } from '../encryption.js';
 import { clearHostTimeout, hostTimeout } from '../host-timers.js';
-import { onPageLeft } from '../page-leaving.js';
+import { isPage, onPageLeft, onPageRestored } from '../page-leaving.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
-import type { DatabaseLock } from '../storage/indexeddb.js';
+import { IndexedDbStorage, storeName } from '../storage/indexeddb.js';
+import type { Ownership } from '../storage/indexeddb-fence.js';
 import { StorageError } from '../storage/storage-error.js';
-import { type HeldLock, holdLock, hostLocks } from '../storage/web-lock.js';
+import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
 import type { Keeper, Keys } from '../storing.js';
 import { Line, type Port } from './line.js';
 import { type GuestMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from './messages.js';
@@ -24,15 +26,14 @@ export interface LocalDatabase extends LocalEngine {
   readonly encryption?: EncryptedStorage;
 }
 
-/** A database that was stored for the first time. */
-export interface StoredHere {
-  readonly local: LocalDatabase;
-  /** Resolves if another tab takes the storage's lock away. */
-  readonly lost: Promise<void> | undefined;
+/** A database that has been opened in IndexedDB. */
+export interface OwnedDatabase extends LocalDatabase {
+  readonly ownership: Ownership;
+  readonly lock: HeldLock | undefined;
 }
 
 /** Opens the stored database here. */
-export type OpenHere = (lock: DatabaseLock | undefined, tell: (event: StorageEvent) => void) => Promise<LocalDatabase>;
+export type OpenHere = (lock: HeldLock | undefined, tell: (event: StorageEvent) => void) => Promise<OwnedDatabase>;
 
 /** An owner that is needed is looked after once a second. */
 const LOOK_MS = 1_000;
@@ -51,9 +52,18 @@ type Call =
 /** What could not be opened is tried again after this time. */
 const REOPEN_MS = 5_000;
 
-const abandoned = new StorageError('taken', 'Another tab has taken over the database');
+/** One period in which this tab is the owner. */
+interface Tenure {
+  lock: HeldLock | undefined;
+  /** Undefined while the database is being opened. */
+  local?: OwnedDatabase;
+  /** True once another tab has taken over, or may have. */
+  isOver: boolean;
+}
 
 export class Tab extends SharedDatabase {
+  readonly #database: string;
+  /** The name of its lock and of its channel. */
   readonly #name: string;
   readonly #openHere: OpenHere;
   readonly #keys: Keys;
@@ -69,47 +79,50 @@ export class Tab extends SharedDatabase {
   readonly #guests = new Map<number, DatabaseServer>();
   /** The name of this tab as the owner. */
   #owner = 0;
-  /** True from the moment at which this tab has the lock. */
-  #isOwner = false;
+  /** Set from the moment at which this tab has the lock, until it has closed the storage again. */
+  #tenure: Tenure | undefined;
   #isClosed = false;
-  #ignorePage: () => void = () => {};
+  /** True while the page is in the back/forward cache, or about to enter it. */
+  #isHidden = false;
+  /** Changes when this tab leaves or rejoins. A lock that was requested before may have been dropped by the browser. */
+  #visit = 0;
+  #ignoreLeaving: () => void = () => {};
+  readonly #ignoreRestoring = onPageRestored(() => this.#rejoin());
+  /** Whether an owner was heard since this tab last asked who it is. */
+  #hasHeardOwner = false;
   #look: ReturnType<typeof hostTimeout> | undefined;
   #silentLooks = 0;
   /** Settles when the database can be used here for the first time. */
   #opening: { resolve(): void; reject(error: unknown): void } | undefined;
 
-  private constructor(name: string, options: SharedOptions, openHere: OpenHere, keys: Keys) {
+  private constructor(database: string, options: SharedOptions, openHere: OpenHere, keys: Keys) {
     super(options);
     this.#keys = keys;
-    this.#name = name;
+    this.#database = database;
+    this.#name = storeName(database);
     this.#openHere = openHere;
-    this.#everybody = new Line<Call, Call>(this.#channel(name), (message) => this.#hear(message));
-    this.remote.listen(this.#channel(`${name}:${this.remote.id}`));
+    this.#everybody = new Line<Call, Call>(this.#channel(this.#name), (message) => this.#hear(message));
+    this.remote.listen(this.#channel(`${this.#name}:${this.remote.id}`));
     this.remote.onHeard = () => {
       this.#silentLooks = 0;
+      this.#hasHeardOwner = true;
     };
     this.remote.onWelcome = (welcome) => this.#join(welcome);
-    if (this.#locks === undefined) {
-      this.remote.onLeave = () => this.#ownSoon();
-      this.#ignorePage = onPageLeft(() => {
-        this.#leaveGuests();
-        this.remote.leave();
-      });
-    }
+    if (this.#locks === undefined) this.remote.onLeave = () => this.#ownSoon();
+    this.#watchLeaving();
   }
 
   /**
-   * Opens the database here, or joins the tab that has it open. `name` is that of its lock.
+   * Opens the database here, or joins the tab that has it open.
    *
    * @throws StorageError if it cannot be read, or is open in a tab that cannot share it; TypeError if that one has opened it with other options
    */
-  static async open(name: string, options: SharedOptions, openHere: OpenHere, keys: Keys): Promise<Tab> {
-    const tab = new Tab(name, options, openHere, keys);
+  static async open(database: string, options: SharedOptions, openHere: OpenHere, keys: Keys): Promise<Tab> {
+    const tab = new Tab(database, options, openHere, keys);
     try {
-      await tab.#live();
       await new Promise<void>((resolve, reject) => {
         tab.#opening = { resolve, reject };
-        tab.#enter();
+        void tab.#enter();
       });
     } catch (error) {
       await tab.close();
@@ -120,19 +133,21 @@ export class Tab extends SharedDatabase {
 
   /** Puts a new database into the storage, which `store` locks for that. */
   static async around(
-    name: string,
+    database: string,
     options: SharedOptions,
-    store: (tell: (event: StorageEvent) => void) => Promise<StoredHere>,
+    store: (tell: (event: StorageEvent) => void) => Promise<OwnedDatabase>,
     openHere: OpenHere,
     keys: Keys,
   ): Promise<Tab> {
-    const tab = new Tab(name, options, openHere, keys);
+    const tab = new Tab(database, options, openHere, keys);
     // Others that open the database meanwhile are told to wait.
-    tab.#isOwner = true;
+    const tenure = tab.#beginTenure(undefined);
     try {
       await tab.#live();
-      const { local, lost } = await store((event) => tab.#tell(event));
-      tab.#own(local, lost);
+      const local = await store((event) => tab.#tell(tenure, event));
+      tenure.lock = local.lock;
+      void local.lock?.lost.then(() => tab.#resign(tenure));
+      tab.#own(tenure, local);
       return tab;
     } catch (error) {
       await tab.close();
@@ -144,6 +159,15 @@ export class Tab extends SharedDatabase {
   override serve(served: Omit<Served, 'options' | 'isStored'>): void {
     super.serve(served);
     if (this.#isOwner) this.#everybody.say({ kind: 'here' });
+  }
+
+  get #isOwner(): boolean {
+    return this.#tenure?.isOver === false && !this.#isHidden;
+  }
+
+  /** Whether this tab looks for an owner, or has one. */
+  get #isGuest(): boolean {
+    return this.#tenure === undefined && !this.#isHidden && !this.#isClosed;
   }
 
   /** Changes the key of the database. */
@@ -177,21 +201,24 @@ export class Tab extends SharedDatabase {
   }
 
   /** Queues for the lock, and asks who has it. */
-  #enter(): void {
+  async #enter(): Promise<void> {
+    this.#place.abort();
+    if (!this.#isGuest) return;
+    const place = new AbortController();
+    this.#place = place;
+    await this.#live().catch((error) => this.#opening?.reject(error));
+    if (place.signal.aborted) return;
     this.#everybody.say(this.#introduction());
     this.#lookAfter();
-    if (this.#locks !== undefined) {
-      this.#place = new AbortController();
-      this.#turn = this.#take(holdLock(this.#locks, this.#name, { signal: this.#place.signal }), false);
-      return;
-    }
-    this.#ownSoon();
+    if (this.#locks === undefined) this.#ownSoon();
+    else this.#turn = this.#take(holdLock(this.#locks, this.#name, { signal: place.signal }), place.signal);
   }
 
   /** Without locks, whoever hears of no owner is the next one. */
   #ownSoon(): void {
+    this.#hasHeardOwner = this.#hasHeardOwner && this.remote.hasOwner;
     hostTimeout(() => {
-      if (!this.#isOwner && !this.#isClosed && !this.remote.hasOwner) void this.#openAs(undefined);
+      if (this.#isGuest && !this.#hasHeardOwner) void this.#openAs(undefined);
     }, ANSWER_MS);
   }
 
@@ -204,63 +231,81 @@ export class Tab extends SharedDatabase {
   }
 
   /** Opens the database once the lock is there; false if it does not come. */
-  async #take(lock: Promise<HeldLock>, isStolen: boolean): Promise<boolean> {
+  async #take(request: Promise<HeldLock>, signal?: AbortSignal): Promise<boolean> {
+    const visit = this.#visit;
     try {
-      const held = await lock;
-      if (this.#isClosed) held.release();
-      else void this.#openAs({ ...held, isStolen });
+      const lock = await request;
+      if (this.#isGuest && visit === this.#visit) void this.#openAs(lock);
+      else lock.release();
       return true;
     } catch (error) {
-      if (!this.#place.signal.aborted) this.#opening?.reject(error);
+      if (!signal?.aborted) this.#opening?.reject(error);
       return false;
     }
   }
 
-  async #openAs(lock: (HeldLock & { isStolen: boolean }) | undefined): Promise<void> {
-    this.#isOwner = true;
-    let isLost = false;
-    void lock?.lost.then(() => {
-      isLost = true;
-    });
-    this.remote.forget();
+  #beginTenure(lock: HeldLock | undefined): Tenure {
+    const tenure: Tenure = { lock, isOver: false };
+    this.#tenure = tenure;
+    this.remote.pause();
+    void lock?.lost.then(() => this.#resign(tenure));
+    return tenure;
+  }
+
+  #endTenure(): void {
+    this.#tenure?.lock?.release();
+    this.#tenure = undefined;
+    this.remote.resume();
+  }
+
+  async #openAs(lock: HeldLock | undefined): Promise<void> {
+    const tenure = this.#beginTenure(lock);
     // Nobody else needs to take the database over now.
     this.#everybody.say({ kind: 'here' });
     try {
-      const local = await this.#openHere(lock, (event) => this.#tell(event));
-      if (!this.#isClosed && !isLost) {
-        this.#own(local, lock?.lost);
+      const local = await this.#openHere(lock, (event) => this.#tell(tenure, event));
+      if (!this.#isClosed && !tenure.isOver) {
+        this.#own(tenure, local);
         return;
       }
-      this.#isOwner = false;
       await local.keeper.close().finally(() => local.engine.free());
-      if (!this.#isClosed) this.#enter();
     } catch (error) {
-      this.#isOwner = false;
-      lock?.release();
-      if (this.#isClosed) return;
-      if (isLost) this.#enter();
-      else if (this.#opening !== undefined) this.#opening.reject(error);
-      else this.#postpone(error as Error);
+      if (!tenure.isOver && (error as Partial<StorageError>).reason !== 'taken') {
+        this.#endTenure();
+        if (this.#opening !== undefined) this.#opening.reject(error);
+        else if (!this.#isClosed) this.#postpone(error as Error);
+        return;
+      }
     }
+    this.#endTenure();
+    void this.#enter();
   }
 
   /** Leaves the database to others, because it cannot be opened here. If nobody opens it, calls fail until somebody can. */
   #postpone({ message }: Error): void {
+    clearHostTimeout(this.#look);
     hostTimeout(() => {
-      if (this.#isClosed || this.#isOwner) return;
+      if (!this.#isGuest) return;
       if (!this.remote.hasOwner) this.remote.refuse(`The database cannot be opened after its tab was closed: ${message}`);
-      this.#enter();
+      void this.#enter();
     }, REOPEN_MS);
   }
 
   async #live(): Promise<void> {
-    if (this.#locks !== undefined) this.#life = await holdLock(this.#locks, lifeLock(this.#name, this.remote.id));
+    if (this.#locks === undefined || this.#life !== undefined) return;
+    const visit = this.#visit;
+    // An owner gets this lock while this tab is away, and may be frozen with it.
+    const life = await holdLock(this.#locks, lifeLock(this.#name, this.remote.id), { steal: true });
+    if (visit === this.#visit && !this.#isClosed) this.#life = life;
+    else life.release();
   }
 
-  #own(local: LocalDatabase, lost: Promise<void> | undefined): void {
-    this.#isOwner = true;
-    void lost?.then(() => this.#yield());
-    this.keeper.moveHere(local.keeper);
+  #own(tenure: Tenure, local: OwnedDatabase): void {
+    tenure.local = local;
+    local.ownership.onLost = () => void this.#resign(tenure);
+    // After the keeper's listener, which stores the last changes.
+    this.#watchLeaving();
+    this.keeper.moveHere(local);
     const { owner, calls, questions } = this.remote.takeOver();
     this.#owner = owner;
     const clock = this.served?.session.clock;
@@ -273,8 +318,10 @@ export class Tab extends SharedDatabase {
       else this.keeper.save().then(() => resolve(undefined), reject);
     }
     if (this.served !== undefined) this.#everybody.say({ kind: 'here' });
+    this.#lookAfter();
     this.#settle();
     this.pass();
+    if (tenure.isOver) void this.#resign(tenure);
   }
 
   #settle(): void {
@@ -282,26 +329,74 @@ export class Tab extends SharedDatabase {
     this.#opening = undefined;
   }
 
-  #tell(event: StorageEvent): void {
-    if (event.reason === 'taken') this.#yield();
-    else this.events.tell(event);
+  #tell(tenure: Tenure, event: StorageEvent): void {
+    if (event.reason === 'taken') void this.#resign(tenure);
+    else if (!tenure.isOver) this.events.tell(event);
   }
 
-  /** Another tab has taken the database over, while this one was frozen. */
-  #yield(): void {
-    const { here } = this.engine;
-    const keeper = this.keeper.here;
-    if (here === undefined || keeper === undefined || this.#isClosed) return;
-    this.#isOwner = false;
-    for (const guest of [...this.#guests.values()]) guest.end();
-    this.engine.moveAway();
-    this.keeper.moveAway();
-    void keeper
-      .abandon(abandoned)
-      .catch(() => {})
-      .then(() => here.engine.free());
-    this.#enter();
+  /** Gives up the database, and goes on as a guest. One that is being opened is given up when that ends. */
+  async #resign(tenure: Tenure): Promise<void> {
+    tenure.isOver = true;
+    const { local } = tenure;
+    if (local === undefined || local.keeper !== this.keeper.here || this.#isClosed || this.served?.session.hasFailed) return;
+    this.#leaveGuests();
+    const settleCalls = this.engine.moveAway();
+    const closing = this.keeper.moveAway();
     this.pass();
+    const loss = await closing;
+    local.engine.free();
+    settleCalls();
+    if (loss !== undefined) {
+      this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
+      this.events.tell({ state: 'saved' });
+    }
+    this.#endTenure();
+    void this.#enter();
+    this.pass();
+  }
+
+  #watchLeaving(): void {
+    this.#ignoreLeaving();
+    this.#ignoreLeaving = onPageLeft((isCached) => {
+      // The locks of a page that ends say it to the others.
+      if (isCached || this.#locks === undefined) this.#hide();
+    });
+  }
+
+  /** The page is left. Its own `pagehide` handlers may still write, so it keeps the engine or its owner until it is restored. */
+  #hide(): void {
+    const locks = [this.#tenure?.lock, this.#life];
+    const release = (): void => {
+      for (const lock of locks) lock?.release();
+    };
+    // Another tab would act on the locks before those writes arrive. The browser releases them if the timer never fires, or discards the page.
+    if (this.#guests.size > 0 || this.remote.hasOwner) hostTimeout(release, 0);
+    else release();
+    this.#isHidden = true;
+    this.#visit += 1;
+    this.#life = undefined;
+    this.#place.abort();
+    this.#leaveGuests();
+    if (this.#locks === undefined) this.remote.leave();
+  }
+
+  /** Assumes nothing of what it knew: the browser may have released this tab's locks, and dropped messages for it. */
+  #rejoin(): void {
+    this.#isHidden = false;
+    this.#visit += 1;
+    this.#life?.release();
+    this.#life = undefined;
+    this.#silentLooks = 0;
+    this.remote.forget();
+    if (this.#tenure !== undefined) void this.#resign(this.#tenure);
+    else void this.#enter();
+  }
+
+  /** A worker gets no event when its page enters the back/forward cache, and WebKit releases its locks without telling it. */
+  async #rejoinIfDropped(): Promise<void> {
+    const life = this.#life;
+    if (life === undefined || (await isHeld(this.#locks!, lifeLock(this.#name, this.remote.id)))) return;
+    if (life === this.#life && !this.#isClosed) this.#rejoin();
   }
 
   #hear(message: Call): void {
@@ -309,7 +404,9 @@ export class Tab extends SharedDatabase {
       if (this.#isOwner) this.#meet(message);
     } else if (message.kind === 'key') {
       this.#learnKey(message.key);
-    } else if (!this.#isOwner) this.#everybody.say(this.#introduction());
+    } else if (this.#isGuest) this.#everybody.say(this.#introduction());
+    // Two owners: the fence knows which one is the later.
+    else this.#tenure?.local?.ownership.confirm().catch(() => {});
   }
 
   #meet({ from, protocol }: Extract<Call, { kind: 'who' }>): void {
@@ -328,13 +425,14 @@ export class Tab extends SharedDatabase {
     const watch = new AbortController();
     const guest = new DatabaseServer(this.served, this.#owner, channel, () => {
       this.#guests.delete(from);
-      channel.close();
+      hostTimeout(() => channel.close(), LOOK_MS);
       watch.abort();
     });
     this.#guests.set(from, guest);
     guest.welcome();
     void this.#endWith(guest, from, watch.signal);
-    if (protocol > PROTOCOL) void this.#handOver();
+    // A later release wants the database. This page has to be loaded again to understand it.
+    if (protocol > PROTOCOL) void this.#resign(this.#tenure!);
   }
 
   /** Ends what a tab was given when that is gone: most are closed without a word. */
@@ -342,25 +440,8 @@ export class Tab extends SharedDatabase {
     if (this.#locks === undefined) return;
     const lock = await holdLock(this.#locks, lifeLock(this.#name, from), { signal }).catch(() => undefined);
     lock?.release();
-    if (lock !== undefined) guest.end();
-  }
-
-  /** A later release wants the database. This page has to be loaded again to understand it. */
-  async #handOver(): Promise<void> {
-    const { here } = this.engine;
-    const keeper = this.keeper.here;
-    if (here === undefined || keeper === undefined) return;
-    await keeper.save();
-    this.#isOwner = false;
-    this.#leaveGuests();
-    this.engine.moveAway();
-    this.keeper.moveAway();
-    try {
-      await keeper.close();
-    } finally {
-      here.engine.free();
-      this.#enter();
-    }
+    // It may be back already, and then has to introduce itself again.
+    if (lock !== undefined) guest.leave();
   }
 
   /** The owner has answered. */
@@ -383,6 +464,7 @@ export class Tab extends SharedDatabase {
       return;
     }
     this.engine.introduce();
+    this.pass();
     this.#settle();
   }
 
@@ -390,21 +472,23 @@ export class Tab extends SharedDatabase {
   #lookAfter(): void {
     clearHostTimeout(this.#look);
     this.#look = hostTimeout(() => {
-      if (this.#isClosed || this.#isOwner) return;
+      if (this.#isClosed) return;
+      if (!isPage()) this.#rejoinIfDropped().catch(() => {});
+      if (this.#isGuest || !isPage()) this.#lookAfter();
+      if (!this.#isGuest) return;
       const isNeeded = this.#opening !== undefined || this.remote.isWaiting;
       this.#silentLooks = isNeeded ? this.#silentLooks + 1 : 0;
       if (isNeeded || !this.remote.hasOwner) this.#everybody.say(this.#introduction());
       if (this.#silentLooks > LOOKS_MAX) this.#replaceSoon();
-      this.#lookAfter();
     }, LOOK_MS);
   }
 
   /** Other tabs have noticed it at the same moment. The first one to act tells the others. */
   #replaceSoon(): void {
     hostTimeout(() => {
-      if (this.#silentLooks <= LOOKS_MAX || this.#isClosed || this.#isOwner) return;
+      if (this.#silentLooks <= LOOKS_MAX || !this.#isGuest) return;
       this.#silentLooks = 0;
-      void this.#replace();
+      this.#replace().catch((error) => this.#opening?.reject(error));
     }, Math.random() * LOOK_MS);
   }
 
@@ -414,6 +498,7 @@ export class Tab extends SharedDatabase {
       void this.#openAs(undefined);
       return;
     }
+    const place = this.#place;
     const { held = [] } = await this.#locks.query();
     const owner = held.find(({ name }) => name === this.#name);
     if (owner !== undefined && !held.some((lock) => lock.clientId === owner.clientId && isLife(this.#name, lock.name))) {
@@ -422,10 +507,14 @@ export class Tab extends SharedDatabase {
       );
       return;
     }
-    this.#place.abort();
+    // An owner that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.
+    const canDisplace = await IndexedDbStorage.canDisplaceOwner(this.#database).catch(() => true);
+    const isCurrent = (): boolean => this.#isGuest && place === this.#place;
+    if (!canDisplace || !isCurrent() || place.signal.aborted) return;
+    place.abort();
     // If its turn has come meanwhile, it would rob itself.
-    if ((await this.#turn) || this.#isClosed) return;
-    this.#turn = this.#take(holdLock(this.#locks, this.#name, { steal: true }), true);
+    if ((await this.#turn) || !isCurrent()) return;
+    this.#turn = this.#take(holdLock(this.#locks, this.#name, { steal: true }));
   }
 
   protected async close(): Promise<void> {
@@ -434,11 +523,12 @@ export class Tab extends SharedDatabase {
     clearHostTimeout(this.#look);
     this.#place.abort();
     try {
-      await this.keeper.here?.close();
+      await this.keeper.closeHere();
     } finally {
       this.#life?.release();
       this.#leaveGuests();
-      this.#ignorePage();
+      this.#ignoreLeaving();
+      this.#ignoreRestoring();
       this.remote.end();
       this.#everybody.end();
       for (const channel of this.#channels) (channel as BroadcastChannel).close();

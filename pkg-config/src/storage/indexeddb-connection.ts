@@ -1,0 +1,141 @@
+// A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
+
+import { StorageError, storageError } from './storage-error.js';
+
+const ENTRIES = 'entries';
+const SCHEMA_VERSION = 1;
+/** The first attempt may only find out that the connection was lost long ago. */
+const ATTEMPTS_MAX = 3;
+/** Sorts after every character of the keys that this project writes. */
+const LAST_CHARACTER = '\uffff';
+
+/** Issues the requests of one transaction, before its first `await`. */
+export type Work<T> = (entries: IDBObjectStore, transaction: IDBTransaction) => Promise<T>;
+
+export class IndexedDbConnection {
+  readonly name: string;
+  /** Counts lost connections. A transaction that was in progress then may have been committed. */
+  losses = 0;
+  #connection: Promise<IDBDatabase> | undefined;
+  #wasOpen = false;
+  #isClosed = false;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /** Runs `work` in a transaction, and again on a new connection if the old one is lost. @throws StorageError */
+  async transact<T>(mode: IDBTransactionMode, work: Work<T>, durability: IDBTransactionDurability = 'strict'): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      const opening = this.#connect();
+      try {
+        const transaction = (await opening).transaction(ENTRIES, mode, { durability });
+        return await work(transaction.objectStore(ENTRIES), transaction);
+      } catch (error) {
+        // A value that is not bytes is the caller's mistake: the store has nothing to do with it.
+        if ((error as Error).name === 'DataCloneError') throw error;
+        const isLost = isConnectionLost(error);
+        if (isLost) this.#drop(opening);
+        if (!isLost || attempt === ATTEMPTS_MAX) throw failureOf(this.name, error);
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    (await this.#connection?.catch(() => undefined))?.close();
+  }
+
+  #drop(opening: Promise<IDBDatabase>): void {
+    this.losses += 1;
+    if (this.#connection === opening) this.#connection = undefined;
+    opening.then((connection) => connection.close()).catch(() => {});
+  }
+
+  #connect(): Promise<IDBDatabase> {
+    if (this.#isClosed) throw failureOf(this.name, new Error(`the storage of the database "${this.name}" is closed`));
+    if (this.#connection !== undefined) return this.#connection;
+    const opening = openDatabase(this.name, this.#wasOpen);
+    this.#connection = opening;
+    opening.then(
+      () => {
+        this.#wasOpen = true;
+      },
+      () => {
+        if (this.#connection === opening) this.#connection = undefined;
+      },
+    );
+    return opening;
+  }
+}
+
+/** @throws StorageError when the page may not store, or when the data of a database that was open are not there any more */
+async function openDatabase(name: string, wasOpen: boolean): Promise<IDBDatabase> {
+  let isEmptied = false;
+  try {
+    const request = indexedDB.open(storeName(name), SCHEMA_VERSION);
+    request.onupgradeneeded = () => {
+      // Whoever has deleted the site's data wanted them gone: they are not written back.
+      isEmptied = wasOpen;
+      if (isEmptied) request.transaction?.abort();
+      else request.result.createObjectStore(ENTRIES);
+    };
+    const connection = await settled(request);
+    // Another tab that deletes or upgrades the database would wait for this one for ever.
+    connection.onversionchange = () => connection.close();
+    return connection;
+  } catch (cause) {
+    if (!isEmptied) throw refusalOf(name, cause);
+    throw new StorageError('emptied', `the stored data of the database "${name}" were deleted while it was open`, { cause });
+  }
+}
+
+/** The result of a request. */
+export function settled<T>(request: IDBRequest<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+}
+
+/** Resolves when a transaction ends: with true if it was committed. */
+export function ended(transaction: IDBTransaction): Promise<boolean> {
+  return new Promise((resolve) => {
+    transaction.oncomplete = () => resolve(true);
+    transaction.onabort = () => resolve(false);
+    // Some browsers pass the error of a request on to `window.onerror`.
+    transaction.onerror = (event) => event.stopPropagation();
+  });
+}
+
+/** Requests the keys from `first` on that begin with `prefix`. */
+export const keysOf = (entries: IDBObjectStore, prefix: string, first = prefix): IDBRequest<string[]> =>
+  entries.getAllKeys(IDBKeyRange.bound(first, prefix + LAST_CHARACTER)) as IDBRequest<string[]>;
+
+/**
+ * Whether the connection was closed, before a transaction or during it. Safari reports the end of its storage process as an `UnknownError`,
+ * such as "Connection to Indexed Database server lost", and every later transaction on that connection fails.
+ */
+function isConnectionLost(error: unknown): boolean {
+  return error instanceof DOMException && ['InvalidStateError', 'AbortError', 'UnknownError'].includes(error.name);
+}
+
+/** The name of a database's lock and of its place in IndexedDB. */
+export const storeName = (database: string): string => `snowglobe:${database}`;
+
+/** The error for a failure of the browser's store. */
+export const failureOf = (database: string, cause: unknown): StorageError =>
+  storageError(`the browser's store of the database "${database}"`, cause);
+
+/** What a failure to open a database means: the browser may let this page use neither locks nor channels. */
+export function refusalOf(database: string, cause: unknown): unknown {
+  const { name, message } = (cause ?? {}) as Partial<Error>;
+  // Chromium's IndexedDB has an `UnknownError` for blocked data, which only its message identifies.
+  const isDenied = name === 'SecurityError' || (name === 'UnknownError' && /denied permission/.test(message ?? ''));
+  if (!isDenied) return cause;
+  return new StorageError(
+    'denied',
+    `the browser lets this page store nothing, so the database "${database}" cannot be kept here: the page is in a sandboxed frame, or the data of this site are blocked. Open the database with storage: 'memory' to do without`,
+    { cause },
+  );
+}

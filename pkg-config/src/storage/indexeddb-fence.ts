@@ -1,0 +1,323 @@
+// Fencing in IndexedDB: only the latest owner of a database can write, whatever has happened to its Web Lock.
+//
+// The usual fence, "read the owner, then write in the callback", would let a frozen tab block the store for all others, and a page that is being
+// left gets no callback. So a write ends with a guard: `add()` of a key that a successor has filled with a mark, which aborts the transaction.
+// docs/internals/tabs.md explains the protocol, and why few marks are enough.
+
+import { elapsedMs } from '../host-timers.js';
+import { onPageLeft, onPageRestored } from '../page-leaving.js';
+import type { StorageOperation } from '../storage-adapter.js';
+import { ended, failureOf, type IndexedDbConnection, keysOf, settled, type Work } from './indexeddb-connection.js';
+import { ownBytes } from './own-bytes.js';
+import { StorageError } from './storage-error.js';
+
+// No database's own keys begin like these. Release 0.1.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
+const RESERVED = '\0';
+const OWNER = '\0owner/';
+const LOST = '\0lost/';
+const PROBE = '\0probe';
+const MARK = new Uint8Array(1);
+
+/** An id is `generation-random-slot`. Those of release 0.1.0 are digits. */
+const ID = /\/(\d+)-\d+-[01]$/;
+const generationOf = (key: string): number | undefined => (ID.test(key) ? Number(ID.exec(key)![1]) : undefined);
+
+/** The marks of so many former owners are kept. Earlier ones are stopped by their expired lease. */
+const GENERATIONS_KEPT = 8;
+/** An owner writes only within this time after a transaction has confirmed its ownership. */
+const WRITE_LEASE_MS = 5_000;
+/** It responds from memory only within this time. The lock is stolen only from an owner that is silent for longer. */
+const RESPONSE_LEASE_MS = 2_000;
+const ATTEMPTS_MAX = 3;
+
+/** Which failed request aborts a transaction after an explicit `commit()`. The standard says any; in Firefox only the last one does. */
+type AbortRule = 'any' | 'last' | 'none';
+
+/** A moment on both clocks: the monotonic one may stop during sleep, and the wall clock may be set. */
+interface Moment {
+  readonly wall: number;
+  readonly monotonic: number;
+}
+
+const now = (): Moment => ({ wall: Date.now(), monotonic: elapsedMs() });
+
+/** What the users of a database need to know about its ownership. */
+export interface Ownership {
+  /** Called as soon as a transaction finds that there is a later owner. */
+  onLost: () => void;
+  /** Counts the writes that were started. */
+  readonly writes: number;
+  /** Whether it is certain that no write after the first `count` has stored a value. */
+  storedNothingAfter(count: number): boolean;
+  /** Undefined if the ownership was confirmed recently. Otherwise it is checked: the promise rejects with `taken`, or resolves. */
+  whenConfirmed(): Promise<void> | undefined;
+  /** Checks the ownership now. */
+  confirm(): Promise<void>;
+}
+
+interface Write {
+  readonly operations: readonly StorageOperation[];
+  readonly way: 'put' | 'add';
+  readonly durability: IDBTransactionDurability;
+  /** Whether a failed operation must undo the others. */
+  readonly needsRollback: boolean;
+  /** Called after every attempt that the guard has not aborted. */
+  onStored(): void;
+}
+
+/** Runs the transactions of one owner. */
+export class Fence implements Ownership {
+  onLost: () => void = () => {};
+  writes = 0;
+  readonly #connection: IndexedDbConnection;
+  readonly #id: string;
+  readonly #rule: AbortRule;
+  /** The guard is the last request, so its key stays. Writes alternate between two keys, and each deletes the other. */
+  #slot = 0;
+  #confirmed: Moment | undefined;
+  #confirming: Promise<void> | undefined;
+  #taken: StorageError | undefined;
+  /** The latest write that has stored a value, or may have. */
+  #lastStored = 0;
+  readonly #inProgress = new Set<number>();
+  #isPageHidden = false;
+  /** Writes that wait for a confirmation, which a page that is left would never get. */
+  readonly #delayed = new Set<() => void>();
+  readonly #listeners = [onPageLeft(() => this.#hide()), onPageRestored(() => this.#show())];
+
+  private constructor(connection: IndexedDbConnection, generation: number, rule: AbortRule) {
+    this.#connection = connection;
+    this.#id = `${generation}-${Math.floor(Math.random() * Number.MAX_SAFE_INTEGER)}`;
+    this.#rule = rule;
+  }
+
+  /** Becomes the owner, and fences all earlier ones. */
+  static async claim(connection: IndexedDbConnection): Promise<Fence> {
+    const [keys, rule] = await Promise.all([reservedKeys(connection), abortRule(connection)]);
+    const generation = 1 + keys.reduce((latest, key) => Math.max(latest, generationOf(key) ?? 0), 0);
+    const fence = new Fence(connection, generation, rule);
+    try {
+      await fence.#displace(await fence.#register(), generation);
+      return fence;
+    } catch (error) {
+      fence.close();
+      throw error;
+    }
+  }
+
+  /** False if the owner is of release 0.1.0, and this browser ignores the guard with which that release begins its writes. */
+  static async canDisplaceOwner(connection: IndexedDbConnection): Promise<boolean> {
+    const owners = (await reservedKeys(connection)).filter((key) => key.startsWith(OWNER));
+    return owners.every((key) => ID.test(key)) || (await abortRule(connection)) === 'any';
+  }
+
+  #key(prefix: string, slot: number): string {
+    return `${prefix}${this.#id}-${slot}`;
+  }
+
+  /** Returns the reserved keys as of the registration. Of two concurrent claims, the later one sees the earlier one. */
+  #register(): Promise<string[]> {
+    return this.#connection.transact(
+      'readwrite',
+      async (entries, transaction) => {
+        const keys = keysOf(entries, RESERVED);
+        const requests = [keys, entries.put(MARK, this.#key(OWNER, 0)), entries.put(MARK, this.#key(OWNER, 1))];
+        transaction.commit();
+        refuseIfFailed(transaction, await ended(transaction), requests);
+        return keys.result;
+      },
+      'relaxed',
+    );
+  }
+
+  #displace(keys: readonly string[], generation: number): Promise<void> {
+    const isOwn = (key: string): boolean => key.startsWith(`${OWNER}${this.#id}-`);
+    const former = keys.filter((key) => key.startsWith(OWNER) && !isOwn(key));
+    // An owner of release 0.1.0 has no lease, so its mark stays for good.
+    const isOld = (key: string): boolean => (generationOf(key) ?? generation) < generation - GENERATIONS_KEPT;
+    const operations = [
+      ...keys.filter((key) => key.startsWith(LOST) && isOld(key)).map((key) => ({ key })),
+      ...former.map((key) => ({ key: LOST + key.slice(OWNER.length), value: MARK })),
+      ...former.map((key) => ({ key })),
+    ];
+    return this.#apply({ operations, way: 'put', durability: 'relaxed', needsRollback: false, onStored: () => {} });
+  }
+
+  storedNothingAfter(count: number): boolean {
+    return this.#lastStored <= count && [...this.#inProgress].every((write) => write <= count);
+  }
+
+  whenConfirmed(): Promise<void> | undefined {
+    return this.#hasLease(RESPONSE_LEASE_MS) ? undefined : this.#confirm();
+  }
+
+  confirm(): Promise<void> {
+    this.#confirmed = undefined;
+    return this.#confirm();
+  }
+
+  #hasLease(ms: number): boolean {
+    const confirmed = this.#confirmed;
+    if (confirmed === undefined || this.#taken !== undefined) return false;
+    return Math.abs(Date.now() - confirmed.wall) < ms && elapsedMs() - confirmed.monotonic < ms;
+  }
+
+  #confirm(): Promise<void> {
+    this.#confirming ??= (async () => {
+      try {
+        // The result is out of date if this tab was frozen before it arrived.
+        for (let attempt = 0; attempt < 2 && !this.#hasLease(RESPONSE_LEASE_MS); attempt += 1) {
+          await this.read((entries) => entries.get(PROBE));
+        }
+      } catch (error) {
+        // A failing storage is reported by the next write.
+        if (error === this.#taken) throw error;
+      }
+    })().finally(() => {
+      this.#confirming = undefined;
+    });
+    return this.#confirming;
+  }
+
+  /** Notes whether the owner's key was there in a transaction that was started at `started`. @throws StorageError `taken` if not */
+  #noteOwnership(isOwner: boolean, started: Moment): void {
+    if (isOwner) {
+      if (!this.#isPageHidden) this.#confirmed = started;
+      return;
+    }
+    if (this.#taken === undefined) {
+      this.#taken = new StorageError('taken', `another tab or worker has taken over the database "${this.#connection.name}"`);
+      this.onLost();
+    }
+    throw this.#taken;
+  }
+
+  /** Reads are fenced too: a former owner would take its successor's keys for garbage. */
+  read<T>(ask: (entries: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+    return this.#connection.transact('readonly', async (entries, transaction) => {
+      const started = now();
+      const results = Promise.all([settled(entries.get(this.#key(OWNER, 0))), settled(ask(entries))]);
+      // Otherwise the transaction ends only when this tab has seen the result. If it is frozen, all others would wait for that.
+      transaction.commit();
+      const [owner, result] = await results;
+      this.#noteOwnership(owner !== undefined, started);
+      return result;
+    });
+  }
+
+  /** Applies all operations or none. `add` fails if there is a value already. @throws StorageError */
+  async write(operations: readonly StorageOperation[], way: 'put' | 'add'): Promise<void> {
+    const write = ++this.writes;
+    const hasValue = operations.some(({ value }) => value !== undefined);
+    const onStored = (): void => {
+      if (hasValue) this.#lastStored = Math.max(this.#lastStored, write);
+    };
+    if (hasValue) this.#inProgress.add(write);
+    try {
+      if (!this.#isPageHidden && !this.#hasLease(WRITE_LEASE_MS)) await this.#confirmUnlessLeft();
+      await this.#apply({ operations, way, durability: 'strict', needsRollback: hasValue && operations.length > 1, onStored });
+    } finally {
+      this.#inProgress.delete(write);
+    }
+  }
+
+  #confirmUnlessLeft(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#delayed.add(resolve);
+      this.#confirm()
+        .then(resolve, reject)
+        .finally(() => this.#delayed.delete(resolve));
+    });
+  }
+
+  async #apply(write: Write): Promise<void> {
+    // After a write with an unknown outcome, the guard may find this owner's own key. The next attempt takes the other slot.
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+      if (this.#taken !== undefined) throw this.#taken;
+      const work: Work<boolean> = (entries, transaction) => this.#attempt(write, entries, transaction);
+      if (await this.#connection.transact('readwrite', work, write.durability)) return;
+    }
+    throw failureOf(this.#connection.name, aborted());
+  }
+
+  /** One write transaction; false if the guard has aborted it although this is still the owner. */
+  async #attempt(write: Write, entries: IDBObjectStore, transaction: IDBTransaction): Promise<boolean> {
+    const end = ended(transaction);
+    const started = now();
+    const slot = this.#slot;
+    const requests: IDBRequest[] = [];
+    try {
+      requests.push(entries.get(this.#key(OWNER, 0)));
+      for (const { key, value } of write.operations) {
+        requests.push(value === undefined ? entries.delete(key) : entries[write.way](ownBytes(value), key));
+      }
+      requests.push(entries.delete(this.#key(LOST, 1 - slot)), entries.add(MARK, this.#key(LOST, slot)));
+      // Without `commit()` any failure aborts. But then a frozen tab blocks the others, and a page that is left drops its changes.
+      const isLastEnough = !write.needsRollback || this.#isPageHidden;
+      if (this.#rule === 'any' || (this.#rule === 'last' && isLastEnough)) transaction.commit();
+    } catch (error) {
+      // The requests before the mistake would be committed otherwise.
+      transaction.abort();
+      throw error;
+    }
+    this.#slot = 1 - slot;
+    const isCommitted = await end;
+    const [owner, guard] = [requests[0]!, requests.at(-1)!];
+    const isStopped = !isCommitted && errorOf(guard)?.name === 'ConstraintError';
+    if (!isStopped) write.onStored();
+    if (!isCommitted) this.#slot = isStopped ? 1 - slot : slot;
+    if (owner.readyState === 'done' && !owner.error) this.#noteOwnership(owner.result !== undefined, started);
+    if (!isStopped) refuseIfFailed(transaction, isCommitted, requests);
+    return !isStopped;
+  }
+
+  #hide(): void {
+    this.#isPageHidden = true;
+    this.#confirmed = undefined;
+    for (const resume of this.#delayed) resume();
+  }
+
+  #show(): void {
+    this.#isPageHidden = false;
+  }
+
+  close(): void {
+    for (const remove of this.#listeners) remove();
+  }
+}
+
+const aborted = (): DOMException => new DOMException('The transaction was aborted', 'AbortError');
+
+const errorOf = (request: IDBRequest): DOMException | null => (request.readyState === 'done' ? request.error : null);
+
+/** Checks the requests too: Firefox may complete a transaction in which one has failed, and WebKit may abort one without an error. */
+function refuseIfFailed(transaction: IDBTransaction, isCommitted: boolean, requests: readonly IDBRequest[]): void {
+  const cause = requests.map(errorOf).find((error) => error && error.name !== 'AbortError');
+  if (cause || !isCommitted) throw cause ?? transaction.error ?? aborted();
+}
+
+function reservedKeys(connection: IndexedDbConnection): Promise<string[]> {
+  return connection.transact('readonly', (entries, transaction) => {
+    const keys = settled(keysOf(entries, RESERVED));
+    transaction.commit();
+    return keys;
+  });
+}
+
+/** Tries out the rule of this browser. */
+async function abortRule(connection: IndexedDbConnection): Promise<AbortRule> {
+  const aborts = (failure: 'any' | 'last'): Promise<boolean> =>
+    connection.transact(
+      'readwrite',
+      async (entries, transaction) => {
+        entries.put(MARK, PROBE);
+        const failing = entries.add(MARK, PROBE);
+        if (failure === 'any') entries.delete(PROBE);
+        transaction.commit();
+        return !(await ended(transaction)) && errorOf(failing)?.name === 'ConstraintError';
+      },
+      'relaxed',
+    );
+  if (await aborts('any')) return 'any';
+  return (await aborts('last')) ? 'last' : 'none';
+}
