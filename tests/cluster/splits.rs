@@ -228,3 +228,27 @@ fn halves_can_be_split_at_once() {
     door.settle();
     all_there(&mut door, 60);
 }
+
+#[test]
+fn a_write_that_the_split_partition_returns_late_is_applied_once() {
+    let add = r#"{"TableName":"Things","Key":{"pk":{"S":"p1"},"sk":{"N":"1"}},"UpdateExpression":"ADD n :one",
+        "ExpressionAttributeValues":{":one":{"N":"1"}}}"#;
+    for seed in 0..300 {
+        let mut door = Door::new(RegionOptions {
+            seed,
+            ..RegionOptions::default()
+        });
+        door.ok(Operation::CreateTable, INDEXED_TABLE);
+        for number in 0..10 {
+            door.put(number, "red");
+        }
+        door.region.set_network([50.0, 300.0], 0.0, 0.0).unwrap();
+        split(&mut door, None, 0);
+        // The router learns of the halves while the write is on its way to the whole partition and back.
+        door.advance_ms(500 + seed);
+        door.ok(Operation::UpdateItem, add);
+        door.settle();
+        let read = door.ok(Operation::GetItem, &get_body(1, true));
+        assert_eq!(read["Item"]["n"]["N"], "1", "seed {seed}");
+    }
+}

@@ -7,7 +7,7 @@
 use super::requests::{Asked, Batch, Gathered, Pending, has_part};
 use super::{Router, by_route, not_found, place_of, route_of, send};
 use crate::cluster::map::{Layout, Route, TableOrIndex};
-use crate::cluster::message::{ActorId, ControlMessage, PartitionId, RequestId};
+use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId, RequestId};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::trace::Happened;
 use crate::error::{Error, Unavailable};
@@ -34,7 +34,7 @@ impl Router {
             self.set_timer(out);
             return self.send_again(message, out);
         }
-        if self.mark_back(&message) {
+        if self.mark_back(from, &message) {
             self.held.push(message);
             self.set_timer(out);
         }
@@ -42,14 +42,15 @@ impl Router {
 
     /// Notes that writes are here again. False if they are on their way to a later leader: then it does not matter that an earlier one has not
     /// taken them. Sent twice, a write could be refused the first time and happen the second.
-    fn mark_back(&mut self, message: &Message) -> bool {
+    /// The ballot alone does not identify the leader: the halves of a split partition begin with the first ballot again.
+    fn mark_back(&mut self, from: ReplicaId, message: &Message) -> bool {
         let Message::ToLeader(message) = message else {
             return true;
         };
         match message {
             ToLeader::Write { request, ballot, .. } => {
                 if let Some(Gathered::Wrote(asked)) = self.requests.gathered(*request)
-                    && asked.route.ballot == *ballot
+                    && asked.is_of((ActorId::Replica(from), *ballot))
                 {
                     asked.is_back = true;
                     return true;
@@ -62,7 +63,7 @@ impl Router {
             } => {
                 if let Some(Gathered::BatchWrote(_, asked)) = self.requests.gathered(*request) {
                     let own = |asked: &&mut Asked<Rc<Batch>>| {
-                        Rc::ptr_eq(&asked.writes, writes) && asked.route.ballot == *ballot
+                        Rc::ptr_eq(&asked.writes, writes) && asked.is_of((ActorId::Replica(from), *ballot))
                     };
                     if let Some(asked) = asked.iter_mut().find(own) {
                         asked.is_back = true;

@@ -112,7 +112,7 @@ impl<W> Asked<W> {
         }
     }
     /// True if that leader was asked last, under that ballot.
-    fn is_of(&self, (leader, ballot): (ActorId, Ballot)) -> bool {
+    pub(super) fn is_of(&self, (leader, ballot): (ActorId, Ballot)) -> bool {
         leader == ActorId::Replica(self.route.leader) && ballot == self.route.ballot
     }
     /// They are sent to another leader, or again to the same.
