@@ -205,3 +205,19 @@ fn an_index_on_a_large_table_is_filled_in_slices_and_a_small_one_at_once() {
     assert_eq!(count(&mut door, "green"), Some(10));
     assert_eq!(count(&mut door, "red"), Some(u64::from(COUNT) - 10));
 }
+
+#[test]
+fn an_index_that_is_deleted_near_the_end_of_its_backfill_stays_deleted() {
+    let mut door = Door::new(RegionOptions {
+        transient_states: true,
+        ..RegionOptions::default()
+    });
+    door.ok(Operation::CreateTable, TABLE);
+    door.settle();
+    door.ok(Operation::UpdateTable, ADD_INDEX);
+    door.advance_ms(12_000);
+    let delete = r#"{"TableName":"Things","GlobalSecondaryIndexUpdates":[{"Delete":{"IndexName":"by-colour"}}]}"#;
+    door.ok(Operation::UpdateTable, delete);
+    door.settle();
+    assert_eq!(door.describe().get("GlobalSecondaryIndexes"), None);
+}

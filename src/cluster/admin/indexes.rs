@@ -65,7 +65,8 @@ impl Admin {
         };
         let own_name = next.name.clone();
         for (known, name, status) in next.fed_statuses_mut() {
-            if known == index {
+            // One that is shown as DELETING goes when the update ends.
+            if known == index && *status != IndexStatus::Deleting {
                 *status = IndexStatus::Active;
                 let (table, index) = (own_name.clone(), name.clone());
                 out.runtime.note(ActorId::Admin, Happened::IndexFilled { table, index });
