@@ -1,13 +1,13 @@
 //! Features in combination: splits with streams and backfills, PITR with the journal, tokens with restarts.
 
-use super::door::{ADD_INDEX, Door, INDEXED_TABLE, TABLE, network, put_body};
+use super::door::{ADD_INDEX, Door, INDEXED_TABLE, TABLE, get_body, network, put_body};
 use super::journal::Owner;
 use super::storage::{restore, snapshot};
 use super::streams::streaming_table;
 use serde_json::{Value, json};
-use snowglobe::cluster::{Network, PartitionId};
+use snowglobe::cluster::{Network, PartitionId, Target};
 use snowglobe::error::Error;
-use snowglobe::region::RegionOptions;
+use snowglobe::region::{ClockStart, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::request::token::ContentDigest;
 use snowglobe::request::wire;
@@ -322,4 +322,40 @@ fn items_do_not_expire_in_a_view_but_do_in_its_fork() {
     view.region = view.region.fork();
     view.advance_ms(60_000);
     assert_eq!(view.scan_count(None), 0);
+}
+
+#[test]
+fn pitr_dates_the_first_write_after_a_restart_by_its_own_second() {
+    let options = RegionOptions {
+        history_days: Some(1),
+        ..RegionOptions::default()
+    };
+    let mut owner = Owner::new(options.clone());
+    owner.door.ok(Operation::CreateTable, TABLE);
+    owner.door.put(1, "red");
+    owner.save();
+    let before = items(&mut owner.door);
+    owner.door.advance_ms(60_000);
+    let clock = ClockStart {
+        start: owner.door.now,
+        ..ClockStart::default()
+    };
+    let mut door = owner.reopen(RegionOptions { clock, ..options }).door;
+    let closed = door.now.whole_ms() / 1000 - 30;
+    door.put(1, "blue");
+    door.advance_ms(2_000);
+    door.put(2, "blue");
+    assert_eq!(items(&mut view(&door, closed).unwrap()), before);
+}
+
+#[test]
+fn a_read_that_waits_for_a_paused_replica_fails_when_its_table_is_deleted() {
+    let mut door = Door::new(RegionOptions::default());
+    door.ok(Operation::CreateTable, TABLE);
+    let leader = door.region.describe().partitions[0].leader.unwrap();
+    door.region.cluster_mut().pause(&Target::Replica(leader)).unwrap();
+    door.begin(Operation::GetItem, &get_body(1, true));
+    door.begin(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
+    door.advance_ms(60_000);
+    assert_eq!(door.region.pending(), 0);
 }

@@ -121,7 +121,12 @@ impl Cluster {
 
     /// A replica is gone, and its partition with it.
     pub(in crate::cluster) fn forget_faults(&mut self, id: ReplicaId, partition: PartitionId) {
-        self.faults.conditions.remove(&id);
+        if let Some(Condition::Paused(inbox)) = self.faults.conditions.remove(&id) {
+            // Requests that have waited for it need a response.
+            for waiting in inbox {
+                self.undeliverable(id, waiting.from, waiting.message);
+            }
+        }
         self.faults.damaged.remove(&id);
         self.unwatch(partition);
     }

@@ -211,7 +211,9 @@ impl Replay {
             if replayed.is_ordered {
                 stored.pages = replayed.pages;
             }
-            if let Some((recovery, past)) = replayed.recovery {
+            if let Some((recovery, mut past)) = replayed.recovery {
+                // The stored history ends with the last stored second, but the next change happens in the present one.
+                past.go_on(now.whole_ms() / 1000, stored.rows.clone());
                 stored.recovery = Some(recovery);
                 stored.past.second = past.current();
                 pasts.push((id, recovery, past));
