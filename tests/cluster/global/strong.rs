@@ -2,6 +2,7 @@
 
 use super::world::{A, B, C, World, get, put};
 use crate::door::network;
+use snowglobe::cluster::Target;
 use snowglobe::error::Error;
 use snowglobe::request::Operation;
 use snowglobe::time::{Span, Time};
@@ -130,4 +131,17 @@ fn a_write_that_is_in_flight_when_the_table_becomes_strong_stays() {
         world.advance_ms(500);
         assert_eq!([A, B].map(|site| world.get(site, "a")), [Some(1); 2], "after {ms} ms");
     }
+}
+
+#[test]
+fn a_write_that_times_out_during_a_failover_is_not_reported_as_a_success() {
+    let mut world = World::strong();
+    world.put(A, "a", 1);
+    let region = world.region(A);
+    let leader = region.describe().partitions[0].leader.unwrap();
+    region.cluster_mut().kill(&Target::Replica(leader)).unwrap();
+    let result = world.call(A, Operation::PutItem, &put("a", 2));
+    assert!(matches!(result, Err(Error::InternalServerError)), "{result:?}");
+    world.advance_ms(10_000);
+    assert_eq!([A, B, C].map(|site| world.get(site, "a")), [Some(1); 3]);
 }

@@ -61,6 +61,8 @@ struct Request {
     operation: Operation,
     tree: Rc<[u8]>,
     measured: Measured,
+    /// The ticket of its execution in this region. It differs from the caller's, who may get a timeout while the execution continues.
+    execution: Option<Ticket>,
     answered: Option<Answered>,
 }
 
@@ -171,6 +173,7 @@ impl Region {
             operation,
             tree: Rc::from(tree),
             measured,
+            execution: None,
             answered: None,
         };
         let round = Round {
@@ -327,23 +330,23 @@ impl Region {
                 Rc::clone(&asked.tree),
             )
         });
-        for (ticket, caller, operation, tree) in requests.collect::<Vec<_>>() {
+        for (at, (ticket, caller, operation, tree)) in requests.collect::<Vec<_>>().into_iter().enumerate() {
             let caller = caller.as_ref();
             let planned = self.plan(caller, operation, &tree);
-            let result = match self.answer(now, caller, operation, &tree, planned) {
-                Answer::Done(tree) => Ok(tree),
-                Answer::Failed(error) => Err(error),
-                Answer::Pending(pending) => {
-                    self.answer_as(pending, ticket);
-                    continue;
-                }
+            let (execution, result) = match self.answer(now, caller, operation, &tree, planned) {
+                Answer::Done(tree) => (None, Some(Ok(tree))),
+                Answer::Failed(error) => (None, Some(Err(error))),
+                Answer::Pending(pending) => (Some(pending), None),
             };
-            let is_write = self.is_write;
-            self.completed.push_back(Answered {
-                ticket,
-                result,
-                is_write,
-            });
+            let round = self.global.agreement.rounds.get_mut(&number);
+            if let Some(asked) = round.and_then(|round| round.requests.get_mut(at)) {
+                asked.execution = execution;
+                asked.answered = result.map(|result| Answered {
+                    ticket,
+                    result,
+                    is_write: self.is_write,
+                });
+            }
         }
         self.take_results(now);
     }
@@ -358,8 +361,11 @@ impl Region {
         for answered in std::mem::take(&mut self.completed) {
             let running = agreement.rounds.iter_mut().filter(|(_, round)| is_running(round));
             let mut requests = running.flat_map(|(_, round)| &mut round.requests);
-            match requests.find(|asked| asked.ticket == answered.ticket && asked.answered.is_none()) {
-                Some(asked) => asked.answered = Some(answered),
+            match requests.find(|asked| asked.execution == Some(answered.ticket)) {
+                Some(asked) => {
+                    let ticket = asked.ticket;
+                    asked.answered = Some(Answered { ticket, ..answered });
+                }
                 None => self.completed.push_back(answered),
             }
         }
