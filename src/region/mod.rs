@@ -415,6 +415,7 @@ impl Region {
     fn execute(&mut self, now: Time, caller: Option<&Caller>, operation: Operation, plan: Plan) -> Answer {
         let Plan { work, reply } = plan;
         let measured = self.cluster.measure(now, operation, &work);
+        let deletes = self.global.deletes_of(&work);
         let ticket = self.cluster.submit(now, work);
         let mut reply = Some(reply);
         let mut answer = None;
@@ -423,6 +424,9 @@ impl Region {
                 && let Some(reply) = reply.take()
             {
                 self.cluster.count(&measured, completion.at, &completion.result);
+                if let Some(deletes) = &deletes {
+                    deletes.complete(self, &completion);
+                }
                 answer = Some(completion.result.and_then(|outcome| respond(reply, outcome)));
             } else {
                 self.complete(completion);
@@ -435,6 +439,9 @@ impl Region {
             (None, Some(reply)) => {
                 let origin = origin.clone();
                 self.await_answer(ticket, reply, origin, measured);
+                if let Some(deletes) = deletes {
+                    self.global.await_deletes(ticket, deletes);
+                }
                 Answer::Pending(ticket)
             }
             (None, None) => unreachable!("a reply is taken for an answer"),
@@ -482,6 +489,9 @@ impl Region {
         // A fork goes on with what was under way, but nobody waits for it there.
         if let Some(waiting) = self.waiting.remove(&completion.ticket) {
             self.cluster.count(&waiting.measured, completion.at, &completion.result);
+            if let Some(deletes) = self.global.take_deletes(completion.ticket) {
+                deletes.complete(self, &completion);
+            }
             let result = completion.result.and_then(|outcome| respond(waiting.reply, outcome));
             let answered = Answered {
                 ticket: waiting.ticket,

@@ -32,6 +32,8 @@ struct Arrival {
     /// The lowest count among the versions that it lacks.
     oldest: u64,
     attempt: Option<Attempt>,
+    /// Versions whose writes were reported as failed. Each may yet be applied, until a later write of the row has a definite result.
+    in_doubt: Vec<WrittenRow>,
 }
 
 /// A write in flight.
@@ -108,9 +110,9 @@ impl Arrivals {
     pub fn add(&mut self, target: WrittenRow) {
         self.count += 1;
         let count = target.version.count;
-        let (first, oldest, mut attempt) = match self.rows.remove(target.bytes.as_bytes()) {
-            Some(known) => (known.first, known.oldest.min(count), known.attempt),
-            None => (self.count, count, None),
+        let (first, oldest, mut attempt, in_doubt) = match self.rows.remove(target.bytes.as_bytes()) {
+            Some(known) => (known.first, known.oldest.min(count), known.attempt, known.in_doubt),
+            None => (self.count, count, None, Vec::new()),
         };
         match &mut attempt {
             Some(Attempt { next, .. }) => {
@@ -123,6 +125,7 @@ impl Arrivals {
             first,
             oldest,
             attempt,
+            in_doubt,
         });
     }
 
@@ -141,8 +144,11 @@ impl Arrivals {
                     return Some(attempt.row.clone());
                 }
             }
-            // A write that was reported as failed may be applied later.
-            (arrival.target.item.as_ref() == item).then(|| arrival.target.clone())
+            if arrival.target.item.as_ref() == item {
+                return Some(arrival.target.clone());
+            }
+            let late = arrival.in_doubt.iter().position(|row| row.item.as_ref() == item)?;
+            Some(arrival.in_doubt.remove(late))
         })?
     }
 
@@ -154,15 +160,16 @@ impl Arrivals {
         std::mem::take(&mut self.due)
     }
 
-    /// Begins to write a row. Returns its target, unless a write is in flight.
-    pub fn begin(&mut self, row: &[u8]) -> Option<WrittenRow> {
+    /// Begins to write a row that has `item`. Returns its target, unless a write is in flight.
+    pub fn begin(&mut self, row: &[u8], item: Option<&Item>) -> Option<WrittenRow> {
         self.update(row, |arrival| {
             arrival.attempt.is_none().then(|| {
                 arrival.attempt = Some(Attempt {
                     row: arrival.target.clone(),
                     next: None,
                     is_visible: false,
-                    has_row_changed: false,
+                    // A write that only outruns those in doubt leaves no change to be seen.
+                    has_row_changed: arrival.target.item.as_ref() == item,
                 });
                 arrival.target.clone()
             })
@@ -176,16 +183,24 @@ impl Arrivals {
             WriteOutcome::Failed => self.delayed.push_back((now + RETRY_DELAY, row.clone())),
         }
         self.update(row.as_bytes(), |arrival| {
-            let attempt = arrival.attempt.take().filter(|_| outcome == WriteOutcome::Applied)?;
+            let attempt = arrival.attempt.take()?;
+            if outcome != WriteOutcome::Failed {
+                arrival.in_doubt.clear();
+            } else if !attempt.is_visible && arrival.in_doubt.iter().all(|row| row.version != attempt.row.version) {
+                arrival.in_doubt.push(attempt.row.clone());
+            }
+            if outcome != WriteOutcome::Applied {
+                return None;
+            }
             (arrival.first, arrival.oldest) = attempt.next.unwrap_or((arrival.first, arrival.oldest));
             (!attempt.has_row_changed).then_some(attempt.row)
         })?
     }
 
-    /// Removes a row that has its target's item and no write in flight. Returns the target, and the lowest count that it covers.
+    /// Removes a row that has its target's item and no write in flight or in doubt. Returns the target, and the lowest count that it covers.
     pub fn complete(&mut self, row: &[u8], item: Option<&Item>) -> Option<(WrittenRow, u64)> {
         let arrival = self.rows.get(row)?;
-        if arrival.attempt.is_some() || arrival.target.item.as_ref() != item {
+        if arrival.attempt.is_some() || !arrival.in_doubt.is_empty() || arrival.target.item.as_ref() != item {
             return None;
         }
         self.rows.remove(row).map(|arrival| (arrival.target, arrival.oldest))

@@ -11,6 +11,7 @@ mod arrivals;
 mod clock;
 mod coordination;
 mod copy;
+mod deletes;
 mod durability;
 mod outbox;
 mod receipt;
@@ -52,6 +53,7 @@ pub struct GlobalRows {
     tables: OrderedMap<TableId, Followed>,
     /// Writes of other regions that are being made here.
     written: OrderedMap<Ticket, Writing>,
+    deletes: deletes::PendingDeletes,
     /// Changes of shared settings that are being made here.
     applying: Applying,
     /// What was looked at last; `None` if something else has to be looked at.

@@ -249,6 +249,23 @@ impl Followed {
         self.set_version(written, version.count);
     }
 
+    /// Whether a row has a version that was made after this count.
+    pub fn has_version_after(&self, row: &[u8], count: u64) -> bool {
+        match self.known(row) {
+            Some(known) => known.version.count > count,
+            // Its version was forgotten: all regions have stored the item.
+            None => item_of(&self.rows, row).is_some(),
+        }
+    }
+
+    /// Adds the version of a local delete that [`Followed::follow`] could not see. An earlier received item may have taken its place since.
+    pub fn add_tombstone(&mut self, tombstone: WrittenRow) {
+        let row = tombstone.bytes.clone();
+        self.enqueue(&tombstone, None);
+        self.arrivals.add(tombstone);
+        self.complete(row.as_bytes());
+    }
+
     /// Sets the regions that are sent writes. A new replica was copied from one region, and a reopened one may have missed what was in
     /// flight: each gets all versions.
     pub fn meet(&mut self, regions: &[Rc<str>], since: u64) {
@@ -397,8 +414,9 @@ impl Followed {
         let mut writes = Vec::new();
         for key in self.arrivals.take_due(now) {
             self.complete(key.as_bytes());
-            if let Some(target) = self.arrivals.begin(key.as_bytes()) {
-                writes.push((target, item_of(&self.rows, key.as_bytes()).cloned()));
+            let item = item_of(&self.rows, key.as_bytes());
+            if let Some(target) = self.arrivals.begin(key.as_bytes(), item) {
+                writes.push((target, item.cloned()));
             }
         }
         writes

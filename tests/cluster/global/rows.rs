@@ -171,3 +171,45 @@ fn a_local_delete_right_behind_a_received_item_wins() {
     world.advance_ms(2_000);
     assert_eq!([A, B].map(|site| world.get(site, "a")), [None; 2]);
 }
+
+const DELETE: &str = r#"{"TableName":"Things","Key":{"id":{"S":"a"}}}"#;
+
+#[test]
+fn an_item_that_is_created_and_deleted_at_once_leaves_a_tombstone() {
+    let mut world = World::eventual();
+    world.latency = Span::from_ms(100);
+    world.put(A, "a", 1);
+    world.advance_ms(10);
+    world.begin(B, Operation::PutItem, &put("a", 2));
+    world.begin(B, Operation::DeleteItem, DELETE);
+    world.advance_ms(1_000);
+    assert_eq!([A, B].map(|site| world.get(site, "a")), [None; 2]);
+}
+
+#[test]
+fn a_received_write_that_commits_after_its_timeout_is_not_taken_for_a_local_one() {
+    for later in [Some(2), None] {
+        let mut world = World::eventual();
+        let partition = world.region(B).describe().partitions.remove(0);
+        let followers = partition
+            .replicas
+            .iter()
+            .filter(|replica| Some(replica.id) != partition.leader);
+        for follower in followers {
+            world
+                .region(B)
+                .cluster_mut()
+                .kill(&Target::Replica(follower.id))
+                .unwrap();
+        }
+        world.put(A, "a", 1);
+        match later {
+            Some(value) => world.put(A, "a", value),
+            None => drop(world.ok(A, Operation::DeleteItem, DELETE)),
+        }
+        world.advance_ms(30_000);
+        world.region(B).cluster_mut().restart(&Target::All).unwrap();
+        world.advance_ms(30_000);
+        assert_eq!([A, B].map(|site| world.get(site, "a")), [later; 2]);
+    }
+}
