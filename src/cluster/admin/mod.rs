@@ -270,7 +270,7 @@ impl Admin {
         };
         let refused = match &ask {
             TableAsk::Update(change) => table.check_changeable(planned, change),
-            TableAsk::Replicas(_) => table.check_idle(),
+            TableAsk::Replicas(change) => Admin::check_replica_change(&table, change),
             TableAsk::Delete => table.check_droppable(),
             TableAsk::TimeToLive(_) | TableAsk::Kinesis(_) | TableAsk::BulkPut(_) => table.check_usable(),
             TableAsk::Describe

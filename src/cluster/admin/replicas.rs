@@ -3,6 +3,7 @@
 use super::{Admin, Output};
 use crate::cluster::message::RequestId;
 use crate::error::Error;
+use crate::error::resource::Transition;
 use crate::ordered::OrderedSet;
 use crate::request::plan::{SharedAsk, Sharing, TableAsk};
 use crate::table::{
@@ -32,6 +33,19 @@ impl Admin {
                 _ => Ok(()),
             },
             _ => Ok(()),
+        }
+    }
+
+    /// Rejects a change of replicas that conflicts with one which was executed after it was planned.
+    pub(super) fn check_replica_change(table: &Table, change: &ReplicaChange) -> Result<(), Error> {
+        let conflicts = match change {
+            ReplicaChange::Create(replica) => table.is_strong() || table.replica_status(&replica.region).is_some(),
+            ReplicaChange::Unite(..) => table.global.is_some(),
+            _ => false,
+        };
+        match conflicts {
+            true => Err(Error::ResourceInUseException(table.busy(Transition::Updated))),
+            false => table.check_idle(),
         }
     }
 

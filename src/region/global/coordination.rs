@@ -263,7 +263,10 @@ impl Link<'_> {
                 let cluster = &mut self.local.cluster;
                 cluster.edit_table(&self.name, |table| table.create_replica_again(there));
             }
-            (Some(Membership::Delete), Some(replica)) if !is_newcomer(&replica, &table, &self.here) => {
+            (Some(Membership::Delete), Some(replica))
+                if table.replica_status(&self.there).is_none()
+                    && !is_newcomer((&replica, &self.there), (&table, &self.here)) =>
+            {
                 self.remote.cluster.drop_replica(self.name.as_str());
             }
             _ => {}
@@ -344,9 +347,9 @@ impl Link<'_> {
     fn maintain(&mut self, table: &Table, unconfirmed: Option<Membership>) {
         let Some(replica) = self.replica() else {
             let theirs = live(self.remote.cluster.latest_catalog(), &self.name);
-            if theirs
-                .is_some_and(|theirs| is_newcomer(table, theirs, &self.there) && have_common_replica(table, theirs))
-            {
+            if theirs.is_some_and(|theirs| {
+                is_newcomer((table, &self.here), (theirs, &self.there)) && have_common_replica(table, theirs)
+            }) {
                 self.remote.cluster.note_replica(&self.name, &self.here, true);
             } else if self.stored_replica().is_none() {
                 self.forget(table);
@@ -420,9 +423,12 @@ impl Link<'_> {
     }
 }
 
-/// Whether `table` was created as a replica after `other`, the table in `region`. Earlier releases stored no note of that.
-fn is_newcomer(table: &Table, other: &Table, region: &str) -> bool {
-    table.sync().unconfirmed.get(region) == Some(&Membership::Join) || other.created_ms < table.created_ms
+/// Whether the first table is a new replica that the second has yet to list. Each comes with its region.
+fn is_newcomer((table, region): (&Table, &str), (other, other_region): (&Table, &str)) -> bool {
+    let has_joined = table.sync().unconfirmed.get(other_region) == Some(&Membership::Join);
+    // Earlier releases stored no note of a join. A replica that the other region has deleted is usually the younger table, too.
+    let is_deleted = other.sync().unconfirmed.get(region) == Some(&Membership::Delete);
+    has_joined || (!is_deleted && other.created_ms < table.created_ms)
 }
 
 /// Whether two tables of one name have the same key, and list a common third region.

@@ -120,6 +120,8 @@ fn a_third_region_learns_the_overrides_of_a_new_replica() {
 fn a_deleted_replica_is_gone_everywhere_or_nowhere_after_a_crash() {
     for failing in [A, B, C] {
         let mut world = World::eventual();
+        // The deleted replica is the younger table.
+        world.advance_ms(100);
         world.update_replica(A, "Create", C);
         world.sites[failing].stores = false;
         world.update_replica(A, "Delete", C);
@@ -225,4 +227,17 @@ fn a_replica_whose_quota_rejects_a_change_later_is_updating_until_that_is_resolv
         assert_eq!(read_units(&mut world, B), if lowers_capacity { 7 } else { 100 });
         assert_eq!(world.replicas(A), [B]);
     }
+}
+
+#[test]
+fn of_two_concurrent_requests_for_one_replica_the_second_is_rejected() {
+    let mut world = World::eventual();
+    world.region(A).set_network([10.0, 10.0], 0.0, 0.0).unwrap();
+    let create = r#"{"TableName":"Things","ReplicaUpdates":[{"Create":{"RegionName":"eu-central-1"}}]}"#;
+    let [first, second] = [(); 2].map(|()| world.begin(A, Operation::UpdateTable, create));
+    world.finish(A, first).unwrap();
+    let result = world.finish(A, second);
+    assert!(matches!(result, Err(Error::ResourceInUseException(_))), "{result:?}");
+    world.advance_ms(1_000);
+    assert_eq!(world.replicas(A), [B, C]);
 }
