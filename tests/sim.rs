@@ -11,7 +11,9 @@
 use snowglobe::cluster::Network;
 use snowglobe::replica::{Canary, put_in};
 use snowglobe::sim::{Fault, Finding, Plan, Reached, Report, SimOptions, run, shrink};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+
+#[path = "support/quiet.rs"]
+mod quiet;
 
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
@@ -62,16 +64,9 @@ fn faulty(seed: u64) -> SimOptions {
 
 /// What a run finds, a broken promise inside the cluster included: the check that failed, and all that is known.
 fn find(options: SimOptions) -> Result<Report, (String, String)> {
-    let result = catch_unwind(AssertUnwindSafe(|| run(options)));
-    match result {
-        Ok(Ok(report)) => Ok(report),
-        Ok(Err(finding)) => Err((finding.check(), finding.to_string())),
-        Err(cause) => {
-            let text = cause.downcast_ref::<String>().cloned();
-            let text = text.or_else(|| cause.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-            let text = text.unwrap_or_default();
-            Err((text.lines().next().unwrap_or_default().to_owned(), text))
-        }
+    match quiet::catch(|| run(options)) {
+        Ok(result) => result.map_err(|finding| (finding.check(), finding.to_string())),
+        Err(message) => Err((message.lines().next().unwrap_or_default().to_owned(), message)),
     }
 }
 
@@ -102,8 +97,6 @@ fn check(options: &SimOptions) -> Report {
 fn whatever_goes_wrong_nothing_is_lost() {
     let mut reached = Reached::default();
     let mut failures = Vec::new();
-    // Every run may panic; what it says is told in the end.
-    std::panic::set_hook(Box::new(|_| {}));
     let mut hours = 0.0;
     for seed in seeds(100) {
         let options = faulty(seed);
@@ -133,7 +126,6 @@ fn whatever_goes_wrong_nothing_is_lost() {
         .iter()
         .map(|(options, check)| explain(options, check))
         .collect();
-    drop(std::panic::take_hook());
     panic!("{count} of the seeds fail.\n{}", examples.join("\n"));
 }
 
@@ -329,7 +321,6 @@ fn mistakes_that_are_put_in_are_found() {
         Canary::TrimEarly,
         Canary::PartBehind,
     ];
-    std::panic::set_hook(Box::new(|_| {}));
     // A mistake is put into the replicas of one thread.
     let found = std::thread::scope(|scope| {
         let look_for = |canary| scope.spawn(move || (canary, first_seed_that_finds(canary)));
@@ -337,7 +328,6 @@ fn mistakes_that_are_put_in_are_found() {
         let found = threads.into_iter().map(|thread| thread.join().unwrap());
         found.collect::<Vec<_>>()
     });
-    drop(std::panic::take_hook());
     let missed: Vec<Canary> = found
         .iter()
         .filter(|(_, seed)| seed.is_none())
