@@ -3,9 +3,13 @@
 //! It uses [`crate::cluster`] as the region does, and nothing depends on it. It looks at the replicas after every message, and compares
 //! all answers in the end with what the logs say. When everything is mended and has come to rest, replicas are compared with each other,
 //! indexes with the rows, and streams with the logs. A finding names its seed and its plan, which repeat the run.
+//!
+//! The module `database` is a second simulator, which drives whole regions with their storage.
 
 mod blows;
 mod checks;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod database;
 mod history;
 mod plan;
 mod report;

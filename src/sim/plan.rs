@@ -186,7 +186,7 @@ impl Plan {
 }
 
 impl Blow {
-    fn draw(random: &mut Random) -> Self {
+    pub(super) fn draw(random: &mut Random) -> Self {
         match random.below(40) {
             0..7 => Blow::Kill(Whom::draw(random)),
             7..12 => Blow::Restart,

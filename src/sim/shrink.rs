@@ -3,7 +3,7 @@
 use super::plan::{Plan, Step};
 
 /// Runs that are made to find a smaller plan.
-const RUNS_MAX: usize = 600;
+pub(super) const RUNS_MAX: usize = 600;
 
 /// Leaves out what is not needed: half of the faults, then less, then requests in the same way. `fails` tells whether a plan still does.
 pub fn shrink(plan: &Plan, requests: u32, mut fails: impl FnMut(&Plan) -> bool) -> Plan {
@@ -37,7 +37,7 @@ pub fn shrink(plan: &Plan, requests: u32, mut fails: impl FnMut(&Plan) -> bool) 
 }
 
 /// Leaves out half of a list, then quarters, and so on, as long as the rest fails.
-fn fewer<T: Clone>(list: &[T], mut fails: impl FnMut(&[T]) -> bool) -> Vec<T> {
+pub(super) fn fewer<T: Clone>(list: &[T], mut fails: impl FnMut(&[T]) -> bool) -> Vec<T> {
     let mut best = list.to_vec();
     let mut size = best.len().div_ceil(2);
     while size > 0 {

@@ -1,0 +1,480 @@
+//! One run of the one-region simulator: it draws the steps, moves the clock, injects faults, and crashes and reopens the database.
+
+use super::audit::Audit;
+use super::client::{self, Probe, REQUEST_TIMEOUT, Response, Sent};
+use super::control::{self, ControlRequest};
+use super::data::{self, DataRequest};
+use super::dice::Dice;
+use super::model::Model;
+use super::node::{Node, corrupt};
+use super::register::WriteId;
+use super::report::{Checked, Coverage, Scenario, ensure};
+use super::timeline::{Tick, Timeline, Window};
+use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket};
+use crate::region::{ClockStart, RegionOptions};
+use crate::request::Operation;
+use crate::sim::blows;
+use crate::sim::plan::{Blow, NETWORKS};
+use crate::time::{Span, Time};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+
+/// Runs a scenario against one region.
+///
+/// # Errors
+/// The first check that fails.
+pub fn run(scenario: &Scenario) -> Checked<Coverage> {
+    let mut run = Run::new(scenario);
+    control::create_table(&mut run)?;
+    run.drain()?;
+    for step in &scenario.steps.0 {
+        run.dice = Dice::new(scenario.seed, *step);
+        run.next_id = WriteId::from(*step) * 10;
+        scenario.log(|| format!("step {step}"));
+        run.step()?;
+    }
+    run.dice = Dice::new(scenario.seed, u32::MAX);
+    run.next_id = WriteId::from(u32::MAX);
+    run.finish()?;
+    Ok(run.coverage)
+}
+
+type Action = fn(&mut Run<'_>) -> Checked;
+
+/// The kinds of steps, with their usual weights.
+const ACTIONS: [(Action, u64); 21] = [
+    (data::read, 12),
+    (data::batch_write, 4),
+    (data::transact, 10),
+    (data::retry_transaction, 5),
+    (control::create_table, 1),
+    (control::delete_table, 1),
+    (control::toggle_index, 3),
+    (control::toggle_stream, 3),
+    (control::toggle_ttl, 2),
+    (control::toggle_pitr, 3),
+    (control::set_auto_scaling, 1),
+    (control::back_up, 2),
+    (control::restore, 2),
+    (control::import, 1),
+    (|run| run.split(), 4),
+    (|run| run.inject_fault(), 4),
+    (|run| run.fail_storage(), 1),
+    (|run| run.request_checkpoint(), 4),
+    (|run| run.wait(), 6),
+    (|run| run.restart(), 3),
+    (|run| run.settle(), 1),
+];
+const WRITE_WEIGHT: u64 = 40;
+
+/// What stays the same during a run.
+pub(super) struct Profile {
+    actions: Vec<(Action, u64)>,
+    concurrency: usize,
+    /// The storage makes progress at one in so many opportunities.
+    storage_slowness: u64,
+    has_latency: bool,
+    /// True if tables span several pages.
+    pub has_large_items: bool,
+}
+
+impl Profile {
+    fn draw(dice: &mut Dice) -> Self {
+        let mut actions = dice.vary(&ACTIONS);
+        actions.push((data::write, WRITE_WEIGHT));
+        Profile {
+            actions,
+            concurrency: dice.pick([1, 2, 4, 8]),
+            storage_slowness: dice.pick([1, 1, 2, 6]),
+            has_latency: !dice.one_in(3),
+            has_large_items: dice.one_in(24),
+        }
+    }
+
+    fn options(&self, seed: u64, now: Time, dice: &mut Dice) -> RegionOptions {
+        RegionOptions {
+            seed,
+            network: match self.has_latency {
+                true => blows::network(dice.below(u64::from(NETWORKS)) as u32),
+                false => Network::default(),
+            },
+            transient_states: dice.one_in(6),
+            partitions: dice.pick([1, 1, 2, 3]),
+            history_days: dice.one_in(5).then_some(1),
+            throttling: dice.one_in(8) && !self.has_large_items,
+            is_paced: dice.one_in(2),
+            split_bytes: (dice.one_in(8) && !self.has_large_items).then_some(1_000),
+            clock: ClockStart {
+                start: now,
+                goes_on: false,
+                ..ClockStart::default()
+            },
+            ..RegionOptions::default()
+        }
+    }
+}
+
+/// A request in flight, and what its response means for the model.
+pub(super) enum Request {
+    Data(DataRequest),
+    Control(ControlRequest),
+}
+
+pub(super) struct Run<'s> {
+    pub scenario: &'s Scenario,
+    pub profile: Profile,
+    pub options: RegionOptions,
+    pub dice: Dice,
+    pub timeline: Timeline,
+    pub node: Node,
+    pub model: Model,
+    pub coverage: Coverage,
+    /// The tick of the last reopen.
+    pub opened: Tick,
+    pub in_flight: BTreeMap<Ticket, (Request, Tick)>,
+    next_id: WriteId,
+    /// A second damaged disk in one process could lose data legitimately.
+    has_damaged_disk: bool,
+    /// How many of the next stored groups are followed by a trial recovery.
+    trial_recoveries: u64,
+}
+
+impl<'s> Run<'s> {
+    fn new(scenario: &'s Scenario) -> Self {
+        let mut dice = Dice::new(scenario.seed, 0);
+        let timeline = Timeline::new();
+        let profile = Profile::draw(&mut dice);
+        let options = profile.options(scenario.seed, timeline.now(), &mut dice);
+        scenario.log(|| format!("open {options:?}"));
+        Run {
+            scenario,
+            profile,
+            node: Node::new(options.clone()),
+            options,
+            dice,
+            timeline,
+            model: Model::default(),
+            coverage: Coverage::default(),
+            opened: 0,
+            in_flight: BTreeMap::new(),
+            next_id: 0,
+            has_damaged_disk: false,
+            trial_recoveries: 0,
+        }
+    }
+
+    pub fn new_id(&mut self) -> WriteId {
+        self.next_id += 1;
+        self.next_id
+    }
+
+    fn log(&self, line: impl FnOnce() -> String) {
+        self.scenario.log(|| format!("  {:?} {}", self.timeline.now(), line()));
+    }
+
+    fn step(&mut self) -> Checked {
+        if self.model.existing().next().is_none() {
+            self.await_responses(0)?;
+            control::create_table(self)?;
+        }
+        if let Some(action) = self.dice.weighted(&self.profile.actions) {
+            action(self)?;
+        }
+        self.drive_storage()?;
+        self.await_responses(self.profile.concurrency - 1)?;
+        let pause_us = self.dice.pick([0, 0, 1_000, 20_000, 400_000]);
+        let pause = Span::from_micros(self.dice.below(pause_us));
+        self.pass(pause)
+    }
+
+    /// Sends a request that was invoked at `tick`.
+    pub fn send(&mut self, tick: Tick, operation: Operation, body: &Value, request: Request) -> Checked {
+        self.log(|| format!("tick {tick}: {operation:?} {:.600}", body.to_string()));
+        match client::send(&mut self.node.region, self.timeline.now(), operation, body) {
+            Sent::Done(response) => self.receive(request, tick, response)?,
+            Sent::Pending(ticket) => drop(self.in_flight.insert(ticket, (request, tick))),
+        }
+        self.collect()
+    }
+
+    fn receive(&mut self, request: Request, invoked: Tick, response: Response) -> Checked {
+        let window = Window {
+            start: invoked,
+            end: self.timeline.tick(),
+        };
+        self.log(|| match &response {
+            Ok(body) => format!("{window:?}: {:.200}", body.to_string()),
+            Err(error) => format!("{window:?}: {error}"),
+        });
+        match request {
+            Request::Data(request) => data::receive(self, request, window, &response),
+            Request::Control(request) => control::receive(self, request, window, &response),
+        }
+    }
+
+    fn collect(&mut self) -> Checked {
+        while let Some((ticket, result)) = self.node.region.next_completion() {
+            if let Some((request, invoked)) = self.in_flight.remove(&ticket) {
+                self.receive(request, invoked, client::decode(result))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the storage an opportunity to complete a write, and the writer one to begin the next.
+    fn drive_storage(&mut self) -> Checked {
+        let slowness = self.profile.storage_slowness;
+        if self.dice.one_in(slowness) {
+            self.node.begin_commit(self.timeline.tick())?;
+        }
+        if self.dice.one_in(slowness) {
+            let was_writing = self.node.is_writing();
+            self.node.finish_commit(&mut self.dice, &mut self.coverage);
+            if was_writing && !self.node.is_writing() && self.trial_recoveries > 0 {
+                self.trial_recoveries -= 1;
+                self.try_recovery()?;
+            }
+            if self.dice.one_in(2) {
+                self.node.step_checkpoint(&mut self.coverage)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A change of the cluster or of a table takes several groups to complete. A crash between them is rare by chance alone.
+    pub fn watch_next_groups(&mut self) {
+        if !self.node.region.cluster().network().is_instant() && self.dice.one_in(3) {
+            self.trial_recoveries = 3;
+        }
+    }
+
+    /// Checks what a crash would leave now, and continues without one.
+    fn try_recovery(&mut self) -> Checked {
+        self.log(|| format!("trial recovery at tick {}", self.node.stored));
+        let (model, opened) = (self.model.clone(), self.opened);
+        self.model.crash(self.node.stored);
+        self.opened = self.timeline.tick();
+        self.audit_storage(self.node.stored)?;
+        (self.model, self.opened) = (model, opened);
+        Ok(())
+    }
+
+    fn advance_to(&mut self, time: Time) -> Checked {
+        self.timeline.advance_to(time);
+        self.node.region.step(self.timeline.now());
+        self.collect()?;
+        self.drive_storage()
+    }
+
+    /// Lets time pass: event by event while requests are in flight, then in one jump.
+    fn pass(&mut self, span: Span) -> Checked {
+        let end = self.timeline.now() + span;
+        while !self.in_flight.is_empty()
+            && let Some(next) = self.node.region.next_deadline().filter(|next| *next < end)
+        {
+            self.advance_to(next)?;
+        }
+        self.advance_to(end)
+    }
+
+    /// Waits until at most so many requests are in flight. Faults that block them are healed after a while.
+    fn await_responses(&mut self, in_flight_max: usize) -> Checked {
+        let start = self.timeline.now();
+        let mut heal_at = Some(start + Span::from_ms(20_000));
+        while self.in_flight.len() > in_flight_max {
+            let next = self.node.region.next_deadline().unwrap_or(Time::MAX);
+            if heal_at.take_if(|at| next > *at).is_some() {
+                self.heal()?;
+                continue;
+            }
+            ensure!(
+                next < start + REQUEST_TIMEOUT,
+                "a request hangs",
+                "invoked at ticks {:?}",
+                self.in_flight.values().map(|(_, tick)| tick).collect::<Vec<_>>()
+            );
+            self.advance_to(next)?;
+        }
+        Ok(())
+    }
+
+    fn drain(&mut self) -> Checked {
+        self.await_responses(0)
+    }
+
+    fn heal(&mut self) -> Checked {
+        self.log(|| "heal".to_owned());
+        self.node.is_failing = false;
+        blows::mend(self.node.region.cluster_mut(), self.options.network);
+        self.advance_to(self.timeline.now())
+    }
+
+    fn flush(&mut self) -> Checked {
+        self.node.is_failing = false;
+        (self.node).flush(self.timeline.tick(), &mut self.dice, &mut self.coverage)
+    }
+
+    fn split(&mut self) -> Checked {
+        if let Some(partition) = self.dice.partition(self.node.region.cluster()) {
+            let is_split = self.node.region.cluster_mut().split(partition).is_ok();
+            self.log(|| format!("split {partition:?}: {is_split}"));
+            self.coverage.hit_if(is_split, "split");
+            self.watch_next_groups();
+        }
+        self.advance_to(self.timeline.now())
+    }
+
+    fn inject_fault(&mut self) -> Checked {
+        let blow = Blow::draw(&mut Random::new(self.dice.below(u64::MAX), Purpose::Faults));
+        let is_second_damage = matches!(blow, Blow::Corrupt(_)) && std::mem::replace(&mut self.has_damaged_disk, true);
+        let Some(partition) = self
+            .dice
+            .partition(self.node.region.cluster())
+            .filter(|_| !is_second_damage)
+        else {
+            return Ok(());
+        };
+        self.log(|| format!("{blow:?} in {partition:?}"));
+        let wait = blows::strike(self.node.region.cluster_mut(), partition, blow);
+        self.pass(wait)
+    }
+
+    fn fail_storage(&mut self) -> Checked {
+        self.log(|| "the storage fails".to_owned());
+        self.node.is_failing = true;
+        for _ in 0..self.dice.below(4) {
+            data::write(self)?;
+            let pause = Span::from_ms(self.dice.below(100));
+            self.pass(pause)?;
+        }
+        if self.dice.one_in(3) {
+            return self.restart();
+        }
+        self.node.is_failing = false;
+        Ok(())
+    }
+
+    fn request_checkpoint(&mut self) -> Checked {
+        self.node.wants_checkpoint = true;
+        Ok(())
+    }
+
+    fn wait(&mut self) -> Checked {
+        let waits_ms = [
+            (1_500, 24),
+            (12_000, 12),
+            (8 * MINUTE_MS, 6),
+            (HOUR_MS, 3),
+            (9 * HOUR_MS, 1),
+            (48 * HOUR_MS, 1),
+        ];
+        let longest_ms = self.dice.weighted(&waits_ms).unwrap_or(0);
+        if longest_ms > MINUTE_MS {
+            // A cluster with faults sends heartbeats for as long as the wait lasts.
+            self.heal()?;
+        }
+        let wait = Span::from_ms(self.dice.below(longest_ms));
+        self.log(|| format!("wait {wait:?}"));
+        self.pass(wait)
+    }
+
+    /// Replaces the process: by a crash, by a clean shutdown, or by restoring a snapshot. The options may change.
+    fn restart(&mut self) -> Checked {
+        let is_snapshot = self.dice.one_in(6);
+        let tick = self.timeline.tick();
+        if !is_snapshot {
+            if self.dice.one_in(3) {
+                self.flush()?;
+            }
+            self.node.crash(&mut self.dice, &mut self.coverage);
+        }
+        (self.coverage).hit_if(!self.in_flight.is_empty(), "restart with requests in flight");
+        self.in_flight.clear();
+        self.has_damaged_disk = false;
+        let gap_ms = self.dice.pick([1, 50, 3_000, 20_000, 2 * HOUR_MS]);
+        let gap = Span::from_micros(1 + self.dice.below(gap_ms * 1000));
+        if self.dice.one_in(6) {
+            self.timeline.set_back(gap);
+            self.coverage.hit("clock set back");
+        } else {
+            self.timeline.advance_to(self.timeline.now() + gap);
+        }
+        if self.dice.one_in(2) {
+            self.options = (self.profile).options(self.scenario.seed, self.timeline.now(), &mut self.dice);
+        }
+        self.options.clock.start = self.timeline.now();
+        if is_snapshot {
+            (self.node).restore_snapshot(self.options.clone(), tick, &mut self.coverage)?;
+            self.coverage.hit("snapshot restored");
+        } else {
+            self.node.reopen(self.options.clone())?;
+        }
+        let stored = self.node.stored;
+        self.log(|| format!("reopen at tick {stored}, snapshot: {is_snapshot}, {:?}", self.options));
+        self.model.crash(stored);
+        if is_snapshot {
+            self.model.restore_snapshot(stored);
+        }
+        self.opened = self.timeline.tick();
+        self.audit_storage(stored)?;
+        if is_snapshot {
+            // Its checkpoint already has what the options add.
+            self.node.stored = self.opened;
+        }
+        Ok(())
+    }
+
+    /// Checks what was recovered, on a second copy: the workload meets the first while it is still starting up.
+    fn audit_storage(&mut self, stored: Tick) -> Checked {
+        let mut options = RegionOptions {
+            network: Network::default(),
+            is_paced: false,
+            transient_states: false,
+            ..self.options.clone()
+        };
+        options.clock.start = self.timeline.now();
+        let probe = Probe::new(self.node.storage.recover(options).map_err(corrupt)?.region);
+        Audit::after_reopen(self, probe, stored).check()
+    }
+
+    /// Heals all faults, lets background work finish, and checks everything.
+    fn settle(&mut self) -> Checked {
+        self.heal()?;
+        self.drain()?;
+        // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
+        let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
+        self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;
+        // A paced backfill copies one slice in each call.
+        while self.node.region.cluster().has_postponed() {
+            self.pass(SWEEP_STEP)?;
+        }
+        self.log(|| "audit".to_owned());
+        let (probe, tick) = (Probe::new(self.node.region.fork()), self.timeline.tick());
+        Audit::at_rest(self, probe, tick).check()
+    }
+
+    /// The final checks: of the running database, of what it stored, and of the storage's size once all retention periods have passed.
+    fn finish(&mut self) -> Checked {
+        self.settle()?;
+        self.flush()?;
+        self.restart()?;
+        self.settle()?;
+        let retention_ms = 25 * HOUR_MS + self.timeline.set_back_seconds() * 1000;
+        self.pass(Span::from_ms(retention_ms))?;
+        // Two checkpoints replace the current and the spare one. A checkpoint starts only with a group, so each needs a change.
+        for _ in 0..3 {
+            self.flush()?;
+            while self.node.step_checkpoint(&mut self.coverage)? {}
+            self.node.wants_checkpoint = true;
+            control::touch(self)?;
+            self.drain()?;
+        }
+        self.flush()?;
+        while self.node.step_checkpoint(&mut self.coverage)? {}
+        let probe = Probe::new(self.node.region.fork());
+        super::audit::check_storage_size(self, probe)
+    }
+}

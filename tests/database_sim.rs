@@ -1,0 +1,145 @@
+//! Runs the whole-database simulator. docs/internals/simulator.md explains the environment variables.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    reason = "a finding fails the test, with the line that replays it"
+)]
+
+use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_regions};
+use std::collections::BTreeMap;
+
+#[path = "support/quiet.rs"]
+mod quiet;
+
+const STEPS: u32 = 150;
+
+type Simulator = fn(&Scenario) -> Result<Coverage, Finding>;
+
+fn variable<T: std::str::FromStr<Err: std::fmt::Debug>>(name: &str) -> Option<T> {
+    Some(std::env::var(name).ok()?.parse().unwrap())
+}
+
+fn scenario(seed: u64) -> Scenario {
+    Scenario {
+        seed,
+        steps: Steps::first(STEPS),
+        print: None,
+    }
+}
+
+/// The coverage of a run, or the name of the check that failed and the details. A panic in the engine is a failed check.
+fn attempt(simulator: Simulator, scenario: &Scenario) -> Result<Coverage, (String, String)> {
+    match quiet::catch(|| simulator(scenario)) {
+        Ok(result) => result.map_err(|finding| (finding.check.to_owned(), finding.to_string())),
+        Err(message) => Err((message.lines().next().unwrap_or_default().to_owned(), message)),
+    }
+}
+
+/// Shrinks a failing scenario, and returns the line that replays it.
+fn explain(simulator: Simulator, scenario: &Scenario, check: &str) -> String {
+    let failure = |steps: &Steps| {
+        let steps = steps.clone();
+        attempt(simulator, &Scenario { steps, ..*scenario }).err()
+    };
+    let steps = (scenario.steps).shrink(|steps| failure(steps).is_some_and(|(found, _)| found == check));
+    let (_, details) = failure(&steps).unwrap();
+    format!("SIM_SEED={} SIM_STEPS={steps} finds {details}", scenario.seed)
+}
+
+/// Runs the seeds that the environment selects, or the first `usual` ones. They must pass, and reach the `hard_states`.
+fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
+    if let (Some(seed), None) = (variable("SIM_SEED"), variable::<u64>("SIM_SEEDS")) {
+        let scenario = Scenario {
+            seed,
+            steps: variable("SIM_STEPS").unwrap_or(Steps::first(STEPS)),
+            print: variable::<String>("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
+        };
+        if let Err((check, _)) = attempt(simulator, &scenario) {
+            let print = None;
+            panic!("{}", explain(simulator, &Scenario { print, ..scenario }, &check));
+        }
+        return;
+    }
+    let (first, count) = (
+        variable("SIM_SEED").unwrap_or(0),
+        variable("SIM_SEEDS").unwrap_or(usual),
+    );
+    let mut coverage = Coverage::default();
+    let mut failures: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+    for seed in first..first + count {
+        match attempt(simulator, &scenario(seed)) {
+            Ok(reached) => coverage.add(&reached),
+            Err((check, _)) => failures.entry(check).or_default().push(seed),
+        }
+    }
+    eprintln!("{coverage:?}");
+    for (check, seeds) in &failures {
+        eprintln!("{} seeds fail with \"{check}\": {seeds:?}", seeds.len());
+    }
+    let example = |(check, seeds): (&String, &Vec<u64>)| explain(simulator, &scenario(seeds[0]), check);
+    let examples: Vec<String> = failures.iter().map(example).collect();
+    assert!(examples.is_empty(), "{}", examples.join("\n"));
+    for state in hard_states.iter().filter(|_| count >= usual) {
+        assert!(coverage.count(state) >= 5, "too few runs reach: {state}");
+    }
+}
+
+#[test]
+fn one_region_matches_the_model() {
+    let hard_states = [
+        "GSI created or deleted",
+        "PITR enabled or disabled",
+        "PITR read across a restart",
+        "PITR restore",
+        "auto scaling configured",
+        "backup restored after a restart",
+        "checkpoint during writes",
+        "child shards after a restart",
+        "clock set back",
+        "crash during a checkpoint",
+        "expiry in a stream",
+        "failed storage write",
+        "import",
+        "recovery from the spare checkpoint",
+        "restart with requests in flight",
+        "retry of a transaction after a restart",
+        "retry of a transaction that was not applied",
+        "snapshot restored",
+        "split",
+        "stream enabled or disabled",
+        "torn group",
+        "write in doubt at a crash",
+        "write with an unknown outcome",
+    ];
+    check_seeds(run, 300, &hard_states);
+}
+
+#[test]
+fn several_regions_converge() {
+    let hard_states = [
+        "GSI created or deleted",
+        "STRONG read",
+        "STRONG table with a witness",
+        "STRONG write",
+        "STRONG write conflict",
+        "bulk load",
+        "clock set back",
+        "crash during a checkpoint",
+        "crash while a storage fails",
+        "crash with batches in flight",
+        "reopen without one region",
+        "replica added or removed",
+        "request with an unknown outcome",
+    ];
+    check_seeds(run_regions, 500, &hard_states);
+}
+
+#[test]
+fn a_seed_repeats_its_run() {
+    for seed in 0..4 {
+        for simulator in [run, run_regions] {
+            assert_eq!(simulator(&scenario(seed)), simulator(&scenario(seed)));
+        }
+    }
+}
