@@ -93,6 +93,9 @@ pub fn item_of<'r>(rows: &'r [Share], key: &[u8]) -> Option<&'r Item> {
     Some(row.item())
 }
 
+/// A row to send, with its [`Doubt::until`].
+type OutgoingRow = (WrittenRow, Option<Time>);
+
 /// What a region knows of the rows of a global table.
 #[derive(Debug, Default)]
 pub struct Followed {
@@ -293,7 +296,7 @@ impl Followed {
     }
 
     /// Empties the outbox for a region: each row with its [`Doubt::until`], and the lowest count that they cover.
-    pub fn take(&mut self, to: &str) -> Option<(Vec<(WrittenRow, Option<Time>)>, u64)> {
+    pub fn take(&mut self, to: &str) -> Option<(Vec<OutgoingRow>, u64)> {
         let outbox = self.outboxes.get_mut(to)?;
         let oldest = outbox.backlog()?;
         let rows = outbox.take().into_iter().filter_map(|key| {
