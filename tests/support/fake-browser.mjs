@@ -129,6 +129,7 @@ class Browser {
 
   /** Puts an event behind the others of its lane. Without a tab, it is the browser's own. */
   later(lane, tab, happen) {
+    if (tab?.isGone) return;
     const events = this.#lanes.get(lane) ?? [];
     this.#lanes.set(lane, events);
     events.push({ tab, happen });
@@ -136,7 +137,7 @@ class Browser {
 
   timer(tab, happen, ms) {
     const timer = { tab, happen, at: this.now + Math.max(0, Number(ms) || 0), number: ++this.#count, unref() {}, ref() {} };
-    this.#timers.add(timer);
+    if (!tab.isGone) this.#timers.add(timer);
     return timer;
   }
 
@@ -296,6 +297,8 @@ const fakeLocks = {
   request(name, options, callback) {
     const tab = current.getStore();
     const { browser } = tab;
+    // All tabs share one module here, so a promise of another tab may resume the code of one that is gone.
+    if (tab.isGone) return new Promise(() => {});
     if (!browser.locks.has(name)) browser.locks.set(name, { held: [], queue: [] });
     const lock = browser.locks.get(name);
     return new Promise((resolve, reject) => {
