@@ -306,22 +306,6 @@ export class Session {
     });
   }
 
-  /** Takes a copy of the database, and returns it once it is stored. If it cannot be, the copy is of the last stored state. */
-  async storedCopy<Copy extends { free(): void } | undefined>(take: (engine: Engine) => Copy): Promise<Copy> {
-    for (;;) {
-      this.check();
-      const state = this.storageState();
-      if (state?.isTaken === true) throw this.unavailable(state.error);
-      const copy = this.use(take);
-      try {
-        await this.whenStateStored();
-        return copy;
-      } catch {
-        if (!this.hasFailed) copy?.free();
-      }
-    }
-  }
-
   /** A copy of the request that was just sent, for a retry; undefined in memory, where there is none. */
   copyRequest(length: number): Uint8Array | undefined {
     return this.keeper === undefined ? undefined : this.window.current().slice(this.base, this.base + length);

@@ -126,7 +126,10 @@ export class Snowglobe {
       isOpen: () => session.isOpen,
       buckets: this.settings.buckets,
     };
-    void lazyModule('transfers').then(({ beginTransfers }) => {
+    void lazyModule('transfers').then(async ({ beginTransfers }) => {
+      // An export must not publish unstored writes.
+      if (session.isOpen) await session.whenStateStored()?.catch(() => {});
+      await session.whenRecovered();
       session.onTransfer = () => this.transfer();
       if (session.isOpen) beginTransfers(host);
     });
@@ -264,7 +267,25 @@ export class Snowglobe {
       const kept = await restoreKept(settings, undefined, await this.snapshot());
       return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
     }
-    return this.withEngine((original) => new Snowglobe(this.inMemory(original.fork()), settings, this.session.clock.fork()));
+    const clock = this.session.clock.fork();
+    return new Snowglobe(this.inMemory(await this.storedCopy((original) => original.fork())), settings, clock);
+  }
+
+  /** Takes a copy of the database, and returns it once it is stored. If it cannot be, the copy is of the last stored state. */
+  private async storedCopy<Copy extends { free(): void } | undefined>(take: (engine: Engine) => Copy): Promise<Copy> {
+    const { session } = this;
+    for (;;) {
+      session.check();
+      const state = session.storageState();
+      if (state?.isTaken === true) throw session.unavailable(state.error);
+      const [copy, stored] = await this.withEngine((engine) => [take(engine), session.whenStateStored()] as const);
+      try {
+        await stored;
+        return copy;
+      } catch {
+        if (!session.hasFailed) copy?.free();
+      }
+    }
   }
 
   /** Uses the engine, synchronously unless it has to be reloaded. */
@@ -296,7 +317,7 @@ export class Snowglobe {
       this.session.use((present) => present.now()),
     );
     if (ms > now) throw new RangeError(`${new Date(ms).toISOString()} is still to come: db.at() shows the past`);
-    const engine = await this.withEngine((present) => present.at(Math.floor(ms / 1000)));
+    const engine = await this.storedCopy((present) => present.at(Math.floor(ms / 1000)));
     if (engine === undefined) {
       throw new RangeError(
         `No table remembers ${new Date(ms).toISOString()}. Enable point-in-time recovery, or open the database with the option history`,
@@ -321,7 +342,7 @@ export class Snowglobe {
       this.session.check();
       return this.tab!.snapshot();
     }
-    const [job, stored] = await this.withEngine((engine) => [engine.startSnapshot(), this.session.whenStored(true)] as const);
+    const job = await this.storedCopy((engine) => engine.startSnapshot());
     const pieces: Uint8Array[] = [];
     const breath = breather();
     try {
@@ -332,7 +353,6 @@ export class Snowglobe {
     } finally {
       if (!this.session.hasFailed) job.free();
     }
-    await stored;
     return joined(pieces);
   }
 

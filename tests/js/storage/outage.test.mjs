@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Snowglobe } from 'snowglobe';
+import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { AppendingStorage, CrashingStorage, ID_TABLE, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -93,6 +93,9 @@ async function readersOf(t, db) {
       return Number((await response.json()).Items[0].v.N);
     },
     guest: () => read(guest),
+    fork: () => read(db.fork()),
+    at: () => read(db.at(db.cluster.describe().now)),
+    snapshot: async () => read(Snowglobe.restore(await db.snapshot())),
     live: () =>
       new Promise((resolve, reject) => {
         const end = doc.live({ TableName, Key }, ({ Item }) => resolve(end() ?? Item.v), reject);
@@ -116,6 +119,7 @@ for (const [setting, options] of [
       const { db, doc, put, stall, recover } = await opened(t, { ...options, history: 1, clock: fastClock() });
       const readers = await readersOf(t, db);
       await until(async () => (await doc.scan({ TableName, IndexName: 'byKind' })).Count === 1);
+      await until(async () => (await readers.at()) === 1);
       const fail = stall();
       const written = assert.rejects(put(2), NOT_STORED);
       const waiting = assertAll(readers, 1);
@@ -125,7 +129,7 @@ for (const [setting, options] of [
       await assertAll(readers, 1);
       await assert.rejects(put(3), (error) => error.name === 'ServiceUnavailable' && error.cause.message === 'disk full');
       await recover();
-      await until(async () => (await readers.indexScan()) === 2);
+      await until(async () => (await readers.indexScan()) === 2 && (await readers.at()) === 2);
       await assertAll(readers, 2);
     });
 
@@ -359,6 +363,23 @@ test('a region whose storage fails serves no strongly consistent read of a table
   await healthy.documentClient().put({ TableName, Item: item(2) });
   await assert.rejects(doc.get({ TableName, Key, ConsistentRead: true }), { name: 'ServiceUnavailable' });
   assert.deepEqual((await doc.get({ TableName, Key })).Item, item(1));
+});
+
+test('an export starts only when its job and its items are stored', async (t) => {
+  const bucket = new MemoryStorage();
+  const { db, put, stall, recover } = await opened(t, { history: 1, buckets: { exports: bucket } });
+  const { TableArn } = (await db.describeTable({ TableName })).Table;
+  const fail = stall();
+  const requests = [put(2), db.exportTableToPointInTime({ TableArn, S3Bucket: 'exports' })];
+  const rejected = requests.map((request) => assert.rejects(request, NOT_STORED));
+  await idle();
+  fail();
+  await Promise.all(rejected);
+  assert.deepEqual((await db.listExports({})).ExportSummaries ?? [], []);
+  await idle();
+  assert.deepEqual(await bucket.list(''), []);
+  await recover();
+  await until(async () => (await db.listExports({})).ExportSummaries[0].ExportStatus === 'COMPLETED');
 });
 
 test('without memory for the indexes of the stored state, reads fail until the storage recovers', async (t) => {

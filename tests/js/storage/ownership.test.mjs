@@ -154,6 +154,9 @@ test('after taken, every call fails, and live queries and subscribers get the er
     () => doc.get({ TableName, Key }),
     () => put(former, 4),
     () => former.describeTable({ TableName }),
+    () => former.fork(),
+    () => former.snapshot(),
+    () => former.at(Date.now() - 1),
     () => subscription.drained(),
   ]) {
     await assert.rejects(call, (error) => error.name === 'ServiceUnavailable' && isTaken(error), String(call));
