@@ -125,10 +125,13 @@ inEachBrowser('IndexedDB', (browser) => {
         indexedDB.deleteDatabase(name).onsuccess = resolve;
       });
       const failed = [await failure(store.put('a', bytes('2'))), await failure(store.list(''))];
-      return [...failed, (await indexedDB.databases()).some((database) => database.name === name)];
+      // WebKit lists a database whose creation was aborted, with version 0.
+      const exists = (await indexedDB.databases()).some((database) => database.name === name && database.version > 0);
+      await reopen();
+      return [...failed, exists, await store.list('')];
     });
     const emptied = [true, 'StorageError', 'emptied'];
-    assert.deepEqual(seen, [emptied, emptied, false]);
+    assert.deepEqual(seen, [emptied, emptied, false, []]);
   });
 
   inPage('a former owner changes nothing, whichever write it tries first', async (page) => {
