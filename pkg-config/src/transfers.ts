@@ -45,7 +45,7 @@ async function carryOut(host: TransferHost, id: string, job: Job): Promise<void>
     if (job.ExportDescription !== undefined) {
       const bucket = await bucketOf(host.buckets, job.ExportDescription.S3Bucket as string);
       const done = await exportTable(host.use, () => host.now(), id, job.ExportDescription, bucket);
-      end((engine) => engine.endTransfer(id, host.now(), done.items, 0, done.billedBytes, []));
+      end((engine) => engine.endTransfer(id, engine.now(), done.items, 0, done.billedBytes, []));
     } else if (job.BulkOperationDescription !== undefined) {
       await putInBulk(host, id, job.BulkOperationDescription, end);
     } else if (job.ImportTableDescription !== undefined) {
@@ -55,7 +55,7 @@ async function carryOut(host: TransferHost, id: string, job: Job): Promise<void>
     // Whoever opens the database again is told that the job was lost.
     if (!host.isOpen()) return;
     const { code, message } = failureOf(error);
-    end((engine) => engine.endTransfer(id, host.now(), 0, 0, 0, [code, message]));
+    end((engine) => engine.endTransfer(id, engine.now(), 0, 0, 0, [code, message]));
   }
 }
 
@@ -70,7 +70,7 @@ async function putInBulk(
   const to = output?.S3Bucket === undefined ? from : await bucketOf(host.buckets, output.S3Bucket);
   const { items, errors, bytes, isCancelled } = await putObjects(host, id, told, from, to);
   const failure = isCancelled ? ['RequestCancelled', 'The bulk operation was cancelled'] : [];
-  end((engine) => engine.endTransfer(id, host.now(), items, errors, bytes, failure));
+  end((engine) => engine.endTransfer(id, engine.now(), items, errors, bytes, failure));
 }
 
 const NOT_IMPORTED =
@@ -86,7 +86,7 @@ async function importTable(host: TransferHost, id: string, told: Told<ImportTabl
     const failure = fault === undefined ? [] : ['ItemValidationError', `${NOT_IMPORTED} The first: ${fault}`];
     host.change((engine) => {
       isTaken = true;
-      engine.endImport(id, host.now(), lines, bytes, failure);
+      engine.endImport(id, engine.now(), lines, bytes, failure);
     });
   } catch (error) {
     if (!isTaken && host.isOpen()) host.use(() => lines.free());

@@ -16,8 +16,9 @@ WebAssembly.Instance = new Proxy(WebAssembly.Instance, {
 });
 const stackPointer = (exports) => exports.__wbindgen_add_to_stack_pointer(0);
 
-async function open(options) {
-  const db = await Snowglobe.open({ storage: 'memory', ...options });
+const open = async (options) => withTable(await Snowglobe.open({ storage: 'memory', ...options }));
+
+async function withTable(db) {
   if ((await db.listTables()).TableNames.length > 0) return db;
   await db.createTable({
     TableName,
@@ -134,4 +135,25 @@ test("an exception in the caller's options does not fail the engine", async () =
     await assertWorks(db);
   }
   await db.close();
+});
+
+test("an exception from the caller's clock does not fail a region", async () => {
+  for (let reads = 0; reads < 12; reads += 1) {
+    let left = -1;
+    const clock = () => {
+      if (left-- === 0) throw new RangeError('mine');
+      return Date.now();
+    };
+    const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory', clock });
+    const db = await withTable(regions.get('eu-west-1'));
+    await db.updateTable({ TableName, ReplicaUpdates: [{ Create: { RegionName: 'us-east-1' } }] });
+    await regions.replicated();
+    left = reads;
+    while (left >= 0) await put(db.documentClient()).catch(({ message }) => assert.equal(message, 'mine'));
+    await regions.replicated();
+    const [here, there] = await Promise.all([...regions].map((region) => region.scan({ TableName, ConsistentRead: true })));
+    assert.equal(there.Count, here.Count);
+    for (const region of regions) await assertWorks(region);
+    await regions.close();
+  }
 });

@@ -16,14 +16,34 @@ export class JointClock {
   readonly #appointments = new Map<object, Appointment>();
   /** While it is not empty, a virtual clock does not move by itself. */
   readonly #holders = new Set<object>();
+  #latest = 0;
+  #isInBackground = false;
 
   constructor(clock: Clock, isVirtual: boolean) {
     this.#clock = clock;
     this.#isVirtual = isVirtual;
   }
 
+  /**
+   * The time for replication, which asks for it in the middle of engine calls. An exception from a caller's clock function must not fail the
+   * engine, so the time stands still then. Requests read the clocks of {@link member}, and get the exception.
+   */
   now(): number {
-    return this.#clock.now();
+    try {
+      this.#latest = this.#clock.now();
+    } catch {}
+    return this.#latest;
+  }
+
+  /** Runs work that no caller waits for, and that must not be dropped: meanwhile, the members' clocks do not throw either. */
+  inBackground(work: () => void): void {
+    const before = this.#isInBackground;
+    this.#isInBackground = true;
+    try {
+      work();
+    } finally {
+      this.#isInBackground = before;
+    }
   }
 
   /** Lets a virtual clock go on from where a stored region was. */
@@ -62,7 +82,7 @@ export class JointClock {
   member(): Clock {
     const clock = this.#clock;
     const member: Clock = {
-      now: () => clock.now(),
+      now: () => (this.#isInBackground ? this.now() : clock.now()),
       callersNow: () => clock.callersNow(),
       get callersUntilSeconds() {
         return clock.callersUntilSeconds;
@@ -104,7 +124,7 @@ export class JointClock {
   }
 
   #pass(): void {
-    const now = this.#clock.now();
+    const now = this.now();
     for (let next = this.#first(); next !== undefined && next[1].deadline <= now; next = this.#first()) this.#keep(next);
     this.#schedule();
   }

@@ -31,10 +31,6 @@ function use<Result>({ session }: Site, call: (engine: RegionEngine) => Result):
   return session.use((engine) => call(engine as unknown as RegionEngine));
 }
 
-function change({ session }: Site, call: (engine: RegionEngine) => void): void {
-  if (session.isOpen) session.change((engine) => call(engine as unknown as RegionEngine));
-}
-
 export class Replication {
   readonly #sites: readonly Site[];
   readonly #clock: JointClock;
@@ -112,6 +108,10 @@ export class Replication {
     this.#clock.meet(site.session, this.#clock.now(), false, () => this.#replicate(site));
   }
 
+  #change({ session }: Site, call: (engine: RegionEngine) => void): void {
+    if (session.isOpen) this.#clock.inBackground(() => session.change((engine) => call(engine as unknown as RegionEngine)));
+  }
+
   /** Sends and stores what a region has changed. */
   #replicate(site: Site): void {
     this.#clock.cancel(site.session);
@@ -134,7 +134,7 @@ export class Replication {
   }
 
   #deliver(from: Site, to: Site, batch: ReplicationBatch): void {
-    change(to, (engine) => {
+    this.#change(to, (engine) => {
       this.lostWrites += engine.receiveBatch(this.#clock.now(), batch);
       if (from.session.isOpen) use(from, (sender) => sender.noteArrival(this.#clock.now(), to.name, batch));
     });
@@ -165,8 +165,8 @@ export class Replication {
       retryAt = Number.POSITIVE_INFINITY;
       for (const local of open()) {
         for (const remote of open().filter((site) => site !== local)) {
-          change(local, (one) =>
-            change(remote, (other) => {
+          this.#change(local, (one) =>
+            this.#change(remote, (other) => {
               retryAt = Math.min(retryAt, one.coordinate(this.#clock.now(), other) ?? retryAt);
             }),
           );
@@ -180,7 +180,7 @@ export class Replication {
   /** Has a region apply what it has received. */
   #settle(site: Site): void {
     this.#settling.delete(site);
-    change(site, (engine) => {
+    this.#change(site, (engine) => {
       if (engine.settleGlobal(this.#clock.now())) this.#settling.add(site);
     });
     if (this.#settling.has(site)) this.#clock.meet(site, this.#clock.now() + SETTLE_MS, false, () => this.#replicate(site));
