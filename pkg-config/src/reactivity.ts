@@ -1,5 +1,6 @@
 // Keeps Vue (and Alpine, which uses its reactivity) from wrapping the package's objects in proxies, as its `markRaw` does: methods that use private
 // fields throw when they are called on a proxy. Svelte, Solid and MobX leave instances of classes alone.
+import { Caller } from './client/caller.js';
 import { DocumentClient } from './client/document-client.js';
 import { ResponseMetadata } from './client/metadata.js';
 import { MiddlewareStack } from './client/middleware.js';
@@ -20,9 +21,12 @@ import { StreamSubscription } from './streams/subscription.js';
 const classes = [
   [Snowglobe, Regions, DocumentClient, MiddlewareStack, HttpEndpoint, ResponseMetadata],
   [Cluster, Faults, Metrics, Streams, StreamSubscription],
+  // A client with the option `instanceOf` has another prototype. It may be wrapped, but what it calls is not.
+  [Caller],
   [MemoryStorage, DirectoryStorage, DenoKvStorage, DurableObjectStorage],
 ];
 
-for (const { prototype } of classes.flat()) {
-  Object.defineProperty(prototype, '__v_skip', { value: true, configurable: true, writable: true });
-}
+/** Inherited, so that the flag is not among the members of the public classes. None of them has a base class. */
+const raw = Object.defineProperty({}, '__v_skip', { value: true, writable: true });
+
+for (const { prototype } of classes.flat()) Object.setPrototypeOf(prototype, raw);

@@ -13,9 +13,6 @@ import { wasmFile } from './rust-build.mjs';
 /** In what is read first, each byte counts. Which small functions it may need besides those that ran is therefore judged more narrowly. */
 const SMALL_AT_FIRST = 120;
 
-/** Room in the table for the functions that the parts of the first half call of each other. */
-const SPARE_SLOTS = 3000;
-
 /**
  * The parts' files, by name: beside the compiled sources, whose entries look for them there as the package's do. The first half of the module is
  * there in two parts, `primary` and `primaryRest`.
@@ -36,16 +33,27 @@ function functionsThatRan(file, name) {
   return JSON.parse(printed);
 }
 
+/** The first split must leave slots in the table for the calls between the parts of the second. An attempt without any finds out how many. */
+function threeParts(whole, usual, common, spareSlots = 0) {
+  const { primary: firstHalf, secondary } = split(whole, usual, spareSlots);
+  try {
+    const { primary, secondary: primaryRest } = split(firstHalf, common);
+    return { primary, primaryRest, secondary };
+  } catch (error) {
+    if (error.missingSlots === undefined) throw error;
+    return threeParts(whole, usual, common, spareSlots + error.missingSlots);
+  }
+}
+
 /** Writes the parts. The sources must have been compiled. */
 export async function buildParts() {
   await step('package: split the module', () => {
     const whole = readFileSync(wasmFile);
     const file = inRoot('target', 'instrumented.wasm');
     writeFileSync(file, instrumented(whole));
-    const { primary: firstHalf, secondary } = split(whole, hotFunctions(whole, functionsThatRan(file, 'usual')), SPARE_SLOTS);
+    const usual = hotFunctions(whole, functionsThatRan(file, 'usual'));
     const common = hotFunctions(whole, functionsThatRan(file, 'common'), SMALL_AT_FIRST);
-    const { primary, secondary: primaryRest } = split(firstHalf, common);
-    const parts = { primary, primaryRest, secondary };
+    const parts = threeParts(whole, usual, common);
     for (const [part, file] of Object.entries(partFiles)) writeFileSync(file, parts[part]);
   });
 }

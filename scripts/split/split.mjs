@@ -88,8 +88,10 @@ function plan(bytes, hot, spareSlots) {
   // The primary fills these. They are the last, so that it shows where free ones begin.
   const trampolines = slotsFrom(free + placeholders.of.size, indices(toPrimary));
   const used = trampolines.first + trampolines.of.size;
-  if (isPrimary(module) && used > table.minimum)
-    throw new Error(`a second split needs ${used - table.minimum} more spare slots`);
+  if (isPrimary(module) && used > table.minimum) {
+    const missingSlots = used - table.minimum;
+    throw Object.assign(new Error(`a second split needs ${missingSlots} more spare slots`), { missingSlots });
+  }
   const slots = Math.max(table.minimum, used + spareSlots);
   const tables = module.get(SECTION.table).with(FUNCTION_TABLE, { ...table, minimum: slots, maximum: slots });
   return {
