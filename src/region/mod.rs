@@ -376,7 +376,7 @@ impl Region {
         if self.expressions.try_borrow_mut().is_err() {
             self.expressions = Rc::default();
         }
-        if !self.known.try_borrow().is_ok_and(|known| known.are_of(catalog)) {
+        if !self.known.try_borrow_mut().is_ok_and(|known| known.are_of(catalog)) {
             self.known = Rc::new(RefCell::new(KnownPlans::of(catalog)));
         }
         let mut known = self.known.borrow_mut();
