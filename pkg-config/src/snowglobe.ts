@@ -268,7 +268,13 @@ export class Snowglobe {
       return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
     }
     const clock = this.session.clock.fork();
-    return new Snowglobe(this.inMemory(await this.storedCopy((original) => original.fork())), settings, clock);
+    const engine = await this.storedCopy((original) => original.fork()).catch((error) => this.throwUnlessMoved(error));
+    return engine === undefined ? this.fork() : new Snowglobe(this.inMemory(engine), settings, clock);
+  }
+
+  /** If another tab has taken over while a copy was made, that tab is asked for it. */
+  private throwUnlessMoved(error: unknown): undefined {
+    if (!this.isElsewhere) throw error;
   }
 
   /** Takes a copy of the database, and returns it once it is stored. If it cannot be, the copy is of the last stored state. */
@@ -342,7 +348,8 @@ export class Snowglobe {
       this.session.check();
       return this.tab!.snapshot();
     }
-    const job = await this.storedCopy((engine) => engine.startSnapshot());
+    const job = await this.storedCopy((engine) => engine.startSnapshot()).catch((error) => this.throwUnlessMoved(error));
+    if (job === undefined) return this.snapshot();
     const pieces: Uint8Array[] = [];
     const breath = breather();
     try {

@@ -124,7 +124,7 @@ class Crowd {
     } else if (deed < 11) {
       await browser.pass(browser.draw(9_000));
     } else if (deed === 11) {
-      const ask = () => (browser.draw(2) === 0 || page.thawAt !== undefined ? page.db.flush() : page.db.snapshot());
+      const ask = () => (browser.draw(2) === 0 ? page.db.flush() : page.db.snapshot());
       this.wait('a question', page, page.tab.run(ask));
     } else if (deed === 12 && page.thawAt === undefined) {
       this.wait('a read', page, this.read(page));
@@ -314,7 +314,7 @@ const counterOf = ({ tab, doc }) =>
 /** The owner is frozen, and the second tab takes over and counts to 1. */
 async function takenOver(seed, options, behaviour) {
   const { browser, pages } = await openAll(seed, 2, options, behaviour);
-  // With latency, the table takes a moment to become active.
+  // With 'relaxed', the table is stored a moment later.
   await browser.pass(1_000);
   pages[0].tab.freeze();
   assert.equal(await browser.until(pages[1].add('n')), 1);
@@ -335,6 +335,38 @@ describe('a former owner', () => {
       });
     }
   }
+
+  test('sends HTTP requests, failed conditions, snapshots and forks to the new owner', async () => {
+    const { browser, former } = await takenOver(1);
+    const { tab, db, doc } = former;
+    const headers = { 'x-amz-target': 'DynamoDB_20120810.PutItem', 'content-type': 'application/x-amz-json-1.0' };
+    const body = new TextEncoder().encode(JSON.stringify({ TableName: 'Counters', Item: { id: { S: 'http' } } }));
+    const calls = tab.run(() => [
+      db.httpEndpoint().exchange({ method: 'POST', path: '/', headers, body }),
+      doc.put({ TableName: 'Counters', Item: { id: 'n', n: 7 }, ConditionExpression: 'attribute_exists(n)' }),
+      db.snapshot(),
+      db.fork(),
+    ]);
+    tab.thaw();
+    const [response, , snapshot, fork] = await browser.until(Promise.all(calls));
+    assert.equal(response.status, 200);
+    assert.equal(await browser.until(counterOf(former)), 7);
+    assert.equal((await browser.until(tab.run(() => doc.scan({ TableName: 'Counters' })))).Count, 2);
+    const copy = await browser.until(tab.run(() => Snowglobe.restore(snapshot)));
+    // The former owner's own engine has no such item.
+    for (const database of [copy, fork]) {
+      assert.ok((await database.getItem({ TableName: 'Counters', Key: { id: { S: 'n' } } })).Item);
+    }
+  });
+
+  test('sends a call that waits for the simulated network to the new owner', async () => {
+    const { browser, former } = await takenOver(1);
+    former.tab.run(() => former.db.cluster.setNetwork({ latencyMs: [50, 50] }));
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 2);
+    assert.equal(await browser.until(counterOf(former)), 2);
+  });
 
   test('reports relaxed writes that it had acknowledged and not stored', async () => {
     const { browser, pages } = await openAll(1, 2, { durability: 'relaxed' });
