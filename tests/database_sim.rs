@@ -136,6 +136,12 @@ fn several_regions_converge() {
 }
 
 #[test]
+fn a_new_replica_gets_no_index_that_is_being_deleted() {
+    let steps = "77-78,84,86,88".parse().unwrap();
+    assert_eq!(run_regions(&Scenario { steps, ..scenario(559) }).err(), None);
+}
+
+#[test]
 fn a_seed_repeats_its_run() {
     for seed in 0..4 {
         for simulator in [run, run_regions] {

@@ -4,12 +4,14 @@ use crate::region::Region;
 use crate::request::plan::Source;
 use crate::table::{
     Encryption, GlobalIndexSpec, GlobalTable, Membership, OnDemandThroughput, RegionReplica, RegionReplicaStatus,
-    ReplicaOverrides, ReplicaSource, ReplicaSync, Table, TableSpec, Throughput, WarmChange,
+    ReplicaOverrides, ReplicaSource, ReplicaSync, Table, TableSpec, Throughput, WarmChange, settled,
 };
 use std::rc::Rc;
 
 /// Creates the replica of `source`'s table in `target`, with its rows and their versions.
 pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
+    // The copy counts as having all changes so far, so it must not get an index that is being deleted.
+    let table = &settled(table);
     let (from, own) = (&source.origin.region, Rc::clone(&target.origin.region));
     let known = table.global.as_deref().cloned().unwrap_or_default();
     let overrides = known.replica(&own).map(|replica| replica.overrides.clone());
