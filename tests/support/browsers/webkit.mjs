@@ -80,7 +80,8 @@ async function startSession(address) {
     if (Date.now() > deadline) throw new Error('WebKitWebDriver did not start');
     await sleep(50);
   }
-  const capabilities = { alwaysMatch: { timeouts: { script: SCRIPT_MS, pageLoad: TIMEOUT_MS } } };
+  // Otherwise every command first waits for the end of a navigation, which the driver may miss. Tabs poll for it themselves.
+  const capabilities = { alwaysMatch: { pageLoadStrategy: 'none', timeouts: { script: SCRIPT_MS } } };
   const { sessionId } = await request('POST', `${address}/session`, { capabilities });
   return `${address}/session/${sessionId}`;
 }
