@@ -5,6 +5,7 @@
 // time of those who call. Times that they name (when an item expires, when a request was signed) are of their clock.
 
 import { hostIdle } from './host-timers.js';
+import { WeakTimer } from './weak-timer.js';
 
 /** A virtual clock, and where it starts: a Date, or epoch milliseconds. */
 export interface VirtualClockOption {
@@ -36,6 +37,11 @@ export interface Clock {
    */
   schedule(deadline: number, needed: boolean, due: () => void, isPatient?: boolean): void;
   cancel(): void;
+  /**
+   * Says that the application observes the database, until the returned function is called. Otherwise a deadline that no request waits for
+   * does not keep the database from being garbage collected.
+   */
+  retain(): () => void;
   /** Moves a virtual clock on. @throws Error on a clock that is not ours to move. */
   advanceTo(time: number): void;
   /** Another clock of the same kind that goes on from here. */
@@ -119,7 +125,9 @@ const wholeSeconds = (ms: number): number => Math.floor(ms / 1000);
  */
 class TimerClock implements Clock {
   readonly callersUntilSeconds = Number.MAX_SAFE_INTEGER;
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private timer: WeakTimer<TimerClock> | undefined;
+  private pending: { readonly deadline: number; readonly needed: boolean; readonly due: () => void } | undefined;
+  private observers = 0;
   private source: unknown;
 
   constructor(
@@ -144,20 +152,32 @@ class TimerClock implements Clock {
   }
 
   schedule(deadline: number, needed: boolean, due: () => void): void {
-    this.cancel();
     // A millisecond at least: a function's clock may stand still, and must not keep the event loop from everything else.
     const wait = Math.min(Math.max(Math.ceil(this.until(deadline)), 1), timerMsMax);
-    this.timer = setTimeout(() => {
-      this.timer = undefined;
-      if (this.until(deadline) > 0) this.schedule(deadline, needed, due);
-      else due();
-    }, wait);
-    if (!needed) (this.timer as { unref?: () => void }).unref?.();
+    this.pending = { deadline, needed, due };
+    this.timer ??= new WeakTimer<TimerClock>(this, TimerClock.fire);
+    this.timer.set(wait, needed);
+    this.addObservers(0);
+  }
+
+  private static fire(clock: TimerClock): void {
+    const { deadline, needed, due } = clock.pending!;
+    if (clock.until(deadline) > 0) clock.schedule(deadline, needed, due);
+    else due();
   }
 
   cancel(): void {
-    clearTimeout(this.timer);
-    this.timer = undefined;
+    this.timer?.cancel();
+  }
+
+  retain(): () => void {
+    this.addObservers(1);
+    return () => this.addObservers(-1);
+  }
+
+  private addObservers(count: number): void {
+    this.observers += count;
+    this.timer?.retain(this.observers > 0 || this.pending?.needed === true);
   }
 
   /** A clock that fails here will fail `due`, which knows whom to tell. */
@@ -216,6 +236,11 @@ class VirtualClock implements Clock {
 
   cancel(): void {
     this.turn++;
+  }
+
+  /** It has no timer. */
+  retain(): () => void {
+    return () => {};
   }
 
   advanceTo(time: number): void {

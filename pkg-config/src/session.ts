@@ -381,15 +381,17 @@ export class Session {
   }
 
   /** Has `told` called whenever the database may have changed, or more of it is stored. It must not call the engine there and then. */
-  onTouched(told: () => void): () => void {
-    return this.watch(undefined, told);
+  onTouched(told: () => void, isObserver = true): () => void {
+    return this.watch(undefined, told, isObserver);
   }
 
-  private watch(word: number | undefined, told: () => void): () => void {
+  /** An observer keeps the database running after the application has dropped it. The package's own bookkeeping is none. */
+  private watch(word: number | undefined, told: () => void, isObserver = true): () => void {
     const watcher = { word, count: word === undefined ? Number.NaN : this.register(word), told };
     this.watchers.add(watcher);
+    const release = isObserver ? this.clock.retain() : undefined;
     return () => {
-      this.watchers.delete(watcher);
+      if (this.watchers.delete(watcher)) release?.();
     };
   }
 

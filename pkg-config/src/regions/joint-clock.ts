@@ -92,6 +92,7 @@ export class JointClock {
       },
       schedule: (deadline, needed, due, isPatient) => this.meet(member, deadline, needed, due, isPatient),
       cancel: () => this.cancel(member),
+      retain: () => clock.retain(),
       advanceTo: (time) => this.advanceTo(member, time),
       fork: () => clock.fork(),
     };

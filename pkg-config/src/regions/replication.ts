@@ -55,7 +55,7 @@ export class Replication {
     const first = this.#sites[0]!;
     for (const site of this.#sites) {
       if (site !== first) use(site, (engine) => use(first, (other) => engine.joinRegion(other)));
-      site.session.onTouched(() => this.#replicateSoon(site));
+      site.session.onTouched(() => this.#replicateSoon(site), false);
       if (site.keeper !== undefined) this.#delayTableChanges(site.session);
     }
   }

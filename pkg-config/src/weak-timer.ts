@@ -1,0 +1,47 @@
+// A timer that does not keep its owner from being garbage collected, unless it is told to.
+
+type Timer = ReturnType<typeof setTimeout>;
+
+/** Cancels the timer of an owner that was collected: it could be days away. */
+const collected =
+  typeof FinalizationRegistry === 'function'
+    ? new FinalizationRegistry<{ cancel(): void }>((timer) => timer.cancel())
+    : undefined;
+
+export class WeakTimer<Owner extends object> {
+  readonly #owner: { deref(): Owner | undefined };
+  readonly #fire: (owner: Owner) => void;
+  #retained: Owner | undefined;
+  #timer: Timer | undefined;
+
+  /** `fire` must not capture the owner. */
+  constructor(owner: Owner, fire: (owner: Owner) => void) {
+    // Workers with an old compatibility date have no weak references.
+    this.#owner = typeof WeakRef === 'function' ? new WeakRef(owner) : strongRef(owner);
+    this.#fire = fire;
+    collected?.register(owner, this);
+  }
+
+  /** Replaces the pending call. It uses the global `setTimeout`, which tests may have replaced. */
+  set(ms: number, keepsProcessAlive: boolean): void {
+    this.cancel();
+    this.#timer = setTimeout(() => {
+      const owner = this.#retained ?? this.#owner.deref();
+      this.#timer = this.#retained = undefined;
+      if (owner !== undefined) this.#fire(owner);
+    }, ms);
+    if (!keepsProcessAlive) (this.#timer as { unref?: () => void }).unref?.();
+  }
+
+  /** Says whether the pending call, if there is one, keeps the owner alive. */
+  retain(isRetained: boolean): void {
+    this.#retained = isRetained && this.#timer !== undefined ? this.#owner.deref() : undefined;
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+    this.#timer = this.#retained = undefined;
+  }
+}
+
+const strongRef = <Target>(target: Target): { deref(): Target } => ({ deref: () => target });
