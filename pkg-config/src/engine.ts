@@ -34,6 +34,8 @@ export interface Engine {
   contributors(table: string, index?: string): unknown;
   /** Every stream that can be read, with iterators that do not expire: a list of `Feed`. */
   feeds(): unknown;
+  /** Runs a command on the stored position of a named subscription: see `streams/positions.ts`. */
+  subscriptions(action: string, source: string, name: string, shards: string[], places: string[]): string[];
   /** What happened after the first `after` things that did: a `Chronicle`. */
   trace(after: number): unknown;
   /** A number that changes with the definitions of tables and streams. */

@@ -27,6 +27,7 @@ import { type StorageEventHandler, StorageEvents } from './persistence/storage-e
 import { Regions } from './regions/regions.js';
 import { type SdkClientConfig, sdkClientConfig } from './sdk-config.js';
 import { Session } from './session.js';
+import { Positions } from './streams/positions.js';
 import { Streams } from './streams/streams.js';
 import type { ConnectOptions } from './tabs/connection.js';
 import { isPort, type Port } from './tabs/line.js';
@@ -64,6 +65,7 @@ export class Snowglobe {
   private readonly session: Session;
   private readonly endpoint: HttpEndpoint;
   private readonly json: Caller;
+  private readonly positions: Positions;
   private closing: Promise<void> | undefined;
 
   private readonly keeper: DatabaseKeeper | undefined;
@@ -95,7 +97,13 @@ export class Snowglobe {
     this.endpoint = new HttpEndpoint(this.session);
     const { window } = this.session;
     this.json = new Caller(this.session, new JsonEncoder(window, this.session), new Decoder(window, 'json'));
-    this.streams = new Streams(this.session, this.json);
+    this.positions = new Positions({
+      session: this.session,
+      forward: (command) => (this.isElsewhere ? tab!.position(command) : undefined),
+      withEngine: (work) => (this.reloadable === undefined ? work() : this.reloadable.withEngine(work)),
+      flush: () => this.flush(),
+    });
+    this.streams = new Streams(this.session, this.json, this.positions);
     this.session.onTransfer = () => this.transfer();
     tab?.serve(this.served());
   }
@@ -110,6 +118,7 @@ export class Snowglobe {
       flush: () => this.flush(),
       snapshot: () => this.snapshot(),
       changeKey: (key) => this.changeKey(key),
+      position: (command) => this.positions.runStored(command),
     };
   }
 
@@ -432,6 +441,7 @@ export class Snowglobe {
     for (const server of [...this.servers]) server.leave();
     await this.session.drain(typeof this.settings.clock !== 'function');
     this.cluster.close();
+    await this.streams.finish();
     // After a failure of the engine, this only waits until the storage is closed.
     try {
       await this.keeper?.close();

@@ -61,6 +61,8 @@ export interface DeliveryOptions<Item> {
   readonly onFailure: ((failure: FailedBatch<Item>) => unknown) | undefined;
   /** Waits before another attempt; false when there is to be none. */
   pause(milliseconds: number): Promise<boolean>;
+  /** Called when the changes up to this one were handled, or given up. */
+  passed(last: Delivered<Item>, isGivenUp: boolean): void;
 }
 
 const PAUSE_MIN_MS = 10;
@@ -80,35 +82,41 @@ interface Effort {
   readonly retries: number;
 }
 
-/** Delivers a batch: resolves once all of it was handled or given up, or there is to be no other attempt. */
+/** Delivers a batch. Resolves with true once all of it was handled or given up, and with false if there is to be no other attempt. */
 export async function deliver<Item>(
   batch: readonly Delivered<Item>[],
   origin: Origin,
   options: DeliveryOptions<Item>,
   before: Effort = { attempts: 0, retries: 0 },
-): Promise<void> {
+): Promise<boolean> {
   let rest = batch;
   let { attempts, retries } = before;
   while (rest.length > 0) {
     const outcome = await attempt(rest, options);
     attempts += 1;
+    if (outcome.handled > 0) options.passed(rest[outcome.handled - 1]!, false);
     rest = rest.slice(outcome.handled);
-    if (rest.length === 0) return;
+    if (rest.length === 0) break;
     // A report cuts the batch where it says; what fails without one is cut in the middle.
     const isHalved = options.bisectBatchOnFunctionError && outcome.isWhole && rest.length > 1;
     const isCut = isHalved || (options.bisectBatchOnFunctionError && outcome.handled > 0);
     const isExhausted = options.maximumRetryAttempts >= 0 && retries >= options.maximumRetryAttempts;
     if (attempts === 1) log(origin, options, isExhausted && !isCut, outcome.error);
-    if (isExhausted && !isCut) return giveUp(rest, origin, options, attempts, outcome);
+    if (isExhausted && !isCut) {
+      await giveUp(rest, origin, options, attempts, outcome);
+      options.passed(rest.at(-1)!, true);
+      break;
+    }
     if (!isCut) retries += 1;
     const pause = Math.min(PAUSE_MIN_MS * 2 ** (attempts - 1), PAUSE_MAX_MS);
-    if (!(await options.pause(pause))) return;
+    if (!(await options.pause(pause))) return false;
     if (isHalved) {
       const middle = Math.ceil(rest.length / 2);
-      await deliver(rest.slice(0, middle), origin, options, { attempts, retries });
-      return deliver(rest.slice(middle), origin, options, { attempts, retries });
+      const isPassed = await deliver(rest.slice(0, middle), origin, options, { attempts, retries });
+      return isPassed && deliver(rest.slice(middle), origin, options, { attempts, retries });
     }
   }
+  return true;
 }
 
 /** Says the first failure of a batch in the host's log, unless `onFailure` will be told. */

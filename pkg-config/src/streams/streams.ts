@@ -1,12 +1,14 @@
 // `db.streams`: calls functions with a table's changes, in place of AWS Lambda's event source mappings and of Kinesis data
 // streams.
 import type { Caller } from '../client/caller.js';
+import { hostIdle } from '../host-timers.js';
 import type { Session } from '../session.js';
 import type { ChangeRecord, KinesisChange, StreamEvent, StreamEventRecord } from '../types/streams.js';
 import type { BatchResponse, FailedBatch } from './delivery.js';
 import { recordsThatFit } from './event-size.js';
 import type { Feed } from './feed.js';
 import { compilePattern, type FilterPattern } from './filter.js';
+import type { Positions } from './positions.js';
 import { kinesisChange, lambdaRecord } from './render.js';
 import { type Plan, StreamSubscription } from './subscription.js';
 
@@ -22,6 +24,11 @@ export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
 
 /** How batches are made, and what happens if one fails. The options are those of AWS Lambda's event source mappings. */
 export interface DeliverySettings<Item> {
+  /**
+   * With a name, the subscription's position is stored with the database. A later subscription of that name continues there, and
+   * `startingPosition` applies only to the first one.
+   */
+  name?: string;
   /** The most changes in a batch: 1 to 10,000, by default 100. */
   batchSize?: number;
   /**
@@ -54,32 +61,45 @@ export type KinesisOptions = DeliverySettings<KinesisChange> & {
 };
 
 const BATCH_SIZE_MAX = 10_000;
-const deliveryNames = ['batchSize', 'maximumRetryAttempts', 'bisectBatchOnFunctionError', 'onFailure', 'startingPosition'];
+const NAME_LENGTH_MAX = 255;
+const deliveryNames = [
+  'name',
+  'batchSize',
+  'maximumRetryAttempts',
+  'bisectBatchOnFunctionError',
+  'onFailure',
+  'startingPosition',
+];
 const subscribeNames = [...deliveryNames, 'filters', 'filterCriteria', 'reportBatchItemFailures'];
 
 /** `db.streams`: calls functions with the changes of tables. */
 export class Streams {
-  private readonly subscriptions = new Set<StreamSubscription>();
+  /** The open subscriptions, with the source and name of those that have one. */
+  private readonly subscriptions = new Map<StreamSubscription, string | undefined>();
+  private hasNamed = false;
 
   /** @internal */
   constructor(
     private readonly session: Session,
     private readonly caller: Caller,
+    private readonly positions: Positions,
   ) {}
 
   /**
    * Calls a function with a table's changes, in batches of AWS Lambda's form.
    *
-   * @throws TypeError for wrong options; Error if there is no such table, or if it has no stream
+   * @throws TypeError for wrong options; Error if there is no such table, if it has no stream, or if the name is in use
    */
   subscribe(table: string, handler: StreamHandler, options: SubscribeOptions = {}): StreamSubscription {
     if (typeof handler !== 'function')
       throw new TypeError('streams.subscribe() takes a function that is called with each batch');
     checkOptions(options, subscribeNames);
     const accepts = acceptance(options);
-    const own = (feed: Feed): boolean => feed.table === table && feed.kinesis === undefined && feed.isRecording;
-    const feed = this.session.feeds().find(own);
-    if (feed === undefined) {
+    const own = (feeds: readonly Feed[]): Feed[] => feeds.filter((feed) => feed.table === table && feed.kinesis === undefined);
+    const isNamed = options.name !== undefined;
+    const feed = own(this.session.feeds()).at(-1);
+    // A named subscription may have changes left in a stream that is disabled.
+    if (feed === undefined || !(feed.isRecording || isNamed)) {
       const isThere = typeof table === 'string' && this.session.contributors(table) !== undefined;
       throw new Error(
         isThere ? `The table ${table} has no stream: enable one with its StreamSpecification` : `There is no table ${table}`,
@@ -87,8 +107,10 @@ export class Streams {
     }
     const { arn } = feed;
     return this.start<StreamEventRecord>(
+      table,
       {
-        select: (feeds) => feeds.filter((one) => one.arn === arn),
+        select: isNamed ? own : (feeds) => feeds.filter((one) => one.arn === arn),
+        isReadFromOldest: (one) => one.arn === arn && options.startingPosition === 'TRIM_HORIZON',
         render: (record: ChangeRecord, from: Feed) => {
           const rendered = lambdaRecord(record, from);
           return accepts(rendered) ? rendered : undefined;
@@ -98,7 +120,6 @@ export class Streams {
         functionName: handler.name,
       },
       options,
-      options.startingPosition === 'TRIM_HORIZON',
       options.reportBatchItemFailures === true,
     );
   }
@@ -114,34 +135,80 @@ export class Streams {
     if (typeof handler !== 'function') throw new TypeError('streams.kinesis() takes a function that is called with each batch');
     checkOptions(options, deliveryNames);
     return this.start<KinesisChange>(
+      streamArn,
       {
         select: (feeds) => feeds.filter((feed) => feed.kinesis === streamArn),
+        isReadFromOldest: () => options.startingPosition !== 'LATEST',
         render: kinesisChange,
         invoke: handler,
         functionName: handler.name,
       },
       options,
-      options.startingPosition !== 'LATEST',
       false,
     );
   }
 
-  /** Ends all subscriptions. */
+  /**
+   * Returns the names that have a stored position, for a table or for the ARN of a Kinesis data stream.
+   *
+   * @throws TypeError if that is no string
+   */
+  async listSubscriptions(source: string): Promise<string[]> {
+    if (typeof source !== 'string')
+      throw new TypeError("streams.listSubscriptions() takes a table's name or a data stream's ARN");
+    return this.positions.run({ action: 'list', source });
+  }
+
+  /**
+   * Ends a named subscription, and deletes its stored position. Resolves once that is stored: with false if there was none.
+   *
+   * @throws TypeError for arguments that are no strings
+   */
+  async removeSubscription(source: string, name: string): Promise<boolean> {
+    if (typeof source !== 'string' || typeof name !== 'string') {
+      throw new TypeError(
+        "streams.removeSubscription() takes a table's name or a data stream's ARN, and a subscription's name",
+      );
+    }
+    this.named(source, name)?.close();
+    return (await this.positions.runStored({ action: 'remove', source, name })).length > 0;
+  }
+
+  /** Ends all subscriptions. Stored positions stay. */
   close(): void {
-    for (const subscription of [...this.subscriptions]) subscription.close();
+    for (const subscription of [...this.subscriptions.keys()]) subscription.close();
+  }
+
+  /** @internal Called when the database closes. A handler that is about to return still gets its position stored. */
+  async finish(): Promise<void> {
+    if (this.hasNamed) await hostIdle();
+    this.positions.close();
+  }
+
+  private named(source: string, name: string): StreamSubscription | undefined {
+    return [...this.subscriptions].find(([, key]) => key === keyOf(source, name))?.[0];
   }
 
   private start<Item>(
-    what: Pick<Plan<Item>, 'select' | 'render' | 'fit'> & { invoke(items: Item[]): unknown; readonly functionName: string },
+    source: string,
+    what: Pick<Plan<Item>, 'select' | 'isReadFromOldest' | 'render' | 'fit'> & {
+      invoke(items: Item[]): unknown;
+      readonly functionName: string;
+    },
     settings: DeliverySettings<Item>,
-    fromOldest: boolean,
     reportBatchItemFailures: boolean,
   ): StreamSubscription {
+    const { name } = settings;
+    if (name !== undefined && this.named(source, name) !== undefined) {
+      throw new Error(`The subscription '${name}' to ${source} is open already: close it first`);
+    }
+    this.hasNamed ||= name !== undefined;
     const plan: Plan<Item> = {
       select: what.select,
       render: what.render,
       ...(what.fit === undefined ? {} : { fit: what.fit }),
-      fromOldest,
+      isReadFromOldest: what.isReadFromOldest,
+      position: name === undefined ? undefined : this.positions.of(source, name),
       batchSize: settings.batchSize ?? 100,
       delivery: {
         invoke: what.invoke,
@@ -154,10 +221,12 @@ export class Streams {
     };
     const reach = { session: this.session, caller: this.caller };
     const subscription = new StreamSubscription(reach, plan, (closed) => this.subscriptions.delete(closed));
-    this.subscriptions.add(subscription);
+    this.subscriptions.set(subscription, name === undefined ? undefined : keyOf(source, name));
     return subscription;
   }
 }
+
+const keyOf = (source: string, name: string): string => JSON.stringify([source, name]);
 
 function acceptance({ filters, filterCriteria }: SubscribeOptions): (record: StreamEventRecord) => boolean {
   expect(filters === undefined || Array.isArray(filters), 'filters', 'a list of patterns');
@@ -185,7 +254,10 @@ function checkOptions(options: object, names: readonly string[]): void {
     if (!names.includes(name)) throw new TypeError(`Unknown option '${name}'; use one of ${names.join(', ')}`);
   }
   const { batchSize, maximumRetryAttempts, startingPosition, onFailure } = options as SubscribeOptions;
-  const { bisectBatchOnFunctionError, reportBatchItemFailures } = options as SubscribeOptions;
+  const { bisectBatchOnFunctionError, reportBatchItemFailures, name } = options as SubscribeOptions;
+  // Half a surrogate pair would be stored as another character.
+  const isName = typeof name === 'string' && name.length > 0 && name.length <= NAME_LENGTH_MAX && !/\p{Surrogate}/u.test(name);
+  expect(name === undefined || isName, 'name', `a string of 1 to ${NAME_LENGTH_MAX} characters`);
   expect(isSwitch(bisectBatchOnFunctionError), 'bisectBatchOnFunctionError', 'true or false');
   expect(isSwitch(reportBatchItemFailures), 'reportBatchItemFailures', 'true or false');
   expect(batchSize === undefined || isWithin(batchSize, 1, BATCH_SIZE_MAX), 'batchSize', `1 to ${BATCH_SIZE_MAX}`);

@@ -1,5 +1,5 @@
 // A subscription reads all shards of its streams: several at once, each in order, and a child after its parent. It reads when
-// changes have been recorded, never by the clock.
+// changes have been recorded, never by the clock. A named one continues from its stored position.
 import type { Caller, Operation } from '../client/caller.js';
 import { DatabaseClosedError, EngineFailedError } from '../errors.js';
 import { hostMicrotask, hostTimeout } from '../host-timers.js';
@@ -7,19 +7,23 @@ import type { Session } from '../session.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
 import { type Delivered, type DeliveryOptions, deliver } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
-import type { Feed, FeedShard } from './feed.js';
+import type { Feed } from './feed.js';
+import type { Position } from './positions.js';
 
 /** What a subscription is to do. */
 export interface Plan<Item> {
-  /** The streams to read, among those there are. */
+  /** The streams to read, among those there are: the oldest first. */
   select(feeds: readonly Feed[]): readonly Feed[];
-  readonly fromOldest: boolean;
+  /** Whether a new subscription reads the records that a stream has already. */
+  isReadFromOldest(feed: Feed): boolean;
+  /** Set if the subscription has a name. */
+  readonly position: Position | undefined;
   readonly batchSize: number;
   /** What a change is handed over as; undefined if it is not wanted. */
   render(record: ChangeRecord, feed: Feed): Item | undefined;
   /** How many of the first changes go together; all unless said otherwise. */
   fit?(items: readonly Item[]): number;
-  readonly delivery: Omit<DeliveryOptions<Item>, 'now' | 'pause'>;
+  readonly delivery: Omit<DeliveryOptions<Item>, 'now' | 'pause' | 'passed'>;
 }
 
 /** How the package reaches the engine. */
@@ -42,6 +46,9 @@ interface Reading {
   next: string | undefined;
   /** Changes that were read and did not fit into the last batch. */
   rest: Delivered<unknown>[];
+  /** The sequence number of the last record that was read, and that of the stored position. */
+  last?: string | undefined;
+  stored?: string;
   running: boolean;
   /** The count of news up to which it was read; -1 at first. */
   readTo: number;
@@ -50,7 +57,14 @@ interface Reading {
 /** A subscription: it calls a function with changes until it is closed. */
 export class StreamSubscription {
   private readonly readings: Reading[] = [];
+  /** The shards that are being read, or were. */
   private readonly known = new Set<string>();
+  /** Where shards are begun, unless at their oldest record. A shard without an iterator is skipped. */
+  private start: ReadonlyMap<string, string | undefined>;
+  /** Set until the stored position is known. */
+  private opening: Promise<void> | undefined;
+  /** The last update of the stored position. */
+  private advancing: Promise<unknown> | undefined;
   private readonly getRecords: Operation;
   private readonly unwatch: () => void;
   /** Counts the times that something new was recorded. */
@@ -68,9 +82,19 @@ export class StreamSubscription {
     private readonly closed: (subscription: StreamSubscription) => void,
   ) {
     this.getRecords = reach.caller.operation('GetRecords');
+    const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
+    this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
     this.unwatch = reach.session.onRecorded(() => this.wake());
-    this.find(plan.fromOldest);
-    this.run();
+    this.opening = plan.position?.open(this.start).then(
+      (stored) => {
+        this.start = stored;
+        this.opening = undefined;
+        this.resume();
+        this.settle();
+      },
+      (error) => this.fail(error),
+    );
+    this.resume();
   }
 
   /** True after {@link close}, and after the database was closed. */
@@ -102,12 +126,12 @@ export class StreamSubscription {
       if (this.failure !== undefined) throw this.failure;
       if (this.stopped) return;
       this.run();
-      if (this.readings.some((reading) => reading.running)) {
+      if (this.opening !== undefined || this.readings.some((reading) => reading.running)) {
         for (const pause of this.pauses) pause.ref?.();
         await new Promise<void>((resolve) => this.idle.add(resolve));
       } else if (this.selected().some((feed) => feed.isBehind)) {
         await this.reach.session.nextPass();
-      } else if (!this.find(true)) {
+      } else if (!this.find()) {
         return;
       }
     }
@@ -117,42 +141,41 @@ export class StreamSubscription {
     return this.plan.select(this.reach.session.feeds());
   }
 
-  /** Begins to read shards that are new: roots, and children of shards at their end. True if there were any. */
-  private find(fromOldest: boolean): boolean {
-    let found = false;
+  /**
+   * Begins to read the shards whose turn has come, so that the changes of an item stay in order: a child after its parent, and a table's
+   * stream after its earlier streams. True if there were any.
+   */
+  private find(): boolean {
+    const before = this.readings.length;
+    const unfinished = new Set<string>();
+    const isFinished = (id: string): boolean => this.known.has(id) && !this.readings.some(({ shard }) => shard === id);
     for (const feed of this.selected()) {
-      const present = new Set(feed.shards.map((shard) => shard.id));
-      for (const shard of feed.shards) {
-        const place = `${feed.arn} ${shard.id}`;
-        if (this.known.has(place) || !this.isReadable(feed, shard, present, fromOldest)) continue;
-        this.known.add(place);
-        const next = fromOldest ? shard.oldest : shard.newest;
-        // Behind the newest record there is nothing in a shard that has ended.
-        if (next === undefined) continue;
-        this.readings.push({ shard: shard.id, feed, next, rest: [], running: false, readTo: -1 });
-        found = true;
+      if (unfinished.has(feed.table)) continue;
+      const present = new Set(feed.shards.map(({ id }) => id));
+      for (const { id, parent, oldest } of feed.shards) {
+        if (this.known.has(id) || (parent !== undefined && present.has(parent) && !isFinished(parent))) continue;
+        this.known.add(id);
+        const next = this.start.has(id) ? this.start.get(id) : oldest;
+        if (next !== undefined) this.readings.push({ shard: id, feed, next, rest: [], running: false, readTo: -1 });
       }
+      if (!feed.shards.every(({ id }) => isFinished(id))) unfinished.add(feed.table);
     }
-    return found;
-  }
-
-  private isReadable(feed: Feed, shard: FeedShard, present: ReadonlySet<string>, fromOldest: boolean): boolean {
-    if (!fromOldest || shard.parent === undefined || !present.has(shard.parent)) return true;
-    const isBeingRead = this.readings.some((reading) => reading.shard === shard.parent && reading.feed.arn === feed.arn);
-    return !isBeingRead && this.known.has(`${feed.arn} ${shard.parent}`);
+    return this.readings.length > before;
   }
 
   private wake(): void {
     this.news += 1;
-    hostMicrotask(() => {
-      if (this.stopped) return;
-      try {
-        this.find(true);
-      } catch (error) {
-        this.fail(error);
-      }
-      this.run();
-    });
+    hostMicrotask(() => this.resume());
+  }
+
+  private resume(): void {
+    if (this.stopped || this.opening !== undefined) return;
+    try {
+      this.find();
+    } catch (error) {
+      this.fail(error);
+    }
+    this.run();
   }
 
   private run(): void {
@@ -170,7 +193,7 @@ export class StreamSubscription {
     reading.running = false;
     if (reading.next === undefined) {
       this.readings.splice(this.readings.indexOf(reading), 1);
-      if (!this.stopped && this.find(true)) this.run();
+      this.resume();
     }
     this.settle();
   }
@@ -182,14 +205,28 @@ export class StreamSubscription {
       ...this.plan.delivery,
       now: () => this.reach.session.clock.now(),
       pause: (milliseconds) => this.pause(milliseconds),
+      // A handler that fails because the database is closing has not failed on its records.
+      passed: (last, isGivenUp) => {
+        if (!isGivenUp || this.reach.session.isOpen) this.advance(reading, last.sequenceNumber);
+        else this.close();
+      },
     };
     const hasMore = (): boolean => reading.rest.length > 0 || (reading.readTo !== this.news && reading.next !== undefined);
     while (hasMore() && !this.stopped) {
       const news = this.news;
       const batch = await this.nextBatch(reading);
-      if (batch.length > 0) await deliver(batch, origin, options);
-      else reading.readTo = news;
+      if (this.stopped || !(await deliver(batch, origin, options))) return;
+      if (batch.length === 0) reading.readTo = news;
+      // Also passes the records that filters have dropped.
+      if (reading.rest.length === 0 && !this.stopped) this.advance(reading, reading.last);
+      await this.advancing;
     }
+  }
+
+  private advance(reading: Reading, sequenceNumber: string | undefined): void {
+    if (sequenceNumber === undefined || sequenceNumber === reading.stored) return;
+    reading.stored = sequenceNumber;
+    this.advancing = this.plan.position?.advance(reading.shard, sequenceNumber).catch((error) => this.fail(error));
   }
 
   private async nextBatch(reading: Reading): Promise<Delivered<unknown>[]> {
@@ -201,6 +238,7 @@ export class StreamSubscription {
       reading.next = page.NextShardIterator;
       const records = page.Records ?? [];
       if (records.length === 0) break;
+      reading.last = records.at(-1)!.dynamodb?.SequenceNumber;
       for (const record of records) {
         const item: unknown = this.plan.render(record, reading.feed);
         if (item === undefined) continue;
@@ -224,9 +262,14 @@ export class StreamSubscription {
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
       // Nobody read for a day: what there is goes on from the oldest record that is left.
-      if (!(error instanceof Error) || error.name !== 'TrimmedDataAccessException') throw error;
+      const { name } = error as Error;
+      if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);
       const shard = feed?.shards.find((one) => one.id === reading.shard);
+      if (shard !== undefined && name === 'ResourceNotFoundException') throw error;
+      if (shard !== undefined && this.plan.position !== undefined) {
+        console.warn(`snowglobe: a subscription has missed changes of ${reading.feed.arn}, because they are older than a day`);
+      }
       return { Records: [], ...(shard === undefined ? {} : { NextShardIterator: shard.oldest }) };
     }
   }

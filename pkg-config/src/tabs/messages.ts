@@ -6,6 +6,7 @@ import type { ClusterView } from '../cluster/watch.js';
 import type { OwnKey } from '../encryption.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
 import type { Feed } from '../streams/feed.js';
+import type { PositionCommand } from '../streams/positions.js';
 
 /** The version of these messages. Tabs with different ones do not understand each other. */
 export const PROTOCOL = 2;
@@ -30,13 +31,20 @@ export interface Call {
 }
 
 /** What a caller cannot do without the database. */
-export type Question = 'flush' | 'snapshot' | 'changeKey';
+export type Question = 'flush' | 'snapshot' | 'changeKey' | 'position';
 
 /** What those who use a database from elsewhere say. */
 export type GuestMessage =
   | { readonly kind: 'who'; readonly from: number; readonly protocol: number }
   | Call
-  | { readonly kind: 'ask'; readonly from: number; readonly number: number; readonly question: Question; readonly key?: OwnKey }
+  | {
+      readonly kind: 'ask';
+      readonly from: number;
+      readonly number: number;
+      readonly question: Question;
+      readonly key?: OwnKey;
+      readonly command?: PositionCommand;
+    }
   /** Calls a method of the engine that changes the cluster. */
   | { readonly kind: 'order'; readonly method: string; readonly arguments: readonly unknown[] }
   /** Follows a query, under a number of the sender's. */
@@ -103,7 +111,7 @@ export type OwnerMessage =
       readonly kind: 'told';
       readonly owner: number;
       readonly number: number;
-      readonly value?: Uint8Array | undefined;
+      readonly value?: Uint8Array | string[] | undefined;
       readonly problem?: string;
     }
   | { readonly kind: 'news'; readonly owner: number; readonly news: News }

@@ -86,6 +86,7 @@ const OWN = [
   'fork',
   'at',
   'startSnapshot',
+  'subscriptions',
   'retire',
 ] as const;
 

@@ -4,6 +4,7 @@ import type { OwnKey } from '../encryption.js';
 import { Status } from '../engine.js';
 import { DatabaseClosedError } from '../errors.js';
 import { hostMicrotask } from '../host-timers.js';
+import type { PositionCommand } from '../streams/positions.js';
 import { errorTree } from './areas.js';
 import { Line } from './line.js';
 import {
@@ -39,7 +40,8 @@ export interface Welcome {
 interface Asked {
   readonly question: Question;
   readonly key: OwnKey | undefined;
-  resolve(value: Uint8Array | undefined): void;
+  readonly command: PositionCommand | undefined;
+  resolve(value: Uint8Array | string[] | undefined): void;
   reject(error: unknown): void;
 }
 
@@ -167,22 +169,22 @@ export class RemoteDatabase {
     return [...this.#followed.values()];
   }
 
-  /** Asks the owner; `key` is the one that the database gets by `changeKey`. */
-  ask(question: Question, key?: OwnKey): Promise<Uint8Array | undefined> {
+  /** Asks the owner; `key` is the one that the database gets by `changeKey`, and `command` is that of `position`. */
+  ask(question: Question, key?: OwnKey, command?: PositionCommand): Promise<Uint8Array | string[] | undefined> {
     return new Promise((resolve, reject) => {
       if (this.#refusal !== undefined) {
         reject(new Error(this.#refusal));
         return;
       }
       const number = ++this.#number;
-      const asked = { question, key, resolve, reject };
+      const asked = { question, key, command, resolve, reject };
       this.#questions.set(number, asked);
       if (this.#owner !== undefined) this.#ask(number, asked);
     });
   }
 
-  #ask(number: number, { question, key }: Asked): void {
-    this.say({ kind: 'ask', from: this.id, number, question, ...(key && { key }) });
+  #ask(number: number, { question, key, command }: Asked): void {
+    this.say({ kind: 'ask', from: this.id, number, question, ...(key && { key }), ...(command && { command }) });
   }
 
   #hear(message: OwnerMessage): void {

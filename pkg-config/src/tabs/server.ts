@@ -8,6 +8,7 @@ import { clearHostTimeout, hostMicrotask, hostTimeout } from '../host-timers.js'
 import type { StoredEngine } from '../persistence/format.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
 import type { Session } from '../session.js';
+import type { PositionCommand } from '../streams/positions.js';
 import { errorTree } from './areas.js';
 import { Line, type Port } from './line.js';
 import {
@@ -34,6 +35,8 @@ export interface Served {
   flush(): Promise<void>;
   snapshot(): Promise<Uint8Array>;
   changeKey(key: OwnKey): Promise<void>;
+  /** Runs a command on a named subscription, and resolves once it is stored. */
+  position(command: PositionCommand): Promise<string[]>;
 }
 
 /** The description of the cluster is told again after this time, if anything has happened. */
@@ -262,10 +265,10 @@ export class DatabaseServer {
     this.#line.saySoon({ kind: 'answer', owner: this.#owner, number, status: Status.Failed, response });
   }
 
-  async #reply({ number, question, key }: Extract<GuestMessage, { kind: 'ask' }>): Promise<void> {
+  async #reply({ number, question, key, command }: Extract<GuestMessage, { kind: 'ask' }>): Promise<void> {
     const owner = this.#owner;
     try {
-      const value = await this.#database[question](key!);
+      const value = await (question === 'position' ? this.#database.position(command!) : this.#database[question](key!));
       this.#line.say({ kind: 'told', owner, number, ...(value && { value }) });
     } catch (error) {
       if (this.#isLeftToNext) return;

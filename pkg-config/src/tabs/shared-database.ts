@@ -3,6 +3,7 @@ import type { OwnKey } from '../encryption.js';
 import { changeKeyOf } from '../keeper.js';
 import { StorageEvents } from '../persistence/storage-events.js';
 import { StorageError } from '../storage/storage-error.js';
+import type { PositionCommand } from '../streams/positions.js';
 import type { SharedOptions } from './messages.js';
 import { type LocalEngine, MovingEngine } from './moving-engine.js';
 import { MovingKeeper } from './moving-keeper.js';
@@ -55,7 +56,12 @@ export abstract class SharedDatabase {
 
   /** Asks the owner for the whole database. */
   async snapshot(): Promise<Uint8Array> {
-    return (await this.remote.ask('snapshot'))!;
+    return (await this.remote.ask('snapshot')) as Uint8Array;
+  }
+
+  /** Has the owner run a command on a named subscription. */
+  async position(command: PositionCommand): Promise<string[]> {
+    return (await this.remote.ask('position', undefined, command)) as string[];
   }
 
   /** Lets the database's users have what has come. */

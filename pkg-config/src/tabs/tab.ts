@@ -312,8 +312,9 @@ export class Tab extends SharedDatabase {
     // A virtual one has stood still here, while it moved at the owner.
     if (isVirtual(this.options['clock'])) clock?.advanceTo(local.engine.now());
     this.engine.moveHere(local, calls, clock?.now() ?? local.engine.now());
-    for (const { question, key, resolve, reject } of questions) {
+    for (const { question, key, command, resolve, reject } of questions) {
       if (question === 'snapshot') this.served!.snapshot().then(resolve, reject);
+      else if (question === 'position') this.served!.position(command!).then(resolve, reject);
       else if (question === 'changeKey') this.changeKey(key!).then(() => resolve(undefined), reject);
       else this.keeper.save().then(() => resolve(undefined), reject);
     }

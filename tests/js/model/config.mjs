@@ -27,6 +27,7 @@ const FEATURES = {
   backups: 0.4,
   history: 0.2,
   observers: 0.6,
+  namedSubscriptions: 0.6,
   checkpoints: 0.3,
   manyItems: 0.08,
   steadyWrites: 0.05,

@@ -1,13 +1,15 @@
 // Live queries and subscriptions. What they deliver must survive a crash, and at an audit they must have caught up.
 
 import { sameItems } from './contents.mjs';
+import { host } from './host.mjs';
+import { tick } from './register.mjs';
 
 /** Starts those observers of a process that are not running. */
 export function observe(world, instance) {
   instance.observers = instance.observers.filter((observer) => !observer.hasEnded);
   for (const table of world.tables.filter(({ isObserved }) => isObserved)) {
     for (const region of table.regions.filter((name) => instance.databases.has(name))) {
-      for (const Observer of [LiveScan, Subscriber]) {
+      for (const Observer of [LiveScan, Subscriber, ...(table.handled && region === table.home ? [NamedSubscriber] : [])]) {
         const isRunning = instance.observers.some(
           (one) => one instanceof Observer && one.table === table && one.region === region,
         );
@@ -37,7 +39,7 @@ class LiveScan {
     };
     instance.doc(region).live({ TableName: table.name }, update, (error) => {
       this.hasEnded = true;
-      if (instance.isAlive && !instance.isDisturbed) world.report(`a live query failed: ${error.message}`, error);
+      if (instance.isAlive && !instance.needsReopening) world.report(`a live query failed: ${error.message}`, error);
     });
   }
 
@@ -68,12 +70,12 @@ class Subscriber {
     try {
       this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
     } catch (error) {
-      if (!/has no stream/.test(error.message) && !instance.isDisturbed) throw error;
+      if (!/has no stream/.test(error.message) && !instance.needsReopening) throw error;
     }
   }
 
   get hasEnded() {
-    return this.#subscription?.isClosed ?? true;
+    return this.#subscription === undefined;
   }
 
   #take(record) {
@@ -86,15 +88,71 @@ class Subscriber {
   }
 
   async audit({ streams }) {
-    if (this.hasEnded) return;
+    if (this.#subscription === undefined) return;
     await this.#instance.must('drained', () => this.#subscription.drained());
     const stream = streams.find(({ arn }) => arn === this.#arn);
     const missed = stream?.changes.find(({ number }) => !this.#delivered.has(number));
     this.#world.check(missed === undefined, `a subscription to ${this.#arn} missed ${JSON.stringify(missed)}`);
     // The next one reads the current stream.
-    if (!stream?.isEnabled) this.#subscription.close();
+    if (stream?.isEnabled) return;
+    this.#subscription.close();
+    this.#subscription = undefined;
   }
 }
+
+/** Continues where the last process stopped. Its handler is slow, and sometimes fails. */
+class NamedSubscriber {
+  hasEnded = false;
+  #world;
+  #instance;
+  #subscription;
+
+  constructor(world, instance, table, region) {
+    this.#world = world;
+    this.#instance = instance;
+    this.table = table;
+    this.region = region;
+    const handler = async ({ Records }) => {
+      if (world.chance(0.5)) await host.sleep(world.random.next() * 50);
+      if (world.chance(0.1)) throw new Error('the handler fails');
+      if (instance.isAlive) for (const record of Records) guarded(world, () => this.#take(record));
+    };
+    const batchSize = world.has.manyItems ? 500 : world.random.pick([2, 100]);
+    const options = { name: 'worker', batchSize, bisectBatchOnFunctionError: world.chance(0.5) };
+    try {
+      this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
+    } catch (error) {
+      if (!instance.needsReopening) throw error;
+    }
+  }
+
+  #take(record) {
+    const arn = record.eventSourceARN;
+    const key = keyOf(arn, this.table.observeRecord('a named subscription', this.region, arn, record));
+    const { handled } = this.table;
+    this.#world.check(!handled.get(key)?.isStored, `a named subscription got ${key} again, after its position was stored`);
+    if (!handled.has(key)) handled.set(key, { first: tick(), isStored: false });
+  }
+
+  async audit({ streams }) {
+    await this.#instance.must('drained', () => this.#subscription.drained());
+    await this.#world.flush(this.#instance);
+    const last = new Map();
+    for (const { arn, changes } of streams) {
+      for (const change of changes) {
+        const key = keyOf(arn, change);
+        const delivery = this.table.handled.get(key);
+        this.#world.check(delivery !== undefined, `a named subscription missed ${key}`);
+        this.#world.check(!(delivery.first < last.get(change.id)), `a named subscription got ${key} out of order`);
+        last.set(change.id, delivery.first);
+        delivery.isStored = true;
+      }
+    }
+  }
+}
+
+/** With relaxed durability, a crash can give a sequence number to another change. */
+const keyOf = (arn, { number, id, before, after }) => `${id} ${before} to ${after} (${number} of ${arn})`;
 
 /** A failed check must not look like a failed handler to the package. */
 function guarded(world, work) {

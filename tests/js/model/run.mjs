@@ -78,10 +78,11 @@ async function begin(world) {
   const instance = world.random.pick(world.instances);
   await createTables(world, instance);
   await instance.must('replicated', () => instance.regions?.replicated());
+  // A replica is created asynchronously.
   await host.sleep(1_000);
+  if (has.observers) observe(world, instance);
   await instance.must('flush', () => Promise.all([...instance.databases.values()].map((db) => db.flush())));
   world.noteStored(tick());
-  if (has.observers) observe(world, instance);
 }
 
 async function watch(world) {

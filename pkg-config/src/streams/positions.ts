@@ -1,0 +1,75 @@
+// The stored positions of named subscriptions. The engine keeps them (`src/region/journal/subscriptions.rs`), in whichever tab or worker owns
+// the database.
+import type { Engine } from '../engine.js';
+import type { Session } from '../session.js';
+
+/** A command on a named subscription: see `src/js/subscriptions.rs`. */
+export interface PositionCommand {
+  readonly action: 'open' | 'advance' | 'remove' | 'list';
+  /** The table's name, or the ARN of a Kinesis data stream. */
+  readonly source: string;
+  readonly name?: string;
+  /** Pairs of a shard's id and a place in it. */
+  readonly places?: readonly (readonly [string, string])[];
+}
+
+/** The stored position of one subscription. */
+export interface Position {
+  /** Registers the subscription at `start` if it is new. Resolves with an iterator for each shard in which it has a position. */
+  open(start: ReadonlyMap<string, string | undefined>): Promise<Map<string, string>>;
+  /** Notes that a shard's records up to this one were handled. */
+  advance(shard: string, sequenceNumber: string): Promise<unknown>;
+}
+
+/** What the positions need of their database. */
+export interface PositionHost {
+  readonly session: Session;
+  /** Sends a command to the tab or worker that owns the database; undefined if this one does. */
+  forward(command: PositionCommand): Promise<string[]> | undefined;
+  /** Runs work that needs the engine in memory. */
+  withEngine<Result>(work: () => Result): Result | Promise<Result>;
+  flush(): Promise<void>;
+}
+
+export class Positions {
+  #isClosed = false;
+
+  constructor(private readonly host: PositionHost) {}
+
+  /** Runs a command. Where the database is open here, it takes effect at once, and is stored no later than the next write. */
+  async run(command: PositionCommand): Promise<string[]> {
+    const { host } = this;
+    const { session } = host;
+    const { action, source, name = '', places = [] } = command;
+    const [shards, others] = [places.map(([shard]) => shard), places.map(([, place]) => place)];
+    const run = (engine: Engine): string[] => engine.subscriptions(action, source, name, shards, others);
+    // A handler may return while the database is closing.
+    const isLate = action === 'advance' && !session.isOpen;
+    if (isLate && (this.#isClosed || session.hasFailed)) return [];
+    if (!isLate) session.check();
+    return host.forward(command) ?? host.withEngine(() => (isLate ? run(session.engine) : session.change(run)));
+  }
+
+  /** The same, and resolves once its effect is stored. */
+  async runStored(command: PositionCommand): Promise<string[]> {
+    const result = await this.run(command);
+    await this.host.flush();
+    return result;
+  }
+
+  of(source: string, name: string): Position {
+    return {
+      open: async (start) => {
+        const places = [...start].map(([shard, iterator = '']) => [shard, iterator] as const);
+        const flat = await this.run({ action: 'open', source, name, places });
+        return new Map(flat.flatMap((shard, at) => (at % 2 === 0 ? [[shard, flat[at + 1]!] as const] : [])));
+      },
+      advance: (shard, sequenceNumber) => this.run({ action: 'advance', source, name, places: [[shard, sequenceNumber]] }),
+    };
+  }
+
+  /** To be called before the last changes are stored. Batches that end later are delivered again. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}
