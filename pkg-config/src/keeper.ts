@@ -20,7 +20,8 @@ export interface DatabaseKeeper extends SessionKeeper {
 export interface Reloadable {
   /** The module that the engine is in. */
   readonly module: EngineModule;
-  connect(session: Session): void;
+  /** `rewound` is called after a reload that may lack changes which the previous engine had. */
+  connect(session: Session, rewound: () => void): void;
   /** Runs `work` while the engine is loaded, after all earlier requests. */
   withEngine<Result>(work: () => Result): Result | Promise<Result>;
   changeKey(key: OwnKey): Promise<void>;

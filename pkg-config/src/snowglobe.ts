@@ -90,7 +90,7 @@ export class Snowglobe {
     this.encryption = kept.encryption;
     this.session = new Session(engine, module, clock, settings.seed, keeper);
     this.reloadable = kept.reloadable;
-    this.reloadable?.connect(this.session);
+    this.reloadable?.connect(this.session, () => this.streams.rewind());
     this.cluster = new Cluster(this.session, settings.cluster.thresholds?.heartbeatMs);
     this.faults = new Faults(this.session);
     this.metrics = new Metrics(this.session);

@@ -248,6 +248,21 @@ test('a storage transaction that is rolled back takes its writes back, also with
   }
 });
 
+test('a subscription and a live query continue after a rollback', async (t) => {
+  const shop = (await isolate(t))();
+  await shop.create(0);
+  await shop.follow();
+  await shop.fill(0, 1);
+  await shop.fillAndRollBack(100, 150);
+  await shop.fill(1, 2);
+  const { results, changes } = await shop.followed();
+  assert.equal(results.at(-1), 2);
+  assert.deepEqual(
+    changes.filter((id) => id < 100),
+    [0, 1],
+  );
+});
+
 describe('RPC', () => {
   const failing = {
     Item: { id: 0 },

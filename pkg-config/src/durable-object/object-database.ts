@@ -46,6 +46,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
   #settings: Settings;
   #module: EngineModule | undefined;
   #session: Session | undefined;
+  #rewound: (() => void) | undefined;
   #loaded: Loaded | undefined;
   #loading: Promise<void> | undefined;
   /** The guard of the last engine, if that had stored everything. */
@@ -90,7 +91,8 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
     return this.#module!;
   }
 
-  connect(session: Session): void {
+  connect(session: Session, rewound: () => void): void {
+    this.#rewound = rewound;
     this.#session = session;
     this.#engine.onBufferReplaced = () => {
       session.base = 0;
@@ -207,6 +209,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
       this.onSettled();
     };
     this.#engine.attach(engine, module, isUnchanged);
+    if (!isUnchanged && this.#session?.isOpen === true) this.#rewound?.();
     if (this.#isFailing) this.#tell({ state: 'saved' });
     if (this.#fault === undefined) return;
     this.#fault = undefined;

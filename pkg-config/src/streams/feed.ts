@@ -25,3 +25,12 @@ export interface Feed {
   /** Parents before their children. */
   readonly shards: readonly FeedShard[];
 }
+
+/** Where an iterator has its record number: see `src/request/plan/iterator.rs`. */
+const POSITION_OFFSET = 16;
+
+/** The number of the next record that an iterator reads. */
+export function positionOf(iterator: string): bigint {
+  const record = Uint8Array.from(atob(iterator.slice(iterator.lastIndexOf('|') + 1)), (byte) => byte.charCodeAt(0));
+  return new DataView(record.buffer).getBigUint64(POSITION_OFFSET, true);
+}

@@ -174,6 +174,11 @@ export class Streams {
     return (await this.positions.runStored({ action: 'remove', source, name })).length > 0;
   }
 
+  /** @internal */
+  rewind(): void {
+    for (const subscription of this.subscriptions.keys()) subscription.rewind();
+  }
+
   /** Ends all subscriptions. Stored positions stay. */
   close(): void {
     for (const subscription of [...this.subscriptions.keys()]) subscription.close();

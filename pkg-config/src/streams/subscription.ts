@@ -7,7 +7,7 @@ import type { Session } from '../session.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
 import { type Delivered, type DeliveryOptions, deliver } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
-import type { Feed } from './feed.js';
+import { type Feed, positionOf } from './feed.js';
 import type { Position } from './positions.js';
 
 /** What a subscription is to do. */
@@ -163,6 +163,21 @@ export class StreamSubscription {
     return this.readings.length > before;
   }
 
+  /**
+   * Records that were rolled back leave their sequence numbers to new ones, which must not be skipped.
+   *
+   * @internal
+   */
+  rewind(): void {
+    const feeds = this.selected();
+    for (const reading of this.readings) {
+      const newest = feeds.find(({ arn }) => arn === reading.feed.arn)?.shards.find(({ id }) => id === reading.shard)?.newest;
+      if (newest === undefined || reading.next === undefined || positionOf(reading.next) <= positionOf(newest)) continue;
+      reading.next = newest;
+      reading.last = undefined;
+    }
+  }
+
   private wake(): void {
     this.news += 1;
     hostMicrotask(() => this.resume());
@@ -234,7 +249,10 @@ export class StreamSubscription {
     const batch = reading.rest;
     let bytes = batch.reduce((sum, change) => sum + change.sizeBytes, 0);
     while (batch.length < batchSize && bytes < READ_BYTES_MAX && reading.next !== undefined && !this.stopped) {
+      const from = reading.next;
       const page = await this.page(reading, Math.min(batchSize - batch.length, PAGE_MAX));
+      // It was rewound meanwhile.
+      if (reading.next !== from) continue;
       reading.next = page.NextShardIterator;
       const records = page.Records ?? [];
       if (records.length === 0) break;
@@ -258,6 +276,11 @@ export class StreamSubscription {
     try {
       return await caller.call<GetRecordsOutput>(this.getRecords, { ShardIterator: reading.next, Limit: limit });
     } catch (error) {
+      // An evicted database that cannot reload has a fault and no storage error. It wakes the subscription when it has reloaded.
+      const state = session.storageState();
+      const isUnloaded =
+        (error as { $fault?: string }).$fault === 'server' && state?.fault !== undefined && state.error === undefined;
+      if (isUnloaded) return { Records: [], NextShardIterator: reading.next! };
       // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };

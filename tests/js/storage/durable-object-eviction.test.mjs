@@ -177,6 +177,22 @@ for (const hasSqlite of [true, false]) {
       assert.equal(results.at(-1), 2);
     });
 
+    test('a subscription outlasts a reload that fails', async () => {
+      const { db, host, put } = await create(newHost());
+      await put(1);
+      await evict();
+      host.error = new Error('the disk is gone');
+      const changes = [];
+      const handler = ({ Records }) => void changes.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.N));
+      const subscription = db.streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' });
+      await assert.rejects(put(2), /the disk is gone/);
+      await settle();
+      host.error = undefined;
+      await put(3);
+      await subscription.drained();
+      assert.deepEqual(changes, ['1', '3']);
+    });
+
     test('subscriptions, live queries, metrics and descriptions work on an evicted database', async () => {
       const { db, doc, put } = await create(newHost());
       await put(1);
