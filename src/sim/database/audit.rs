@@ -202,7 +202,6 @@ impl<'r, 's> Audit<'r, 's> {
             // The option hides whether a change that was in doubt has been stored.
             let pitr = self.run.model.tables[table].setting_mut(Setting::Pitr);
             if pitr.may_be(0, Window::at(self.tick)) {
-                pitr.assume(0, self.tick);
                 pitr.assume(1, self.run.opened);
             }
         } else {
