@@ -210,6 +210,8 @@ describe('a named subscription', () => {
           return { batchItemFailures: [{ itemIdentifier: event.Records[at].dynamodb.SequenceNumber }] };
         };
         const subscription = db.streams.subscribe(TableName, handler, { name, ...options });
+        // Keeps the process alive between retries.
+        void subscription.drained();
       }).then(() => new Promise((resolve) => setTimeout(resolve, 100)));
     const next = () =>
       new Promise((resolve) => {
@@ -271,6 +273,7 @@ describe('a named subscription', () => {
       });
     const subscription = db.streams.subscribe(TableName, handler, { name });
     await put(db, 0, 3);
+    while (finish === undefined) await new Promise(setImmediate);
     assert.equal(await db.streams.removeSubscription(TableName, name), true);
     assert.equal(subscription.isClosed, true);
     assert.deepEqual(await (await crashed(storage)).streams.listSubscriptions(TableName), []);

@@ -289,11 +289,13 @@ export class StreamSubscription {
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);
       const shard = feed?.shards.find((one) => one.id === reading.shard);
-      if (shard !== undefined && name === 'ResourceNotFoundException') throw error;
-      if (shard !== undefined && this.plan.position !== undefined) {
+      if (shard === undefined) return { Records: [] };
+      if (name === 'ResourceNotFoundException' || reading.next === shard.oldest) throw error;
+      if (this.plan.position !== undefined) {
         console.warn(`snowglobe: a subscription has missed changes of ${reading.feed.arn}, because they are older than a day`);
       }
-      return { Records: [], ...(shard === undefined ? {} : { NextShardIterator: shard.oldest }) };
+      reading.next = shard.oldest;
+      return this.page(reading, limit);
     }
   }
 
