@@ -163,7 +163,7 @@ fn stream_records_survive_restarts_with_other_partitions() {
         assert_eq!(records.len(), 60 + 20 * round);
         for number in 0..20 {
             let images = records.iter().map(|record| &record["dynamodb"]["NewImage"]);
-            let own = images.filter(|image| image["sk"]["N"] == number.to_string());
+            let own = images.filter(|image| image["sk"]["N"].as_str() == Some(&number.to_string()));
             assert!(own.map(|image| image["colour"]["S"].as_str()).is_sorted());
         }
     }
