@@ -38,6 +38,9 @@ const PAGE_MAX = 1_000;
 /** Changes of so many bytes fill any batch: more are not read ahead. */
 const READ_BYTES_MAX = eventBytesMax;
 
+/** How long to wait before a shard is read again that is too new to be routed. */
+const NEW_SHARD_MS = 20;
+
 /** One shard, being read. */
 interface Reading {
   readonly shard: string;
@@ -271,7 +274,7 @@ export class StreamSubscription {
     return batch.slice(0, count);
   }
 
-  private async page(reading: Reading, limit: number): Promise<GetRecordsOutput> {
+  private async page(reading: Reading, limit: number, isShardKnown = false): Promise<GetRecordsOutput> {
     const { caller, session } = this.reach;
     try {
       return await caller.call<GetRecordsOutput>(this.getRecords, { ShardIterator: reading.next, Limit: limit });
@@ -284,13 +287,23 @@ export class StreamSubscription {
       // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
-      // Nobody read for a day: what there is goes on from the oldest record that is left.
       const { name } = error as Error;
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);
       const shard = feed?.shards.find((one) => one.id === reading.shard);
       if (shard === undefined) return { Records: [] };
-      if (name === 'ResourceNotFoundException' || reading.next === shard.oldest) throw error;
+      if (!isShardKnown) {
+        // With latency, a shard that the router has not heard of yet gives the same errors, and then even at its oldest record.
+        const probe = caller.call(this.getRecords, { ShardIterator: shard.oldest, Limit: 1 });
+        const isKnown = await probe.then(
+          () => true,
+          () => false,
+        );
+        if (!isKnown) await session.sleepUntil(session.time() + NEW_SHARD_MS);
+        return this.stopped ? { Records: [] } : this.page(reading, limit, isKnown);
+      }
+      if (name === 'ResourceNotFoundException') throw error;
+      // Nobody has read for a day: continue at the oldest record that is left.
       if (this.plan.position !== undefined) {
         console.warn(`snowglobe: a subscription has missed changes of ${reading.feed.arn}, because they are older than a day`);
       }

@@ -34,7 +34,7 @@ class LiveScan {
       this.#items = Items;
       for (const item of Items.filter((one) => !seen.has(one))) {
         seen.add(item);
-        guarded(world, () => table.observe('a live query', region, item));
+        guarded(world, () => table.observeLive(region, item));
       }
     };
     instance.doc(region).live({ TableName: table.name }, update, (error) => {

@@ -176,10 +176,17 @@ export class Client {
     return outcome;
   }
 
-  #send(what, versions, send) {
+  async #send(what, versions, send) {
     const writes = versions.slice(0, 6).map(({ id, label }) => `${id}=${label ?? 'absent'}`);
     const rejections = [...CONFLICTS, 'ConditionalCheckFailedException', 'TransactionInProgressException'];
-    return this.instance.request(`${this.region} ${this.TableName} ${what} ${writes}`, send, rejections);
+    for (const version of versions) version.isInTransaction = what.includes('transaction');
+    const outcome = await this.instance.request(`${this.region} ${this.TableName} ${what} ${writes}`, send, rejections);
+    const mayBeLost = this.world.has.relaxed && !this.instance.isAlive;
+    for (const version of versions) {
+      if (version.isShownLive && !mayBeLost) this.table.observe('a live query', this.region, version.item);
+      version.isInTransaction = version.isShownLive = false;
+    }
+    return outcome;
   }
 
   #conclude({ isDone, isRejected }, versions) {

@@ -79,6 +79,16 @@ export class TableModel {
     if (item !== undefined) this.register(item.id).observe(this.#versionOf(source, item), this.view(region));
   }
 
+  /**
+   * Takes in an item of a live query. That shows a transaction from its commit decision on, while GetItem may return the old item until the
+   * transaction's response. So the observation counts when the transaction has ended.
+   */
+  observeLive(region, item) {
+    const version = this.#versionOf('a live query', item);
+    if (version.isInTransaction) version.isShownLive = true;
+    else this.observe('a live query', region, item);
+  }
+
   /** Takes in a stream record. A sequence number names the same change for ever. */
   observeRecord(source, region, arn, { eventID, eventName, dynamodb }) {
     const { Keys, OldImage, NewImage, SequenceNumber } = dynamodb;
