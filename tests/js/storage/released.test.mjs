@@ -18,6 +18,7 @@ import {
   STRONG_REGIONS,
   tuned,
 } from '../../released/program.mjs';
+import * as skippable from '../../released/skippable.mjs';
 
 const FIXTURES = fileURLToPath(new URL('../../released/fixtures', import.meta.url));
 
@@ -110,3 +111,36 @@ for (const release of await readdir(FIXTURES)) {
     await db.close();
   });
 }
+
+test('stored tokens, PITR seconds and subscription positions are read', async () => {
+  const { FILE, PAYMENT, START } = skippable;
+  const db = await Snowglobe.open({ name: 'shop', storage: await stored(FILE), clock: () => START + 60_000 });
+  const read = async (from, id) => (await from.documentClient().get({ TableName: 'Orders', Key: { id } })).Item.v;
+  await db.documentClient().transactWrite(PAYMENT);
+  assert.equal(await read(db, 'total'), 10);
+  // The last write was at second 6, and the clock was then set back to second 5.
+  for (const [second, v] of Object.entries({ 3: 1, 4: 2, 5: 3 })) {
+    const view = await db.at(START + second * 1000);
+    assert.equal(await read(view, 'a'), v);
+    await view.close();
+  }
+  const images = [];
+  const handle = ({ Records }) => void images.push(...Records.map(({ dynamodb }) => dynamodb.NewImage.v.N));
+  await db.streams.subscribe('Orders', handle, { name: 'search' }).drained();
+  assert.deepEqual(images, ['1', '2', '3', '4']);
+  await db.close();
+});
+
+test('what a witness has stored, and changes that a replica has missed, are read', async () => {
+  const { FILE, FIRST, SECOND, WITNESS } = skippable;
+  const options = { name: 'stock', storage: await stored(FILE), clock: 'virtual' };
+  let regions = await Snowglobe.openRegions([SECOND, WITNESS], options);
+  const get = { TableName: 'Stock', Key: { id: 'fig' }, ConsistentRead: true };
+  assert.deepEqual((await regions.get(SECOND).documentClient().get(get)).Item, { id: 'fig', left: 2 });
+  await regions.close();
+  regions = await Snowglobe.openRegions([FIRST, SECOND, WITNESS], options);
+  await regions.replicated();
+  const { TimeToLiveDescription } = await regions.get(SECOND).describeTimeToLive({ TableName: 'Carts' });
+  assert.equal(TimeToLiveDescription.AttributeName, 'until');
+  await regions.close();
+});
