@@ -306,6 +306,47 @@ fn pitr_history_is_the_same_after_a_restart_wherever_groups_end() {
 }
 
 #[test]
+fn pitr_that_is_enabled_after_the_clock_was_set_back_survives_a_restart() {
+    let at = |now| RegionOptions {
+        clock: ClockStart {
+            start: now,
+            goes_on: false,
+            ..ClockStart::default()
+        },
+        ..RegionOptions::default()
+    };
+    let mut owner = Owner::new(RegionOptions::default());
+    owner.door.advance_ms(3_600_000);
+    owner.door.ok(Operation::CreateTable, TABLE);
+    owner.save();
+    owner.door.now = super::door::START;
+    let mut owner = owner.reopen(at(owner.door.now));
+    set_pitr(&mut owner.door, true);
+    for colour in ["red", "blue"] {
+        owner.door.advance_ms(2_000);
+        owner.door.put(1, colour);
+        owner.save();
+    }
+    owner.door.advance_ms(2_000);
+    assert_eq!(history(&owner.reopen(at(owner.door.now)).door), history(&owner.door));
+}
+
+#[test]
+fn a_view_has_its_tables_while_catalogue_updates_are_in_flight() {
+    for seed in 0..10 {
+        let mut door = Door::new(slow(seed));
+        door.ok(Operation::CreateTable, TABLE);
+        door.ok(Operation::CreateTable, &TABLE.replace("Things", "Others"));
+        set_pitr(&mut door, true);
+        door.put(1, "red");
+        door.advance_ms(5_000);
+        door.ok(Operation::DeleteTable, r#"{"TableName":"Others"}"#);
+        let mut view = view(&door, door.now.whole_ms() / 1000 - 2).unwrap();
+        assert_eq!(view.scan_count(None), 1, "seed {seed}");
+    }
+}
+
+#[test]
 fn items_do_not_expire_in_a_view_but_do_in_its_fork() {
     let mut door = Door::new(RegionOptions::default());
     door.ok(Operation::CreateTable, TABLE);

@@ -180,6 +180,12 @@ impl Cluster {
                 stays |= self.restore_rows(&table, rows).is_ok();
             }
         }
+        // The router learns of these tables only after the catalogue updates that were in flight to it.
+        while self.catalog().version() != self.admin.catalog().version()
+            && let Some(next) = self.next_deadline()
+        {
+            self.step(next);
+        }
         stays
     }
 

@@ -28,7 +28,10 @@ pub struct Replay {
     /// Gives new tables the partitions that they will have.
     empty: Region,
     record: Option<RegionRecord>,
+    /// The latest time in anything stored.
     time: Time,
+    /// The time of the last group. It is earlier if the clock was set back.
+    group_time: Time,
     tables: OrderedMap<TableId, ReplayedTable>,
     streams: OrderedMap<StreamId, StoredStream>,
     transfers: OrderedMap<TransferId, Rc<Transfer>>,
@@ -63,6 +66,7 @@ impl Replay {
             empty: Region::new(options),
             record: None,
             time: Time::default(),
+            group_time: Time::default(),
             tables: OrderedMap::new(),
             streams: OrderedMap::new(),
             transfers: OrderedMap::new(),
@@ -142,7 +146,7 @@ impl Replay {
             stream.1.coming.clear();
         }
         records::read(content, &mut |record| self.apply(record))?;
-        let second = self.time.whole_ms() / 1000;
+        let second = self.group_time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             table.end_second(second);
         }
@@ -259,7 +263,7 @@ impl Replay {
 
     fn apply(&mut self, record: Record) -> Result<(), Corrupt> {
         match record {
-            Record::Time(time) => self.time = self.time.max(time),
+            Record::Time(time) => (self.time, self.group_time) = (self.time.max(time), time),
             Record::Region(region) => self.record = Some(region),
             Record::Table(table) => self.table(*table)?,
             Record::Shares(id, firsts) => {

@@ -472,6 +472,8 @@ impl Region {
             agreement.tell_all(&round.scope.peers(), &confirm);
         }
         if !matches!(round.stage, Stage::Late) {
+            // A failed write that may have taken effect must not be retried as a rejected one is.
+            let is_write = round.is_open();
             for asked in &mut round.requests {
                 let Some(error) = &error else {
                     self.completed.extend(asked.answered.take());
@@ -481,7 +483,7 @@ impl Region {
                 self.completed.push_back(Answered {
                     ticket: asked.ticket,
                     result: Err(error.clone()),
-                    is_write: false,
+                    is_write,
                 });
             }
         }
