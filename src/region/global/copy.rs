@@ -49,7 +49,8 @@ pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
             ..made
         }),
     }));
-    target.cluster.make_filled(restored);
+    // The replica is reported as created at once, so the router must know it at once.
+    target.cluster.without_latency(|cluster| cluster.make_filled(restored));
     if let (Some(followed), Some(made)) = (source.global.tables.get(&table.id), target.latest(&table.name).cloned()) {
         let rows = target.cluster.walked(&made, Source::Table);
         let copy = followed.copy(rows, target.global.clock.tick());

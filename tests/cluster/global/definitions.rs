@@ -241,3 +241,12 @@ fn of_two_concurrent_requests_for_one_replica_the_second_is_rejected() {
     world.advance_ms(1_000);
     assert_eq!(world.replicas(A), [B, C]);
 }
+
+#[test]
+fn a_new_replica_serves_requests_at_once_despite_cluster_latency() {
+    let mut world = World::new();
+    world.put(A, "a", 1);
+    world.region(B).set_network([10.0, 10.0], 0.0, 0.0).unwrap();
+    world.update_replica(A, "Create", B);
+    assert_eq!(world.get(B, "a"), Some(1));
+}
