@@ -70,7 +70,11 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
     for seed in first..first + count {
         match attempt(simulator, &scenario(seed)) {
             Ok(reached) => coverage.add(&reached),
-            Err((check, _)) => failures.entry(check).or_default().push(seed),
+            Err((check, _)) => {
+                // A long batch reports a failure at once, not only at its end.
+                eprintln!("seed {seed} fails: {check}");
+                failures.entry(check).or_default().push(seed);
+            }
         }
     }
     eprintln!("{coverage:?}");
