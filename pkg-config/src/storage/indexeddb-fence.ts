@@ -9,6 +9,7 @@ import { onPageLeft, onPageRestored } from '../page-leaving.js';
 import type { StorageOperation } from '../storage-adapter.js';
 import { ended, failureOf, type IndexedDbConnection, keysOf, settled, type Work } from './indexeddb-connection.js';
 import { ownBytes } from './own-bytes.js';
+import type { Ownership } from './ownership.js';
 import { StorageError } from './storage-error.js';
 
 // No database's own keys begin like these. Release 0.1.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
@@ -40,20 +41,6 @@ interface Moment {
 }
 
 const now = (): Moment => ({ wall: Date.now(), monotonic: elapsedMs() });
-
-/** What the users of a database need to know about its ownership. */
-export interface Ownership {
-  /** Called as soon as a transaction finds that there is a later owner. */
-  onLost: () => void;
-  /** Counts the writes that were started. */
-  readonly writes: number;
-  /** Whether it is certain that no write after the first `count` has stored a value. */
-  storedNothingAfter(count: number): boolean;
-  /** Undefined if the ownership was confirmed recently. Otherwise it is checked: the promise rejects with `taken`, or resolves. */
-  whenConfirmed(): Promise<void> | undefined;
-  /** Checks the ownership now. */
-  confirm(): Promise<void>;
-}
 
 interface Write {
   readonly operations: readonly StorageOperation[];

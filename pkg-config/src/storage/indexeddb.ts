@@ -1,11 +1,10 @@
 import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import { failureOf, IndexedDbConnection, keysOf, refusalOf, settled, storeName } from './indexeddb-connection.js';
-import { Fence, type Ownership } from './indexeddb-fence.js';
+import { Fence } from './indexeddb-fence.js';
+import type { Ownership } from './ownership.js';
 import { StorageError } from './storage-error.js';
 import { type HeldLock, holdLock, hostLocks } from './web-lock.js';
-
-export { refusalOf, storeName };
 
 /** A page that reloads gives up its lock a moment after the new page asks for it. */
 const LOCK_PATIENCE_MS = 3_000;

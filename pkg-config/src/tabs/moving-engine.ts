@@ -6,7 +6,7 @@ import type { ClusterView } from '../cluster/watch.js';
 import type { EncryptedStorage } from '../encryption.js';
 import { type Engine, type EngineModule, Register, Status } from '../engine.js';
 import type { StoredEngine } from '../persistence/format.js';
-import type { Ownership } from '../storage/indexeddb-fence.js';
+import type { Ownership } from '../storage/ownership.js';
 import { Areas, errorTree } from './areas.js';
 import type { News } from './messages.js';
 import type { Answer, NumberedCall, RemoteDatabase } from './remote.js';

@@ -1,7 +1,7 @@
 // Stores the database while it is in this tab. Elsewhere, its owner stores it.
 
 import type { ResponseKind, SessionKeeper, StorageState } from '../session.js';
-import type { Ownership } from '../storage/indexeddb-fence.js';
+import type { Ownership } from '../storage/ownership.js';
 import { StorageError } from '../storage/storage-error.js';
 import type { Keeper } from '../storing.js';
 import type { MovingEngine } from './moving-engine.js';

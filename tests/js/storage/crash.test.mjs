@@ -211,13 +211,13 @@ test('a storage that refuses any one change loses nothing that is answered befor
 function pretendPage(t) {
   const listeners = new Set();
   globalThis.document = {};
-  globalThis.addEventListener = (_, listener) => listeners.add(listener);
+  globalThis.addEventListener = (type, listener) => type === 'pagehide' && listeners.add(listener);
   globalThis.removeEventListener = (_, listener) => listeners.delete(listener);
   t.after(() => {
     for (const name of ['document', 'addEventListener', 'removeEventListener']) delete globalThis[name];
   });
   return () => {
-    for (const listener of listeners) listener();
+    for (const listener of listeners) listener({ persisted: true });
   };
 }
 

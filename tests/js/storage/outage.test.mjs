@@ -73,7 +73,8 @@ async function readersOf(t, db) {
   db.serve(port1);
   const guest = await Snowglobe.connect(port2);
   t.after(() => guest.close().finally(() => port1.close()));
-  const read = async (copy) => (await (await copy).documentClient().get({ TableName, Key })).Item.v;
+  // A view of the second in which the table was created has no item.
+  const read = async (copy) => (await (await copy).documentClient().get({ TableName, Key })).Item?.v;
   const where = (name, value) => ({ KeyConditionExpression: `${name} = :x`, ExpressionAttributeValues: { ':x': value } });
   const first = async (request) => (await request).Items[0].v;
   return {

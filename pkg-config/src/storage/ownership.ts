@@ -1,0 +1,15 @@
+// Separate from the fence, because public declarations refer to it and must not need the DOM's types.
+
+/** What the users of a database need to know about its ownership. */
+export interface Ownership {
+  /** Called as soon as a transaction finds that there is a later owner. */
+  onLost: () => void;
+  /** Counts the writes that were started. */
+  readonly writes: number;
+  /** Whether it is certain that no write after the first `count` has stored a value. */
+  storedNothingAfter(count: number): boolean;
+  /** Undefined if the ownership was confirmed recently. Otherwise it is checked: the promise rejects with `taken`, or resolves. */
+  whenConfirmed(): Promise<void> | undefined;
+  /** Checks the ownership now. */
+  confirm(): Promise<void>;
+}
