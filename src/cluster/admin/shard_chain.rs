@@ -21,8 +21,13 @@ pub(super) fn succeed(stream: StreamId, histories: &mut Vec<History>, partitions
     let last = histories.last().map_or(RecordNumber::ZERO, |history| history.next);
     let mut shards: Vec<_> = histories.iter_mut().flat_map(|history| &mut history.shards).collect();
     sort::by_key(&mut shards, |shard| shard.end.map(|end| end.last));
-    let mut parent = None;
+    let (mut parent, mut closed_ms) = (None, 0);
     for shard in shards {
+        // A shard that was trimmed before its parent would break the chain.
+        if let Some(end) = &mut shard.end {
+            closed_ms = closed_ms.max(end.closed_ms);
+            end.closed_ms = closed_ms;
+        }
         shard.parent = parent.or(shard.parent);
         parent = Some(shard.id);
     }

@@ -92,6 +92,33 @@ fn a_restart_with_other_partitions_gives_the_shards_children() {
 }
 
 #[test]
+fn trimming_leaves_no_gap_in_the_shard_lineage_after_a_restart_with_other_partitions() {
+    let mut door = Door::new(RegionOptions {
+        partitions: 2,
+        ..RegionOptions::default()
+    });
+    door.ok(Operation::CreateTable, &streaming_table("NEW_IMAGE"));
+    let arn = door.stream_arn();
+    // One partition closes a shard early, with higher sequence numbers than the other one reaches later.
+    for round in 0..30 {
+        door.put(0, &format!("c{round}"));
+    }
+    door.advance_ms(5 * HOUR_MS);
+    door.put(0, "red");
+    door.advance_ms(5 * HOUR_MS);
+    for number in 1..10 {
+        door.put(number, "red");
+    }
+    let mut again = restored(&snapshot(&door), RegionOptions::default());
+    again.advance_ms(20 * HOUR_MS);
+    // Reading trims, and must find every listed shard.
+    assert_eq!(again.records(&arn).len(), 9);
+    let shards = again.shards(&arn);
+    let is_root = |shard: &&Value| shards.iter().all(|other| other["ShardId"] != shard["ParentShardId"]);
+    assert_eq!(shards.iter().filter(is_root).count(), 1, "{shards:?}");
+}
+
+#[test]
 fn a_disabled_stream_outlives_a_restart_and_its_table() {
     let (mut door, arn) = streaming("NEW_IMAGE");
     door.put(1, "red");
