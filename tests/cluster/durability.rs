@@ -169,6 +169,24 @@ fn stream_records_survive_restarts_with_other_partitions() {
     }
 }
 
+#[test]
+fn stream_records_survive_a_restart_after_a_split_reuses_the_lanes_of_trimmed_shards() {
+    let mut door = Door::new(partitions(3));
+    door.ok(Operation::CreateTable, &streaming_table("NEW_IMAGE"));
+    door.region = restore(&snapshot(&door), partitions(1));
+    door.advance_ms(25 * 60 * 60 * 1000);
+    let mut owner = Owner::new(partitions(1));
+    owner.door.region = restore(&snapshot(&door), partitions(1));
+    owner.door.now = door.now;
+    put_all(&mut owner.door, "red");
+    owner.save();
+    split(&mut owner.door);
+    owner.save();
+    put_all(&mut owner.door, "blue");
+    owner.save();
+    assert_eq!(record_count(&mut owner.reopen(partitions(1)).door), 40);
+}
+
 fn add_one(token: &str, sort_key: u32) -> String {
     let update = json!({
         "TableName": "Things", "Key": {"pk": {"S": "p"}, "sk": {"N": sort_key.to_string()}},

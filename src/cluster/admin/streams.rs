@@ -135,7 +135,10 @@ impl Admin {
         }
         let recording = Recording::of(&stream);
         let mut shards = Vec::new();
-        for history in shard_chain::join_lanes(histories) {
+        let mut histories = shard_chain::join_lanes(histories);
+        // The lane of a history without shards counts as free, and a split would give it a second lineage.
+        histories.retain(|history| !history.shards.is_empty());
+        for history in histories {
             let own = |partition: &&Partition| history.is_open() && partition.first == history.first_hash;
             let route = partitions.iter().find(own).map(Partition::route);
             shards.extend(self.start_lineage(&recording, history, route, out).1);
