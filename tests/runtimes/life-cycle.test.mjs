@@ -168,6 +168,8 @@ inEachBrowser('the life cycle', (browser) => {
     const [first, second] = [await site.tab({ inWorker: true }), await site.tab()];
     await first.evaluate(follow);
     const work = async () => {
+      // An ownership check that is in flight could keep its transaction open until the gate opens.
+      await ids();
       // This write is in the engine, and not yet in the storage.
       const before = put('before');
       block();
