@@ -187,6 +187,19 @@ fn stream_records_survive_a_restart_after_a_split_reuses_the_lanes_of_trimmed_sh
     assert_eq!(record_count(&mut owner.reopen(partitions(1)).door), 40);
 }
 
+#[test]
+fn a_checkpoint_writes_no_page_for_expired_stream_records() {
+    for (hours, pages, records) in [(23, 3, 20), (25, 2, 0)] {
+        let mut owner = Owner::new(RegionOptions::default());
+        owner.door.ok(Operation::CreateTable, &streaming_table("NEW_IMAGE"));
+        put_all(&mut owner.door, "red");
+        owner.door.advance_ms(hours * 60 * 60 * 1000);
+        owner.save();
+        assert_eq!(owner.checkpoint(|_| {}), pages, "after {hours} hours");
+        assert_eq!(record_count(&mut owner.reopen(RegionOptions::default()).door), records);
+    }
+}
+
 fn add_one(token: &str, sort_key: u32) -> String {
     let update = json!({
         "TableName": "Things", "Key": {"pk": {"S": "p"}, "sk": {"N": sort_key.to_string()}},

@@ -358,9 +358,15 @@ impl TableWork {
 impl StreamWork {
     fn new(stored: &StoredStream, seen: Vec<Seen>, now: Time) -> Self {
         let is_kept = |page: &&PageEntry| page.newest + RETENTION > now;
+        // An idle lineage still has its expired records. In a page they would stay as long as its newest record.
+        let trim = |Seen { mut history, .. }| {
+            let expired = history.records.iter().take_while(|record| record.at + RETENTION <= now);
+            history.trimmed = expired.last().map_or(history.trimmed, |record| record.number);
+            history
+        };
         StreamWork {
             stream: Rc::clone(&stored.stream),
-            histories: seen.into_iter().map(|seen| seen.history).collect(),
+            histories: seen.into_iter().map(trim).collect(),
             coming: stored.coming.clone(),
             paged: stored.paged.clone(),
             pages: stored.pages.iter().filter(is_kept).copied().collect(),
@@ -376,7 +382,8 @@ impl StreamWork {
             let from = known
                 .and_then(|at| self.paged.get(at))
                 .map_or(RecordNumber::ZERO, |(_, next)| *next);
-            let first = history.records.partition_point(|record| record.number < from);
+            let is_skipped = |record: &StreamRecord| record.number < from || record.number <= history.trimmed;
+            let first = history.records.partition_point(is_skipped);
             let mut records = RecordWriter::new();
             let mut last = None;
             for record in history.records.range(first..) {
