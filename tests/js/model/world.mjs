@@ -111,6 +111,8 @@ export class World {
   /** Starts a process, with options that may differ from the last one's. Returns undefined if a fault prevents that. */
   async open(regions = this.config.regions) {
     const { has, random } = this;
+    // A response that arrived just before a crash reaches the model just after it.
+    if (has.relaxed && this.instances.length === 0) this.#noteProcessEnd();
     const latencyMs = has.latency ? random.pick([undefined, [1, 20], [10, 10]]) : undefined;
     const options = {
       name: 'db',
@@ -181,6 +183,10 @@ export class World {
     if (!instance.isAlive) return;
     instance.kill();
     this.instances = this.instances.filter((other) => other !== instance);
+    this.#noteProcessEnd();
+  }
+
+  #noteProcessEnd() {
     for (const table of this.tables) {
       if (this.has.relaxed) table.forgetAfter(this.#flushed);
       // A write to a global table may be stored in one region only, and reach the others at any later time.
