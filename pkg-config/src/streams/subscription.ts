@@ -41,6 +41,8 @@ const READ_BYTES_MAX = eventBytesMax;
 /** How long to wait before a shard is read again that is too new to be routed. */
 const NEW_SHARD_MS = 20;
 
+const STORAGE_RETRY_MS = 250;
+
 /** One shard, being read. */
 interface Reading {
   readonly shard: string;
@@ -287,7 +289,11 @@ export class StreamSubscription {
       // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
-      const { name } = error as Error;
+      const { name, cause } = error as Error;
+      // The storage could not confirm ownership. That passes, unless the database is taken, and nothing wakes the subscription then.
+      if (name === 'ServiceUnavailable' && cause !== undefined && state?.isTaken === false) {
+        return (await this.pause(STORAGE_RETRY_MS)) ? this.page(reading, limit) : { Records: [] };
+      }
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);
       const shard = feed?.shards.find((one) => one.id === reading.shard);

@@ -248,3 +248,18 @@ test('processes that interleave at random, and reopen after taken, are lineariza
   };
   await Promise.all(Array.from({ length: Number(process.env.OWNERSHIP_SEEDS ?? 30) }, (_, seed) => run(seed)));
 });
+
+test('a subscription outlives an ownership check that fails', async (t) => {
+  const storage = await filled();
+  // With latency, every response is checked.
+  const db = await open(storage, { cluster: { network: { latencyMs: [1, 1] } } });
+  t.after(() => db.close());
+  const { list } = storage;
+  let calls = 0;
+  storage.list = (prefix) => (++calls <= 3 ? Promise.reject(new Error('no network')) : list.call(storage, prefix));
+  const ids = [];
+  const handle = ({ Records }) => void ids.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.N));
+  await db.streams.subscribe(TableName, handle, { startingPosition: 'TRIM_HORIZON' }).drained();
+  assert.deepEqual(ids, ['1']);
+  assert.ok(calls > 3);
+});
