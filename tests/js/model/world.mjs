@@ -133,6 +133,9 @@ export class World {
       const { isDone, error } = await instance.open(regions, { ...options, ...(encryptionKey && { encryptionKey }) });
       if (isDone) {
         this.keys = [encryptionKey];
+        // History that is ahead of the clock moves to the second of the opening.
+        const second = Math.floor(Date.now() / 1000) * 1000;
+        for (const table of this.tables) table.points = table.points.filter(({ ms }) => ms < second);
         instance.regions?.setNetwork({
           latencyMs: random.pick([
             [0, 0],
