@@ -63,10 +63,10 @@ const FORBIDDEN: &[(&str, Option<&str>)] = &[
 /// Files that may touch floats: where numbers come from JavaScript or go to it, which decides nothing, and where vectors are
 /// scored, which decides what a search returns, in the same order of the same additions everywhere.
 const FLOATS: &[&str] = &[
-    "cluster/describe.rs",
-    "cluster/network.rs",
-    "cluster/chronicle.rs",
-    "cluster/view.rs",
+    "cluster/inspect/describe.rs",
+    "cluster/runtime/network.rs",
+    "cluster/inspect/events.rs",
+    "cluster/inspect/watch.rs",
     "region/mod.rs",
     "request/capacity/mod.rs",
     "request/respond/capacity.rs",

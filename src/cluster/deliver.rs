@@ -2,15 +2,15 @@
 
 use super::Cluster;
 use super::admin::{Effect, Output};
-use super::lineage::{StreamMessage, boundary};
+use super::consumers::propagator::Propagator;
+use super::consumers::stream::{StreamMessage, boundary};
 use super::message::{
     ActorId, Ballot, ControlMessage, Envelope, LineageId, Message, PropagatorId, ReplicaId, SweeperId,
     TransactionMessage,
 };
-use super::propagator::Propagator;
 use super::router;
 use super::runtime::Runtime;
-use super::trace::{Detail, DownReason, Happened};
+use super::runtime::trace::{Detail, DownReason, Happened};
 use crate::replica::{self, Election, Event, Got, Outbox, Reply, RoleName, Timing, ToAdmin, ToLeader};
 use crate::time::{Span, Time};
 

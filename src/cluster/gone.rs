@@ -2,7 +2,7 @@
 
 use super::deliver::ReplicaOutbox;
 use super::message::{ActorId, Ballot, ReplicaId};
-use super::trace::Happened;
+use super::runtime::trace::Happened;
 use super::{Cluster, router};
 use crate::replica::{Measure, Message, Reply, ToLeader};
 

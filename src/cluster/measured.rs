@@ -5,8 +5,8 @@
 
 use super::Cluster;
 use super::admission::{Claim, End, Kind, end, throttled};
-use super::map::TableOrIndex;
 use super::message::{LineageId, PartitionId, ReplicaId, SequenceNumber};
+use super::topology::TableOrIndex;
 use crate::error::throttling::{Access, Limit};
 use crate::error::{CancellationReason, Error, ThrottlingReason};
 use crate::metrics::{Key, Metric, Place};

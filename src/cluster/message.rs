@@ -1,10 +1,10 @@
 //! The messages between actors, and the envelope in which they travel. Replicas declare their own (`replica::Message`).
 //! docs/internals/replication.md says who sends which, and what must have happened before.
 
-use super::lineage::StreamMessage;
-use super::map::{Halves, Layout, Route, TableOrIndex};
-use super::propagator::Start;
-use super::trace::SplitReason;
+use super::consumers::propagator::Start;
+use super::consumers::stream::StreamMessage;
+use super::runtime::trace::SplitReason;
+use super::topology::{Halves, Layout, Route, TableOrIndex};
 use crate::error::{Error, Invalid};
 use crate::replica;
 use crate::request::plan::{Control, Get, Outcome, TransactWrite};

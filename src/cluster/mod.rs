@@ -14,67 +14,50 @@
 mod admin;
 mod admission;
 mod archive;
-mod at_once;
-mod census;
-mod chronicle;
+mod consumers;
 mod contributors;
-mod copying;
 mod deliver;
-mod describe;
-mod expiring;
+mod fast_path;
 mod faults;
-mod flow;
 mod gone;
-mod halving;
-mod lineage;
-mod map;
+mod inspect;
 mod measured;
 mod message;
-mod mirrors;
-mod network;
-mod observe;
-mod pace;
-mod propagator;
-mod random;
-mod regions;
 mod router;
 mod runtime;
 mod snapshot;
-mod subscription;
-mod sweeper;
-mod trace;
+mod topology;
 mod transaction;
-mod view;
 
 pub use admin::{Admin, AdminOptions, REPLICAS};
 pub use admission::{Admission, Asked, Replayed, Trial, replay};
 pub use archive::{Changed, ExportRows, Past, Replaced, Second};
-pub use chronicle::{Chronicle, NoteDescription};
+pub use consumers::propagator::Propagator;
+pub use consumers::stream::{Lineage, RETENTION, Recording, StreamMessage};
+pub use consumers::subscription::Subscription;
+pub use consumers::ttl::{SWEEP_STEP, Sweeper};
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
-pub use describe::{Description, PartitionDescription, ReplicaDescription};
 pub use faults::{KeyValues, NoLeader, Standing, Target, UnknownTarget, Unsplit};
-pub use flow::PassageKind;
-pub use lineage::{Lineage, RETENTION, Recording, StreamMessage};
-pub use map::{Halves, Layout, Partition, Partitions, Route, TableOrIndex, even_shares};
+pub use inspect::describe::{Description, PartitionDescription, ReplicaDescription};
+pub use inspect::events::{Chronicle, NoteDescription};
+pub use inspect::watch::{
+    CutDescription, MessageDescription, NetworkDescription, SenderDescription, SetDescription, TrafficDescription, View,
+};
 pub use measured::Measured;
 pub use message::{
     ActorId, Ballot, ControlMessage, Envelope, IndexPosition, LineageId, Message, Opened, PartitionId, PropagatorId,
     ReplicaId, RequestId, SequenceNumber, SweeperId, TransactionId, TransactionMessage,
 };
-pub use network::{BadNetwork, Network};
-pub use propagator::Propagator;
-pub use random::{Purpose, Random};
 pub use router::{Completion, Router, Ticket};
 pub use runtime::Runtime;
+pub use runtime::network::{BadNetwork, Network};
+pub use runtime::random::{Purpose, Random};
+pub use runtime::trace::{Detail, DownReason, Happened, Note, SplitReason, TRACE_NOTES_MAX, Trace};
+pub use runtime::traffic::PassageKind;
 pub use snapshot::{Committed, ImageVersion, Misfit, Restored, Seen, Share, cut};
-pub use subscription::Subscription;
-pub use sweeper::{SWEEP_STEP, Sweeper};
-pub use trace::{Detail, DownReason, Happened, Note, SplitReason, TRACE_NOTES_MAX, Trace};
+pub use topology::{Halves, Layout, Partition, Partitions, Route, TableOrIndex, even_shares};
 pub use transaction::Coordinator;
 pub use transaction::tokens::{restore_tokens, token_of};
-pub use view::{
-    CutDescription, MessageDescription, NetworkDescription, SenderDescription, SetDescription, TrafficDescription, View,
-};
 
 use crate::limits;
 use crate::metrics::Metrics;
@@ -84,9 +67,9 @@ use crate::table::Catalog;
 use crate::time::{CallersClock, Span, Time};
 use archive::Archive;
 use faults::Faults;
-use pace::Turn;
+use inspect::watch::Shown;
+use runtime::budget::Turn;
 use std::rc::Rc;
-use view::Shown;
 
 /// How a cluster is set up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

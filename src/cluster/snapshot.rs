@@ -6,10 +6,10 @@
 
 use super::Cluster;
 use super::admin::Output;
-use super::map::{Partition, TableOrIndex};
+use super::topology::{Partition, TableOrIndex};
 use super::transaction::ledger::{Progress, Record};
 use crate::btree::Tree;
-use crate::cluster::lineage::Lineage;
+use crate::cluster::consumers::stream::Lineage;
 use crate::ordered::OrderedMap;
 use crate::replica::{Ballot, Change, Entry, Prepared, Replica, Row, State};
 use crate::request::plan::Source;

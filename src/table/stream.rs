@@ -1,7 +1,7 @@
 //! Streams as data: which images they record, their shards, and the names and numbers of both.
 //!
 //! A stream lives longer than its table: after it was disabled, it can be read for a day. So it carries everything that a reader
-//! needs to know of the table. The actors in `cluster::lineage` keep the records.
+//! needs to know of the table. The actors in `cluster::consumers::stream` keep the records.
 
 use super::{KeySchema, StreamView, TableId, TableName};
 use crate::time::Time;

@@ -1,8 +1,8 @@
 //! The admin actor's questions to partitions: what they hold. DescribeTable answers with the sum.
 
 use super::{Admin, Output, Step, take};
-use crate::cluster::census::{Census, Then};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, RequestId};
+use crate::cluster::topology::statistics::{Census, Then};
 use crate::replica::{self, Measure};
 use crate::table::{Table, TableStatistics};
 use std::rc::Rc;

@@ -2,9 +2,9 @@
 //! be read.
 
 use super::{Admin, BACKFILLING, Output, Step};
-use crate::cluster::map::TableOrIndex;
 use crate::cluster::message::ActorId;
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::TableOrIndex;
 use crate::metrics::Metric;
 use crate::table::{IndexId, IndexStatus, Table, TableId, settled};
 

@@ -1,9 +1,9 @@
 //! The admin actor's part in elections: it is told who leads, and tells everybody who talks to leaders. So there is one truth about them.
 
 use super::{Admin, Output};
-use crate::cluster::map::{Route, TableOrIndex};
 use crate::cluster::message::{ActorId, Message, PartitionId};
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::{Route, TableOrIndex};
 use crate::replica::{ToAdmin, ToLeader};
 use crate::time::Span;
 

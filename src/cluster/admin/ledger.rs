@@ -2,8 +2,8 @@
 //! coordinator gets the same one.
 
 use super::{Admin, Output};
-use crate::cluster::map::Partition;
 use crate::cluster::message::{ActorId, Opened, TransactionMessage};
+use crate::cluster::topology::Partition;
 use crate::cluster::transaction::ledger;
 use crate::replica::State;
 use crate::value::key::PartitionHash;

@@ -1,14 +1,14 @@
 //! The admin actor's output: messages to other actors, and which actors to start or stop.
 
 use super::{BackUp, Exported, Step};
-use crate::cluster::lineage::boundary::LineageEnd;
-use crate::cluster::lineage::{Lineage, StreamMessage};
-use crate::cluster::map::Route;
+use crate::cluster::consumers::stream::boundary::LineageEnd;
+use crate::cluster::consumers::stream::{Lineage, StreamMessage};
+use crate::cluster::consumers::ttl::Sweeper;
 use crate::cluster::message::{
     ActorId, Ballot, ControlMessage, LineageId, PartitionId, PropagatorId, ReplicaId, RequestId,
 };
 use crate::cluster::runtime::Runtime;
-use crate::cluster::sweeper::Sweeper;
+use crate::cluster::topology::Route;
 use crate::error::Error;
 use crate::replica::{Replica, Reply};
 use crate::request::plan::Restore;

@@ -1,9 +1,9 @@
 //! Makes and removes the partitions of tables and indexes, and the propagators that feed indexes.
 
 use super::{Admin, Effect, Output, REPLICAS, take};
-use crate::cluster::map::{Partition, Partitions, TableOrIndex, even_shares};
+use crate::cluster::consumers::propagator::{Start, Target};
 use crate::cluster::message::{ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId};
-use crate::cluster::propagator::{Start, Target};
+use crate::cluster::topology::{Partition, Partitions, TableOrIndex, even_shares};
 use crate::replica::{Member, Replica, Seat, State};
 use crate::table::{IndexId, Table, TableId};
 use crate::value::key::PartitionHash;

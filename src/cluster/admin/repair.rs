@@ -4,9 +4,9 @@
 //! A lost zone is made up for elsewhere, by log replicas and never by full copies. When it comes back, full replicas are made there again.
 
 use super::{Admin, Effect, Output, REPLICAS, Step, take};
-use crate::cluster::map::Partition;
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::Partition;
 use crate::replica::{Member, Replica, Seat, ToLeader};
 use crate::time::Time;
 use std::rc::Rc;

@@ -1,8 +1,8 @@
 //! Puts the tables and counters of a snapshot back in place.
 
 use super::{Admin, Next, Output};
-use crate::cluster::map::even_shares;
-use crate::cluster::random::{Purpose, Random};
+use crate::cluster::runtime::random::{Purpose, Random};
+use crate::cluster::topology::even_shares;
 use crate::replica::State;
 use crate::table::{Table, insights_settled, settled};
 use crate::value::key::PartitionHash;

@@ -2,10 +2,10 @@
 //! Insights. Also when a changed setting takes effect.
 
 use super::{Admin, Effect, OBSERVING, Output, STREAM_SETTLING, Step, take};
-use crate::cluster::lineage::StreamMessage;
-use crate::cluster::map::TableOrIndex;
+use crate::cluster::consumers::stream::StreamMessage;
+use crate::cluster::consumers::ttl::Sweeper;
 use crate::cluster::message::{ActorId, RequestId, SweeperId};
-use crate::cluster::sweeper::Sweeper;
+use crate::cluster::topology::TableOrIndex;
 use crate::error::Error;
 use crate::table::{
     Annotation, Changes, KinesisAsked, KinesisChange, KinesisDestination, KinesisStatus, StreamReader, StreamView,

@@ -1,6 +1,6 @@
 //! Continues a stream whose stored lineages do not match the partitions of its table, as after a snapshot of a split table.
 
-use crate::cluster::map::Partition;
+use crate::cluster::topology::Partition;
 use crate::sort;
 use crate::table::{History, RecordNumber, StreamId};
 use crate::time::Time;

@@ -4,11 +4,11 @@
 //! Here is also decided how many partitions a warm throughput needs.
 
 use super::{Admin, Effect, Output, Step};
-use crate::cluster::halving::Halving;
-use crate::cluster::map::{Halves, Partition, TableOrIndex};
+use crate::cluster::consumers::propagator::Start;
 use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, PropagatorId, SequenceNumber};
-use crate::cluster::propagator::Start;
-use crate::cluster::trace::{Happened, SplitReason};
+use crate::cluster::runtime::trace::{Happened, SplitReason};
+use crate::cluster::topology::split_points::Halving;
+use crate::cluster::topology::{Halves, Partition, TableOrIndex};
 use crate::limits;
 use crate::replica::{Member, Replica, State, ToLeader};
 use crate::table::{IndexId, TableId, WarmThroughput};

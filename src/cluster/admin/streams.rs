@@ -1,10 +1,10 @@
 //! The admin actor's part in streams: which actors read which partitions, and what happens to their records.
 
 use super::{Admin, Effect, Output, Step, shard_chain, take};
-use crate::cluster::lineage::boundary::LineageEnd;
-use crate::cluster::lineage::{Lineage, RETENTION, Recording, StreamMessage};
-use crate::cluster::map::{Partition, Route, TableOrIndex};
+use crate::cluster::consumers::stream::boundary::LineageEnd;
+use crate::cluster::consumers::stream::{Lineage, RETENTION, Recording, StreamMessage};
 use crate::cluster::message::{ActorId, LineageId};
+use crate::cluster::topology::{Partition, Route, TableOrIndex};
 use crate::sort;
 use crate::table::{
     ChangeStream, History, Shard, StreamId, StreamReader, StreamStatus, StreamView, Table, TableId, TableName,

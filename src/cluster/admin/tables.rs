@@ -1,9 +1,9 @@
 //! The life of a table: created, changed, dropped, forgotten.
 
 use super::{Admin, CREATING, DELETING, Output, Step, UPDATING, take};
-use crate::cluster::census::Then;
 use crate::cluster::message::{ActorId, RequestId};
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::statistics::Then;
 use crate::table::{
     Birth, Changes, IndexId, StreamChange, Table, TableChange, TableId, TableSpec, TableStatistics, TableStatus, Uuid,
     apply_change, settled,

@@ -1,7 +1,7 @@
 //! What a request asks of a table or an index, and what it has consumed in the end.
 
 use super::outcome::End;
-use crate::cluster::map::TableOrIndex;
+use crate::cluster::topology::TableOrIndex;
 use crate::error::throttling::Access;
 use crate::request::capacity::{self, Units};
 use crate::request::plan::{Action, Get, Source, Walk, Write, Written};

@@ -2,7 +2,7 @@
 
 use super::claim::Claim;
 use super::meter::Meter;
-use crate::cluster::map::TableOrIndex;
+use crate::cluster::topology::TableOrIndex;
 use crate::error::throttling::{Access, Limit};
 use crate::error::{CancellationReason, Error, ThrottlingReason};
 use crate::ordered::OrderedMap;

@@ -120,7 +120,7 @@ fn weigh(hashes: &[(PartitionHash, u64)]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::random::{Purpose, Random};
+    use crate::cluster::runtime::random::{Purpose, Random};
 
     const WRITES: Flow = Flow {
         per_second: 1_000,

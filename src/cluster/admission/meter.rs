@@ -5,8 +5,8 @@
 use super::bucket::Bucket;
 use super::load::Load;
 use super::terms::{Allowance, Terms};
-use crate::cluster::halving::HashRange;
-use crate::cluster::map::Partitions;
+use crate::cluster::topology::Partitions;
+use crate::cluster::topology::split_points::HashRange;
 use crate::error::throttling::{Access, Limit};
 use crate::ordered::OrderedMap;
 use crate::request::capacity::Units;

@@ -23,11 +23,11 @@ mod outcome;
 mod replay;
 mod terms;
 
-use super::map::{Layout, TableOrIndex};
 use super::message::{ActorId, ControlMessage};
 use super::router::Ticket;
 use super::runtime::Runtime;
-use super::trace::{Happened, SplitReason};
+use super::runtime::trace::{Happened, SplitReason};
+use super::topology::{Layout, TableOrIndex};
 use crate::error::Error;
 use crate::error::throttling::Access;
 use crate::ordered::OrderedMap;

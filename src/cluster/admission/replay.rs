@@ -4,7 +4,7 @@
 
 use super::bucket::{Bucket, Flow, HALF_UNIT};
 use super::terms::Terms;
-use crate::cluster::halving::Halving;
+use crate::cluster::topology::split_points::Halving;
 use crate::error::throttling::Access;
 use crate::table::{
     BillingMode, Consumed, MINUTES_BELOW, ProvisionedThroughput, ScalableTarget, Throughput, starting_warmth,

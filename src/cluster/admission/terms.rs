@@ -1,8 +1,8 @@
 //! What a table or an index may consume, by its settings.
 
 use super::bucket::Flow;
-use crate::cluster::halving::Halving;
-use crate::cluster::map::{Partitions, TableOrIndex};
+use crate::cluster::topology::split_points::Halving;
+use crate::cluster::topology::{Partitions, TableOrIndex};
 use crate::error::throttling::Limit;
 use crate::limits;
 use crate::table::{BillingMode, OnDemandThroughput, Table, Throughput, WarmThroughput};

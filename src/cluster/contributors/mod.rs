@@ -10,8 +10,8 @@ mod sketch;
 pub use report::{Contributions, Contributor};
 pub use sketch::CONTRIBUTORS_MAX;
 
-use super::map::TableOrIndex;
 use super::router::Ticket;
+use super::topology::TableOrIndex;
 use crate::error::{CancellationReason, Error};
 use crate::ordered::{OrderedMap, OrderedSet};
 use crate::request::plan::{Get, Outcome, Source, Walk, Work, Write, Written};

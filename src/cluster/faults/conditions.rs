@@ -3,7 +3,7 @@
 use super::{Condition, Missing, Waiting};
 use crate::cluster::Cluster;
 use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, ReplicaId, SequenceNumber};
-use crate::cluster::trace::{DownReason, Happened};
+use crate::cluster::runtime::trace::{DownReason, Happened};
 use crate::replica::{self, Election, Replica, Reply};
 use std::collections::VecDeque;
 

@@ -5,7 +5,7 @@ use crate::cluster::Cluster;
 use crate::cluster::admin::{Output, REPLICAS};
 use crate::cluster::deliver::ReplicaOutbox;
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId};
-use crate::cluster::trace::{Cut, DownReason, Happened, SplitReason};
+use crate::cluster::runtime::trace::{Cut, DownReason, Happened, SplitReason};
 use crate::ordered::OrderedSet;
 use crate::replica::{Replica, split_hash};
 use crate::time::Span;

@@ -2,8 +2,8 @@
 
 use super::{Condition, Target};
 use crate::cluster::Cluster;
-use crate::cluster::map::{Partition, TableOrIndex};
 use crate::cluster::message::{PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::topology::{Partition, TableOrIndex};
 use crate::ordered::OrderedMap;
 use crate::replica::{Message, Replica, RoleName};
 use crate::table::{KeyAttribute, Table};

@@ -3,7 +3,7 @@
 use crate::cluster::Cluster;
 use crate::cluster::deliver::ReplicaOutbox;
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
 use crate::replica::Replica;
 
 impl Cluster {

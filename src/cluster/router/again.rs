@@ -6,10 +6,10 @@
 
 use super::requests::{Asked, Batch, Gathered, Pending, has_part};
 use super::{Router, by_route, not_found, place_of, route_of, send};
-use crate::cluster::map::{Layout, Route, TableOrIndex};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId, RequestId};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::trace::Happened;
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::{Layout, Route, TableOrIndex};
 use crate::error::{Error, Unavailable};
 use crate::ordered::OrderedMap;
 use crate::replica::{Message, Part, ToLeader};

@@ -3,7 +3,7 @@
 
 use super::Router;
 use super::requests::Gathered;
-use crate::cluster::lineage::StreamMessage;
+use crate::cluster::consumers::stream::StreamMessage;
 use crate::cluster::message::{ActorId, Ballot, ControlMessage, RequestId, TransactionMessage};
 use crate::cluster::runtime::Runtime;
 use crate::error::Error;

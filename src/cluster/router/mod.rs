@@ -12,12 +12,12 @@ mod requests;
 use requests::{Asked, Batch, Gathered, Parts, Requests, Visiting};
 
 use crate::cluster::admission::Admission;
+use crate::cluster::consumers::stream::StreamMessage;
 use crate::cluster::contributors::Contributors;
-use crate::cluster::lineage::StreamMessage;
-use crate::cluster::map::{Layout, Partition, Route, TableOrIndex};
 use crate::cluster::message::{ActorId, ControlMessage, ReplicaId, RequestId, TransactionMessage};
-use crate::cluster::random::{Purpose, Random};
 use crate::cluster::runtime::Runtime;
+use crate::cluster::runtime::random::{Purpose, Random};
+use crate::cluster::topology::{Layout, Partition, Route, TableOrIndex};
 use crate::error::{Error, Missing};
 use crate::replica::{self, Part, ToLeader};
 use crate::request::plan::{Control, Get, Outcome, ShardRead, Source, Walk, Walked, Work, Write};

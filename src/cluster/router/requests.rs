@@ -4,8 +4,8 @@
 //! finds nothing, even if another request has taken the place.
 
 use super::Ticket;
-use crate::cluster::map::Route;
 use crate::cluster::message::{ActorId, Ballot, RequestId};
+use crate::cluster::topology::Route;
 use crate::error::Error;
 use crate::limits;
 use crate::replica::Part;

@@ -5,9 +5,9 @@
 
 use super::live::{Participant, Phase};
 use super::{Access, BEGIN, Coordinator, DECIDE, END, MARK, log};
-use crate::cluster::map::{Layout, Partition, Route};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, TransactionId};
 use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::{Layout, Partition, Route};
 use crate::replica::{Decision, ToLeader};
 use std::rc::Rc;
 

@@ -5,8 +5,8 @@
 //! token leaves no row behind.
 
 use super::live::Live;
-use crate::cluster::map::Route;
 use crate::cluster::message::{PartitionId, TransactionId};
+use crate::cluster::topology::Route;
 use crate::expression::{Condition, ConditionAst, Placeholders};
 use crate::limits;
 use crate::request::plan::{Action, OnFailure, Walk, Write};

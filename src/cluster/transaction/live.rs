@@ -2,8 +2,8 @@
 //! end the transaction.
 
 use super::ledger::{Progress, Record, RowName};
-use crate::cluster::map::Route;
 use crate::cluster::message::{PartitionId, RequestId, TransactionId};
+use crate::cluster::topology::Route;
 use crate::error::{CancellationReason, Error};
 use crate::replica::{Foreseen, Part, Prepare};
 use crate::request::plan::{Outcome, Write, Written};

@@ -17,9 +17,9 @@ mod split;
 pub mod tokens;
 mod write;
 
-use super::map::{Halves, Layout, Partition, Route, TableOrIndex};
 use super::message::{ActorId, Opened, PartitionId, RequestId, TransactionId, TransactionMessage};
 use super::runtime::Runtime;
+use super::topology::{Halves, Layout, Partition, Route, TableOrIndex};
 use crate::error::Error;
 use crate::limits;
 use crate::ordered::OrderedMap;

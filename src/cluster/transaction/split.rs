@@ -3,7 +3,7 @@
 use super::live::{Live, Participant};
 use super::read::Reading;
 use super::{Coordinator, Runtime};
-use crate::cluster::map::Halves;
+use crate::cluster::topology::Halves;
 use crate::replica::{Part, Prepare};
 use crate::request::plan::Write;
 use std::rc::Rc;

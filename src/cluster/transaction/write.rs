@@ -3,10 +3,10 @@
 use super::ledger::{Progress, Record};
 use super::live::{Live, Participant, Phase};
 use super::{Access, BEGIN, Coordinator, DECIDE, END, MARK, answer, log, owner};
-use crate::cluster::map::Layout;
 use crate::cluster::message::{PartitionId, RequestId, TransactionId};
 use crate::cluster::router::not_found;
 use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::Layout;
 use crate::error::{CancellationReason, Error, Invalid};
 use crate::replica::{Decision, Foreseen, Part, Prepare};
 use crate::request::plan::{Outcome, TransactWrite, Write, Written};

@@ -4,19 +4,25 @@
 //! waits in a plain queue, one that arrives later in a heap. With the default network, nothing is ever later, and one call
 //! empties the queue. The runtime knows no actor: its owner takes the messages out and delivers them.
 
+pub mod budget;
+pub mod network;
+pub mod random;
+pub mod trace;
+pub mod traffic;
+
 use super::faults::LinkFaults;
-use super::flow::Flow;
 use super::message::{ActorId, Envelope, Message, ReplicaId};
-use super::network::{Links, Network};
-use super::pace::{Pace, Turn};
-use super::random::{Purpose, Random};
-use super::trace::{Detail, Happened, Note, Trace};
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
 use crate::time::{CallersClock, Span, Time};
+use budget::{Pace, Turn};
+use network::{Links, Network};
+use random::{Purpose, Random};
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
+use trace::{Detail, Happened, Note, Trace};
+use traffic::Flow;
 
 /// Time, queue, network and trace.
 #[derive(Clone, Debug)]

@@ -2,9 +2,9 @@
 //!
 //! They mirror while the network is instant, no partition is watched, and nobody looks at messages. Whatever ends that parts all of them first.
 
-use super::Cluster;
-use super::message::ReplicaId;
-use super::trace::Detail;
+use crate::cluster::Cluster;
+use crate::cluster::message::ReplicaId;
+use crate::cluster::runtime::trace::Detail;
 use crate::replica::{Likeness, Message, Reach, Replica};
 use std::borrow::Cow;
 
@@ -21,14 +21,14 @@ impl Cluster {
     }
 
     /// A replica as the cluster has it: a mirror is without log and rows.
-    pub(super) fn actor(&self, id: ReplicaId) -> Option<&Replica> {
+    pub(in crate::cluster) fn actor(&self, id: ReplicaId) -> Option<&Replica> {
         self.replicas.get(id.0 as usize)?.as_ref()
     }
 
     /// Who handles a message to a replica: its leader, if that has the rows. Parts a partition if the message needs all its members, and
     /// has followers mirror a leader that is about to write.
     #[inline]
-    pub(super) fn handler(&mut self, id: ReplicaId, message: &Message) -> ReplicaId {
+    pub(in crate::cluster) fn handler(&mut self, id: ReplicaId, message: &Message) -> ReplicaId {
         let Some(actor) = self.actor(id) else { return id };
         match (actor.likeness(), message.reach()) {
             (Likeness::Apart, Reach::Leader) if self.may_mirror() => self.mirror(id),
@@ -84,7 +84,7 @@ impl Cluster {
     }
 
     /// Gives a replica and the others of its partition logs and rows of their own, because one of them goes.
-    pub(super) fn part_from_others(&mut self, id: ReplicaId) {
+    pub(in crate::cluster) fn part_from_others(&mut self, id: ReplicaId) {
         match self.actor(id).map(Replica::likeness) {
             Some(Likeness::Mirrored) => self.part(id),
             Some(Likeness::Mirror(leader)) => self.part(leader),
@@ -94,7 +94,7 @@ impl Cluster {
 
     /// Gives every replica log and rows of its own, because something is about to set them apart, or to look at how they agree.
     #[cold]
-    pub(super) fn part_all(&mut self) {
+    pub(in crate::cluster) fn part_all(&mut self) {
         let mirrored = |actor: &&Replica| actor.likeness() == Likeness::Mirrored;
         let leaders: Vec<ReplicaId> = self
             .replicas

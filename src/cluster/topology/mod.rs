@@ -1,5 +1,8 @@
 //! The map of the cluster: the partitions of each table and index, by hash range, and the replicas of each.
 
+pub mod split_points;
+pub mod statistics;
+
 use super::message::{Ballot, PartitionId, ReplicaId};
 use crate::ordered::OrderedMap;
 use crate::replica::Member;

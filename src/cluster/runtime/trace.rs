@@ -1,7 +1,7 @@
 //! The trace: a list of the latest events, of limited length, for people and tests. Nothing in the cluster reads it.
 
-use super::faults::Target;
-use super::message::{ActorId, Ballot, PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::faults::Target;
+use crate::cluster::message::{ActorId, Ballot, PartitionId, ReplicaId, SequenceNumber};
 use crate::error::ThrottlingReason;
 use crate::replica;
 use crate::table::{IndexName, TableName};

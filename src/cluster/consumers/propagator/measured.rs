@@ -2,8 +2,8 @@
 
 use super::Start;
 use super::channel::{Channel, owner};
-use crate::cluster::map::TableOrIndex;
 use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::TableOrIndex;
 use crate::error::throttling::Access;
 use crate::limits::VECTOR_WRITE_BYTES_MIN;
 use crate::metrics::Metric;

@@ -1,7 +1,7 @@
 //! The rows that were there when an actor subscribed to a log, a few at a time.
 
-use super::pace::{Pace, ROWS_AT_ONCE};
 use crate::btree::{self, Tree};
+use crate::cluster::runtime::budget::{Pace, ROWS_AT_ONCE};
 use crate::replica::Row;
 use crate::value::key::OrderedBytes;
 use std::ops::Bound;

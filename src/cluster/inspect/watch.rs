@@ -1,12 +1,12 @@
 //! What somebody who watches the cluster is shown, over and over: `db.cluster.watch()`. Only what is new is described.
 
-use super::Cluster;
-use super::admin::REPLICAS;
-use super::chronicle::{NoteDescription, zone_name};
 use super::describe::PartitionDescription;
-use super::flow::{Origin, Passage, PassageKind, Traffic};
-use super::message::{PartitionId, ReplicaId, SequenceNumber};
-use super::network::Network;
+use super::events::{NoteDescription, zone_name};
+use crate::cluster::Cluster;
+use crate::cluster::admin::REPLICAS;
+use crate::cluster::message::{PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::runtime::network::Network;
+use crate::cluster::runtime::traffic::{Origin, Passage, PassageKind, Traffic};
 use crate::ordered::OrderedSet;
 use crate::replica::Replica;
 use crate::time::Time;

@@ -1,14 +1,14 @@
 //! Counts the rows and bytes of a table and its indexes, partition by partition.
 
-use super::map::{Layout, TableOrIndex};
-use super::message::{PartitionId, ReplicaId, RequestId};
+use super::{Layout, TableOrIndex};
+use crate::cluster::message::{PartitionId, ReplicaId, RequestId};
 use crate::replica::Measure;
 use crate::table::{Counts, Table, TableStatistics};
 use std::rc::Rc;
 
 /// A count that is going on, and the request it is for.
 #[derive(Clone, Debug)]
-pub(super) struct Census {
+pub(in crate::cluster) struct Census {
     request: RequestId,
     table: Rc<Table>,
     then: Then,
@@ -18,7 +18,7 @@ pub(super) struct Census {
 
 /// What happens once everything is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Then {
+pub(in crate::cluster) enum Then {
     /// The request is answered.
     Answer,
     /// The request is answered and the table's partitions go.
@@ -36,7 +36,7 @@ struct Missing {
 
 impl Census {
     /// A census of the partitions of a table, none of which has answered.
-    pub(super) fn new(request: RequestId, table: Rc<Table>, then: Then, layout: &Layout) -> Self {
+    pub(in crate::cluster) fn new(request: RequestId, table: Rc<Table>, then: Then, layout: &Layout) -> Self {
         let indexes = table.fed_indexes().enumerate();
         let indexes = indexes.map(|(at, index)| (Some(at), TableOrIndex::index(table.id, index.id)));
         let missing = std::iter::once((None, TableOrIndex::table(table.id)))
@@ -60,17 +60,17 @@ impl Census {
     }
 
     /// The partitions that have not been counted, and their leaders.
-    pub(super) fn missing(&self) -> impl Iterator<Item = (PartitionId, ReplicaId)> {
+    pub(in crate::cluster) fn missing(&self) -> impl Iterator<Item = (PartitionId, ReplicaId)> {
         self.missing.iter().map(|missing| (missing.partition, missing.leader))
     }
 
     /// Whether every partition has answered.
-    pub(super) fn is_complete(&self) -> bool {
+    pub(in crate::cluster) fn is_complete(&self) -> bool {
         self.missing.is_empty()
     }
 
     /// Takes in the measure of a partition; one that has answered before is not counted again.
-    pub(super) fn count(&mut self, partition: PartitionId, measure: &Measure) {
+    pub(in crate::cluster) fn count(&mut self, partition: PartitionId, measure: &Measure) {
         let Some(at) = self.missing.iter().position(|missing| missing.partition == partition) else {
             return;
         };
@@ -88,7 +88,7 @@ impl Census {
     }
 
     /// What was asked, by whom, and the sums.
-    pub(super) fn into_answer(self) -> (RequestId, Rc<Table>, Then, TableStatistics) {
+    pub(in crate::cluster) fn into_answer(self) -> (RequestId, Rc<Table>, Then, TableStatistics) {
         (self.request, self.table, self.then, self.statistics)
     }
 }

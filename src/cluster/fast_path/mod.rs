@@ -1,5 +1,7 @@
 //! Reads and writes single items without messages, while messages take no time and nobody looks at them. What comes of it is the same.
 
+mod mirrors;
+
 use super::Cluster;
 use super::deliver::ReplicaOutbox;
 use super::router::Ticket;

@@ -3,16 +3,16 @@
 //! A replica cannot know that it is behind. Only an observer can, who sees it and its leader at the same moment. Nothing here
 //! changes the cluster.
 
-use super::Cluster;
-use super::map::TableOrIndex;
-use super::message::{ActorId, PartitionId, ReplicaId};
-use super::trace::Happened;
+use crate::cluster::Cluster;
+use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
+use crate::cluster::runtime::trace::Happened;
+use crate::cluster::topology::TableOrIndex;
 use crate::replica::{Message, Replica, RoleName};
 
 impl Cluster {
     /// Notes a read that a replica is about to answer from rows that are behind its leader's.
     #[cold]
-    pub(super) fn watch_read(&mut self, id: ReplicaId, message: &Message) {
+    pub(in crate::cluster) fn watch_read(&mut self, id: ReplicaId, message: &Message) {
         if !matches!(message, Message::Get { .. } | Message::Walk { .. }) {
             return;
         }
@@ -45,7 +45,7 @@ impl Cluster {
     }
 
     /// What a partition is a part of, and who leads it.
-    pub(super) fn place_of(&self, partition: PartitionId) -> Option<(TableOrIndex, ReplicaId)> {
+    pub(in crate::cluster) fn place_of(&self, partition: PartitionId) -> Option<(TableOrIndex, ReplicaId)> {
         let (place, partition) = self.layout().find(partition)?;
         Some((place, partition.leader))
     }

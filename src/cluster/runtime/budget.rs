@@ -1,7 +1,7 @@
 //! How much background work one call does. A large table's rows are copied into a new index in slices, so that no call holds its thread for
 //! long; requests go on between them.
 
-use super::message::{ActorId, Envelope, Message};
+use crate::cluster::message::{ActorId, Envelope, Message};
 
 /// Rows that a new copy takes at once, whatever the pace: small tables have their index at once.
 pub const ROWS_AT_ONCE: usize = 4_096;

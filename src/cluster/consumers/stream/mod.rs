@@ -4,14 +4,14 @@
 //! records and decides where shards begin and end. It tells the admin actor about the shards, and answers readers. Records are
 //! kept for a day, shards for a day after their end. It never looks at a table.
 
-pub(super) mod boundary;
+pub(in crate::cluster) mod boundary;
 mod read;
 mod record;
 
-use crate::cluster::map::Route;
+use crate::cluster::consumers::subscription::Subscription;
 use crate::cluster::message::{ActorId, Ballot, LineageId, Message, RequestId};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::subscription::Subscription;
+use crate::cluster::topology::Route;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::request::plan::{ShardRead, ShardTold};
 use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView};

@@ -2,9 +2,9 @@
 //! acknowledged.
 
 use super::Target;
-use crate::cluster::map::{Halves, Route};
 use crate::cluster::message::{ActorId, IndexPosition, PartitionId, SequenceNumber};
 use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::{Halves, Route};
 use crate::replica::{IndexChange, IndexWrite, ToLeader};
 use crate::value::key::PartitionHash;
 use std::collections::VecDeque;

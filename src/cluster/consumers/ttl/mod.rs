@@ -5,13 +5,15 @@
 //! so an item can be read for a short while after it has expired, as on AWS. The leader decides by the item as it then is: an
 //! item that was written again meanwhile stays.
 
-use super::copying::Copying;
-use super::expiring::Expiring;
-use super::lineage::StreamMessage;
-use super::map::{Route, TableOrIndex};
-use super::message::{ActorId, ControlMessage, RequestId, SweeperId};
-use super::runtime::Runtime;
+mod expiry_queue;
+
+use super::backfill::Copying;
+use super::stream::StreamMessage;
 use super::subscription::Subscription;
+use super::ttl::expiry_queue::Expiring;
+use crate::cluster::message::{ActorId, ControlMessage, RequestId, SweeperId};
+use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::{Route, TableOrIndex};
 use crate::metrics::Metric;
 use crate::replica::{Entry, Feed, Reply, Subscribed, ToLeader};
 use crate::request::plan::{Action, OnFailure, Write};

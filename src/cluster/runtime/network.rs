@@ -3,8 +3,8 @@
 //! By default a message takes no time and the network is as good as absent. A link (from one actor to another) keeps the
 //! order of its messages unless `reorder` lets one of them run free.
 
-use super::message::ActorId;
 use super::random::{MILLION, Random};
+use crate::cluster::message::ActorId;
 use crate::ordered::OrderedMap;
 use crate::time::{Span, Time};
 
@@ -80,7 +80,7 @@ impl Network {
 
 /// The state of links: when the last message on each arrives.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Links {
+pub(in crate::cluster) struct Links {
     arrivals: OrderedMap<(ActorId, ActorId), Time>,
 }
 
@@ -126,7 +126,7 @@ impl Links {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::random::Purpose;
+    use crate::cluster::runtime::random::Purpose;
 
     const LINK: (ActorId, ActorId) = (ActorId::Router, ActorId::Admin);
 

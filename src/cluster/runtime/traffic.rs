@@ -2,7 +2,7 @@
 //!
 //! The runtime has a [`Flow`] only then. Nothing in the cluster reads it, so a region goes the same way whether it is watched or not.
 
-use super::message::{ActorId, Message, PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::message::{ActorId, Message, PartitionId, ReplicaId, SequenceNumber};
 use crate::replica::{self, Election, ToLeader};
 use crate::request::plan::Work;
 use crate::time::Time;

@@ -8,10 +8,10 @@
 mod channel;
 mod measured;
 
-use super::copying::Copying;
-use super::map::{Halves, Route};
-use super::message::{ActorId, ControlMessage, IndexPosition, PropagatorId, SequenceNumber};
-use super::runtime::Runtime;
+use super::backfill::Copying;
+use crate::cluster::message::{ActorId, ControlMessage, IndexPosition, PropagatorId, SequenceNumber};
+use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::{Halves, Route};
 use crate::replica::{Early, Entries, Entry, Feed, IndexChange, Reply, Row, RowChange, Subscribed, ToLeader};
 use crate::table::{FedIndex, Table};
 use crate::value::Item;

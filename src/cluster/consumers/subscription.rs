@@ -1,8 +1,8 @@
 //! Reads a partition's log: each entry after a place, once and in order, whatever the network does.
 
-use super::map::Route;
-use super::message::{ActorId, SequenceNumber};
-use super::runtime::Runtime;
+use crate::cluster::message::{ActorId, SequenceNumber};
+use crate::cluster::runtime::Runtime;
+use crate::cluster::topology::Route;
 use crate::replica::{Early, Entries, Entry, Subscribed, ToLeader};
 use std::rc::Rc;
 

@@ -11,7 +11,7 @@ use crate::value::key::{OrderedBytes, PartitionHash};
 
 /// Rows by when they expire.
 #[derive(Clone, Debug)]
-pub(super) struct Expiring {
+pub(in crate::cluster) struct Expiring {
     attribute: AttributeName,
     /// By their expiry's big-endian bytes and their key.
     rows: Tree<Row>,
@@ -21,7 +21,7 @@ pub(super) struct Expiring {
 }
 
 /// A row that expires.
-pub(super) struct Due {
+pub(in crate::cluster) struct Due {
     /// When, by the region's clock.
     pub at: Expiry,
     /// When, as the item says.

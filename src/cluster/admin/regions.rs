@@ -1,7 +1,7 @@
 //! What the cluster does for tables that have replicas in other regions.
 
-use super::admin::Output;
-use super::{Admin, Cluster, Network};
+use super::Output;
+use crate::cluster::{Admin, Cluster, Network};
 use crate::ordered::OrderedSet;
 use crate::table::{ReplicaOverrides, Table, TableId, TableName};
 use std::rc::Rc;

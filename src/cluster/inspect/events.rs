@@ -1,9 +1,9 @@
 //! The trace in the words of callers: `db.cluster.trace()` and `db.cluster.on()`.
 
-use super::Cluster;
-use super::faults::Target;
-use super::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};
-use super::trace::{Happened, Note};
+use crate::cluster::Cluster;
+use crate::cluster::faults::Target;
+use crate::cluster::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::runtime::trace::{Happened, Note};
 use crate::replica::{Event, Replica};
 use serde::Serialize;
 
@@ -166,7 +166,7 @@ impl Cluster {
 }
 
 /// The letter by which callers know a zone.
-pub(super) fn zone_name(zone: u8) -> String {
+pub(in crate::cluster) fn zone_name(zone: u8) -> String {
     char::from(b'a' + zone).to_string()
 }
 

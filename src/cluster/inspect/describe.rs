@@ -1,9 +1,9 @@
 //! Describes the cluster for callers: partitions, replicas, and how far each log is.
 
-use super::Cluster;
-use super::chronicle::zone_name;
-use super::map::{Partition, TableOrIndex};
-use super::message::{PartitionId, ReplicaId, SequenceNumber};
+use super::events::zone_name;
+use crate::cluster::Cluster;
+use crate::cluster::message::{PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::topology::{Partition, TableOrIndex};
 use crate::replica::RoleName;
 use serde::Serialize;
 
@@ -90,7 +90,7 @@ impl Cluster {
     }
 
     /// Names of a table, and of an index where the place is one; none once they are gone.
-    pub(super) fn names(&self, place: TableOrIndex) -> Option<(String, Option<String>)> {
+    pub(in crate::cluster) fn names(&self, place: TableOrIndex) -> Option<(String, Option<String>)> {
         let table = self.admin.table(place.table)?;
         let index = match place.index {
             None => None,
@@ -103,7 +103,7 @@ impl Cluster {
     }
 
     /// The leader of a partition, if it is up and serves.
-    pub(super) fn serving_leader(&self, partition: &Partition) -> Option<ReplicaId> {
+    pub(in crate::cluster) fn serving_leader(&self, partition: &Partition) -> Option<ReplicaId> {
         let leader = self.actor(partition.leader)?;
         (self.is_up(partition.leader) && leader.serves()).then_some(partition.leader)
     }

@@ -4,10 +4,10 @@
 //! acknowledged write, and a journal group taken while it is in flight would store that write without its stream record.
 
 use crate::cluster::Cluster;
-use crate::cluster::lineage::Lineage;
-use crate::cluster::map::{Partition, Route};
+use crate::cluster::consumers::stream::Lineage;
+use crate::cluster::consumers::subscription::Subscription;
 use crate::cluster::message::{ActorId, LineageId, SequenceNumber};
-use crate::cluster::subscription::Subscription;
+use crate::cluster::topology::{Partition, Route};
 use crate::replica::Replica;
 
 /// The end of a lineage: its stream is disabled, or its partition is split or dropped.
