@@ -1,0 +1,85 @@
+// Programs written against a release work in every later one, so no line of snapshot.txt may disappear from the package.
+// `UPDATE_API=1 node --test tests/js/public-api/public-api.test.mjs` adds new lines to the snapshot, and never removes one.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { cli, packageRoot } from '../../support/package.mjs';
+import { startServer } from '../../support/server.mjs';
+import { declaredApi } from './declarations.mjs';
+
+const file = new URL('snapshot.txt', import.meta.url);
+const readSnapshot = () => readFileSync(file, 'utf8').split(/\r?\n/).filter(Boolean);
+const recorded = (kind) => readSnapshot().flatMap((line) => (line.startsWith(`${kind} `) ? [line.slice(kind.length + 1)] : []));
+
+const manifest = JSON.parse(readFileSync(join(packageRoot, 'package.json'), 'utf8'));
+const entries = Object.entries(manifest.exports).filter(([, conditions]) => conditions.types !== undefined);
+const specifier = (path) => `snowglobe${path.slice(1)}`;
+
+function check(kind, lines) {
+  const [before, now] = [new Set(recorded(kind)), new Set(lines)];
+  const added = [...now].filter((line) => !before.has(line));
+  if (process.env.UPDATE_API) {
+    writeFileSync(file, `${[...readSnapshot(), ...added.map((line) => `${kind} ${line}`)].sort().join('\n')}\n`);
+  }
+  const removed = [...before].filter((line) => !now.has(line));
+  assert.deepEqual(removed, [], 'released API is missing');
+  if (!process.env.UPDATE_API) assert.deepEqual(added, [], 'new API: record it with UPDATE_API=1');
+}
+
+test('entry files', () => {
+  const files = (path, target) =>
+    typeof target === 'string'
+      ? [`${path} ${target}`]
+      : Object.entries(target).flatMap(([key, to]) => files(`${path} ${key}`, to));
+  check('file', [...files('exports', manifest.exports), ...files('bin', manifest.bin)]);
+});
+
+test('exported values', async () => {
+  const names = entries.map(async ([path]) =>
+    Object.keys(await import(specifier(path))).map((name) => `${specifier(path)} ${name}`),
+  );
+  check('export', (await Promise.all(names)).flat());
+});
+
+test('declarations', () => {
+  check(
+    'type',
+    declaredApi(Object.fromEntries(entries.map(([path, { types }]) => [specifier(path), join(packageRoot, types)]))),
+  );
+});
+
+test('commands and flags', () => {
+  const run = (...args) => execFileSync(process.execPath, [cli, ...args, '--help'], { encoding: 'utf8' });
+  const flags = ['serve', 'import', 'export', 'copy', 'rehearse'].flatMap((command) => {
+    const listed = run(command).match(/(?<=^ {2,6}(?:-\w, )?)--[a-z-]+( [A-Z])?/gm);
+    // The parser accepts them all: it would reject an unknown flag before it prints the help.
+    run(command, ...listed.flatMap((flag) => flag.split(' ')));
+    return listed.map((flag) => `${command} ${flag.split(' ')[0]}`);
+  });
+  check('flag', flags);
+});
+
+// Routes cannot be listed from outside: add a new one to the snapshot by hand.
+test('routes', async (t) => {
+  const buckets = mkdtempSync(join(tmpdir(), 'snowglobe-api-'));
+  const server = await startServer('--memory', '--control', '--buckets', buckets);
+  t.after(async () => {
+    await server.stop();
+    rmSync(buckets, { recursive: true });
+  });
+  const routes = recorded('route');
+  assert.notEqual(routes.length, 0);
+  for (const route of routes) {
+    const [method, path, status, target] = route.split(' ');
+    // The body is malformed, so that no method has an effect.
+    const headers = { ...(target && { 'x-amz-target': target }), 'content-type': 'application/x-amz-json-1.0' };
+    const response = await fetch(server.endpoint + path, { method, headers, body: method === 'POST' ? '[' : undefined });
+    const body = response.status < 400 ? await response.body.cancel() : await response.text();
+    assert.equal(response.status, Number(status), route);
+    assert.doesNotMatch(body ?? '', /UnknownOperation/, route);
+  }
+});
