@@ -311,7 +311,6 @@ impl Edge {
         let operation = request
             .header("x-amz-target")
             .and_then(target)
-            .filter(|operation| operation.is_supported())
             .ok_or(Error::UnknownOperationException)?;
         let tree = read_body(operation, request.body)?;
         Ok((operation, tree))

@@ -111,7 +111,7 @@ impl FaultOptions {
 
 fn operation(name: &str) -> Result<Operation, String> {
     let mut operations = Operation::ALL.iter().copied();
-    let found = operations.find(|operation| operation.name() == name && operation.is_supported());
+    let found = operations.find(|operation| operation.name() == name);
     found.ok_or_else(|| format!("Unknown operation '{name}'; it must be one that Snowglobe answers, such as 'PutItem'"))
 }
 

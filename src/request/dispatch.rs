@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_operation_that_is_said_to_be_answered_has_its_stages_and_no_other() {
+    fn no_operation_is_rejected_as_unknown() {
         let empty = tree::encode(&std::collections::BTreeMap::<&str, &str>::new()).unwrap();
         let origin = Origin::new("us-east-1", "123456789012");
         for operation in Operation::ALL {
@@ -123,7 +123,7 @@ mod tests {
             };
             let error = dispatch(*operation, &empty, context).err();
             let is_unknown = matches!(error, Some(Error::UnknownOperationException));
-            assert_eq!(is_unknown, !operation.is_supported(), "{operation:?}");
+            assert!(!is_unknown, "{operation:?}");
         }
     }
 }

@@ -50,16 +50,9 @@ enum Answer {
     NoOutput,
 }
 
-/// The first of its arguments: a row's own value if the row has one, else what follows.
-macro_rules! first {
-    ($first:expr $(, $other:expr)*) => {
-        $first
-    };
-}
-
 macro_rules! operations {
     ($(
-        $name:ident: $service:ident, $concern:ident, $answer:ident, $wording:ident $(, $rules:path => $stages:expr)?;
+        $name:ident: $service:ident, $concern:ident, $answer:ident, $wording:ident, $rules:path => $stages:expr;
     )*) => {
         /// An operation of the API of 2012-08-10 or of its streams API. The numbers are the positions in [`Operation::ALL`]:
         /// the package asks for the names once and sends numbers from then on.
@@ -109,31 +102,24 @@ macro_rules! operations {
                 }
             }
 
-            /// True for the operations that are answered. The others are unknown operations to a caller.
-            pub fn is_supported(self) -> bool {
-                match self {
-                    $(Operation::$name => !matches!(stringify!($($rules)?).as_bytes(), [])),*
-                }
-            }
-
             /// The constraints that the operation's members have by themselves.
             pub fn rules(self) -> &'static Rules {
                 match self {
-                    $(Operation::$name => first!($(&$rules,)? &NO_RULES)),*
+                    $(Operation::$name => &$rules),*
                 }
             }
 
             /// Leads a request through the stages of its operation.
             pub(super) fn plan(self, sent: Sent<'_>) -> Result<Plan, Error> {
                 match self {
-                    $(Operation::$name => first!($(staged(sent, $stages),)? Err(Error::UnknownOperationException))),*
+                    $(Operation::$name => staged(sent, $stages)),*
                 }
             }
         }
     };
 }
 
-// Name: API, what it is about, whether it has an output, how it words what it refuses; then, if it is answered, the rules of its
+// Name: API, what it is about, whether it has an output, how it words what it refuses; then the rules of its
 // members => its stages.
 operations! {
     BatchExecuteStatement: DynamoDb, Statements, Output, OLDER, others::BATCH_EXECUTE_STATEMENT

@@ -1,15 +1,12 @@
-//! Bodies that are no requests, to every operation that is supported, those to come among them: each is answered by a refusal
+//! Bodies that are no requests, to every operation, those to come among them: each is answered by a refusal
 //! that can be read, or taken, and the region goes on.
 
 use super::service::{Response, Service};
 use serde_json::{Value, json};
 use snowglobe::request::Operation;
 
-fn supported() -> impl Iterator<Item = Operation> {
-    Operation::ALL
-        .iter()
-        .copied()
-        .filter(|operation| operation.is_supported())
+fn operations() -> impl Iterator<Item = Operation> {
+    Operation::ALL.iter().copied()
 }
 
 /// The response is an answer or the service's own refusal.
@@ -58,7 +55,7 @@ fn no_json_is_a_serialization_exception() {
         b"{\"TableName\":\"\xff\"}",
         b"{\"TableName\":\"\xed\xa0\x80\"}",
     ];
-    for operation in supported() {
+    for operation in operations() {
         for body in bodies {
             let response = service.call(operation, body);
             judged(operation, &String::from_utf8_lossy(body), &response);
@@ -122,7 +119,7 @@ fn members_of_every_other_type_are_survived() {
         json!({"a": {"L": [{"M": {"": {"NULL": false}}}]}}),
     ];
     let mut service = region();
-    for operation in supported().filter(|operation| *operation != Operation::DeleteTable) {
+    for operation in operations().filter(|operation| *operation != Operation::DeleteTable) {
         for member in MEMBERS {
             for value in &values {
                 let mut body = json!({"TableName": "Bad"});
@@ -157,7 +154,7 @@ fn deep_and_long_bodies_are_survived() {
         format!(r#"{{"Limit":{}}}"#, "9".repeat(5_000)),
         format!(r#"{{"Limit":1e{}}}"#, "9".repeat(50)),
     ];
-    for operation in supported() {
+    for operation in operations() {
         for body in &bodies {
             let response = service.call(operation, body.as_bytes());
             judged(operation, body.get(..60).unwrap_or_default(), &response);
