@@ -16,24 +16,25 @@ import { buildParts, partFiles } from './split-build.mjs';
 const ENTRIES = ['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'].map(
   (file) => `entries/${file}`,
 );
-/**
- * What each begins with is loaded together. What they import while they run is in files of its own. Those of the index take from it what both
- * need, so it exports more than the package does.
- */
-const BUNDLES = [
-  'index.js',
-  'cli.js',
-  'testing.js',
-  'react.js',
-  'template.js',
-  'transfers.js',
-  'encryption.js',
-  'rehearsal.js',
-];
-/** Bundles that others import while they run. */
-const LATER = ['./template.js', './transfers.js', './encryption.js', './rehearsal.js'];
-/** What those take from here is the package's own, such as classes of errors: callers ask for them with `instanceof`. */
-const INDEX = './index.js';
+/** The published bundles, each with the module that it starts from. */
+const BUNDLES = {
+  'index.js': 'index.js',
+  'cli.js': 'cli/main.js',
+  'testing.js': 'testing/testing.js',
+  'react.js': 'react/react.js',
+  'template.js': 'template/template.js',
+  'transfers.js': 'transfers/transfers.js',
+  'encryption.js': 'storage/encryption/encrypted-storage.js',
+  'rehearsal.js': 'rehearsal/rehearsal.js',
+};
+/** The bundles that others import on first use. */
+const LAZY = ['template.js', 'transfers.js', 'encryption.js', 'rehearsal.js'];
+/** Chunks of the index, loaded on first use. They import shared modules from the index, which therefore exports more than the package does. */
+const CHUNKS = { 'open-persistent.js': 'database/open-persistent.js', 'joined-regions.js': 'regions/joined-regions.js' };
+/** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
+const SHARED = 'base/storage-error.js';
+/** The entries whose declarations package.json names. */
+const DECLARED = ['testing.js', 'react.js'];
 
 /** Compiles the TypeScript sources. The folder is complete: its modules run as the package's do, one by one. */
 async function compile() {
@@ -41,8 +42,8 @@ async function compile() {
   const [command, args] = nodeTool('typescript/bin/tsc', '--project', inRoot('tsconfig.json'), '--noEmitOnError');
   await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'mend the types above.' });
   for (const file of [wasmFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
-  writeFileSync(join(compiled, 'glue.js'), glueFactory(readFileSync(glueFile, 'utf8')));
-  copyInto(compiled, 'glue.d.ts', inRoot('pkg-config', 'src', 'glue.d.ts'));
+  writeFileSync(join(compiled, 'engine', 'glue.js'), glueFactory(readFileSync(glueFile, 'utf8')));
+  copyInto(compiled, 'engine/glue.d.ts', inRoot('pkg-config', 'src', 'engine', 'glue.d.ts'));
   // Sources that TypeScript cannot read (Deno's entry) are JavaScript already.
   const sources = inRoot('pkg-config', 'src');
   for (const file of filesUnder('pkg-config/src').filter((name) => /\.jsx?$/.test(name))) {
@@ -50,7 +51,7 @@ async function compile() {
   }
 }
 
-/** wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/wasm.ts. */
+/** wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/engine/wasm.ts. */
 function glueFactory(source) {
   const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
   const body = source.replace(/^export \{.*$/gm, '').replace(/^export /gm, '');
@@ -58,16 +59,31 @@ function glueFactory(source) {
 }
 
 /** Stands in for two globals in the bundle. */
-const hostText = join(compiled, 'host-text.js');
+const hostText = join(compiled, 'base', 'host-text.js');
+
+/** Points the imports of one bundle that lead into another at the published file. */
+function bundleLinks(name) {
+  const links = new Map(LAZY.filter((lazy) => lazy !== name).map((lazy) => [join(compiled, BUNDLES[lazy]), `./${lazy}`]));
+  if (LAZY.includes(name)) links.set(join(compiled, SHARED), './index.js');
+  return {
+    name: 'bundle-links',
+    resolveId(source, importer) {
+      const id = importer !== undefined && links.get(join(dirname(importer), source));
+      return id ? { id, external: true } : null;
+    },
+  };
+}
 
 /** Puts the modules together, readable, each name kept. Everything that an entry leads to is in the index: all entries share one state. */
 async function bundle(dist) {
   // It is there only once npm's dependencies are installed, which may be this run's doing.
   const { build } = await import('rolldown');
-  const bundles = BUNDLES.map((name) => ({
-    input: join(compiled, name),
+  const bundles = Object.entries(BUNDLES).map(([name, source]) => ({
+    input: join(compiled, source),
+    plugins: [bundleLinks(name)],
+    makeAbsoluteExternalsRelative: false,
     // The command and the test tools use the package as others do; what they take of its modules themselves has no state.
-    external: (id) => id.startsWith('node:') || ['snowglobe', 'react', INDEX, ...LATER].includes(id),
+    external: (id) => id.startsWith('node:') || ['snowglobe', 'react'].includes(id),
     platform: 'neutral',
     ...(name === 'index.js' && { preserveEntrySignatures: 'allow-extension' }),
     // Test runners that simulate a page leave out some of what every host has.
@@ -98,8 +114,11 @@ async function writeEntries(dist) {
   const all = "export * from '../index.js';";
   const names = Object.keys(await import(pathToFileURL(join(compiled, 'index.js')))).sort();
   for (const file of ENTRIES) {
-    // Chunks lie beside the index, wherever their sources are.
-    const text = readFileSync(join(compiled, file), 'utf8').replace("'../regions/", "'../");
+    // Bundles and chunks are beside the index, wherever their sources are.
+    const text = Object.entries({ ...BUNDLES, ...CHUNKS }).reduce(
+      (result, [name, source]) => result.replace(`'../${source}'`, `'../${name}'`),
+      readFileSync(join(compiled, file), 'utf8'),
+    );
     mkdirSync(dirname(join(dist, file)), { recursive: true });
     writeFileSync(join(dist, file), text.replace(all, `export {\n  ${names.join(',\n  ')},\n} from '../index.js';`));
   }
@@ -135,4 +154,5 @@ export async function buildScripts(dist) {
   await writeEntries(dist);
   for (const file of modules) copyInto(dist, file);
   for (const file of declarations) copyInto(dist, relative(compiled, file), file);
+  for (const name of DECLARED) writeFileSync(join(dist, name.replace(/js$/, 'd.ts')), `export * from './${BUNDLES[name]}';\n`);
 }

@@ -19,7 +19,7 @@ import { createHash } from 'node:crypto';
 import { constant, described, EMPTY_BLOCK, I32, KIND, MUTABLE, number, OPCODE, parsed, SECTION, written } from './binary.mjs';
 import { calls, pointedTo } from './calls.mjs';
 
-/** What the loader provides to a primary, and to one that is split again; pkg-config/src/wasm.ts says it too. */
+/** What the loader provides to a primary, and to one that is split again; pkg-config/src/engine/wasm.ts says it too. */
 const LOADER = { module: 'snowglobe:parts', name: 'load' };
 const LOADER_OF_REST = { ...LOADER, name: 'loadRest' };
 const FUNCTION_TABLE = 0;

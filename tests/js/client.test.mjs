@@ -8,7 +8,7 @@ import { load } from './support/compiled.mjs';
 import { get, open, put } from './support/fake-database.mjs';
 
 const { paginateListTables, paginateQuery, paginateScan } = await load('client/paginators.js');
-const errors = await load('errors.js');
+const errors = await load('base/errors.js');
 
 test('version 3 habits: promises, metadata, callbacks, options', async () => {
   const { doc } = await open();

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { load } from './support/compiled.mjs';
 import { get, open, put, slow } from './support/fake-database.mjs';
 
-const errors = await load('errors.js');
-const { virtualEpochMs } = await load('clock.js');
+const errors = await load('base/errors.js');
+const { virtualEpochMs } = await load('base/clock.js');
 
 test('with latency on a virtual clock, time moves exactly as far as requests need', async () => {
   const { db, doc, engine } = await open({ clock: 'virtual', ...slow(10) });
@@ -105,7 +105,7 @@ test("the host's clock may go back, and be replaced", async () => {
   };
   replaceBy(today);
   try {
-    const { makeClock } = await load('clock.js?host');
+    const { makeClock } = await load('base/clock.js?host');
     const clock = makeClock('real', 0);
     assert.equal(clock.now(), today);
     goTo(0);

@@ -273,14 +273,14 @@ test('refuses what cannot be copied, with a word on it', async () => {
     assert.equal(result.code, code, args.join(' '));
   }
   // Nothing is sent here: the address alone is looked at.
-  const { refuseTarget } = await load('command/copy.js');
+  const { refuseTarget } = await load('cli/copy.js');
   for (const address of ['aws', 'https://dynamodb.eu-west-1.amazonaws.com', 'https://123.ddb.eu-west-1.api.aws']) {
     assert.throws(() => refuseTarget(new URL('http://127.0.0.1:8000'), address), /copy does not write to AWS/);
   }
 });
 
 test('names and values of a filter become placeholders', async () => {
-  const { filterOf } = await load('command/filter.js');
+  const { filterOf } = await load('cli/filter.js');
   assert.deepEqual(filterOf("size(tags[0].`a b`) >= 2 AND size != 'it''s' and ok = true"), {
     FilterExpression: 'size(#n0[0].#n1) >= :v0 AND #n2 <> :v1 and #n3 = :v2',
     ExpressionAttributeNames: { '#n0': 'tags', '#n1': 'a b', '#n2': 'size', '#n3': 'ok' },

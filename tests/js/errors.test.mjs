@@ -5,7 +5,7 @@ import * as sdk from '@aws-sdk/client-dynamodb';
 import { load } from './support/compiled.mjs';
 import { open, put } from './support/fake-database.mjs';
 
-const errors = await load('errors.js');
+const errors = await load('base/errors.js');
 
 test('an error in the process has the type that a body has', () => {
   const metadata = { httpStatusCode: 500, requestId: '', attempts: 1, totalRetryDelay: 0 };

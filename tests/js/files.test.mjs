@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { load } from './support/compiled.mjs';
 
-const { readItems } = await load('files/read-items.js');
-const { csvHeader, csvRow, ItemWriter } = await load('files/write-items.js');
+const { readItems } = await load('formats/read-items.js');
+const { csvHeader, csvRow, ItemWriter } = await load('formats/write-items.js');
 
 const movies = {
   keys: ['year', 'title'],

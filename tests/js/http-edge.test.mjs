@@ -9,8 +9,8 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { Snowglobe } from 'snowglobe';
 import { load } from './support/compiled.mjs';
 
-const { serve } = await load('server/server.js');
-const { crc32 } = await load('checksum.js');
+const { serve } = await load('cli/listener/server.js');
+const { crc32 } = await load('base/checksum.js');
 
 const TableName = 'Edge';
 const json = 'application/x-amz-json-1.0';

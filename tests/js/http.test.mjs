@@ -11,10 +11,10 @@ import { DynamoDBDocumentClient, GetCommand } from '@aws-sdk/lib-dynamodb';
 import { load } from './support/compiled.mjs';
 import { fakeModule } from './support/fake-engine.mjs';
 
-const { Snowglobe } = await load('snowglobe.js');
-const { installEngine } = await load('engine.js');
-const { serve } = await load('server/server.js');
-const { bodyBytesMax } = await load('body.js');
+const { Snowglobe } = await load('database/snowglobe.js');
+const { installEngine } = await load('engine/engine.js');
+const { serve } = await load('cli/listener/server.js');
+const { bodyBytesMax } = await load('base/bytes.js');
 
 const module = fakeModule();
 installEngine(() => module);

@@ -24,5 +24,5 @@ async function lazyFiles(entry) {
 
 test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.deepEqual(await lazyFiles('entries/browser.js'), []);
-  assert.ok((await lazyFiles('entries/node.js')).includes('storing.js'));
+  assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { load } from './support/compiled.mjs';
 import { get, open, put, Snowglobe, slow } from './support/fake-database.mjs';
 
-const errors = await load('errors.js');
+const errors = await load('base/errors.js');
 
 test('a fork and a restored snapshot go their own way', async () => {
   const { db, doc } = await open({ clock: 'virtual' });

@@ -71,7 +71,7 @@ test("a document client's options that would do nothing are refused by name", as
 });
 
 test('a function that provides no module is told what is due', async () => {
-  const { providedModule, provideModule } = await load('module-source.js');
+  const { providedModule, provideModule } = await load('engine/module-source.js');
   for (const nothing of [undefined, null, 5]) {
     provideModule(async () => nothing);
     await assert.rejects(providedModule(), {
@@ -86,7 +86,7 @@ test('what is made in another way than it was tried says in which', async () => 
   const { DirectoryStorage } = await load('storage/directory.js');
   const { DurableObjectStorage } = await load('storage/durable-object.js');
   const { DenoKvStorage } = await load('storage/deno-kv.js');
-  const { provideModule } = await load('module-source.js');
+  const { provideModule } = await load('engine/module-source.js');
   for (const [make, message] of [
     [() => new DocumentClient({ region: 'eu-west-1' }), 'A document client is made with `db.documentClient()`'],
     [() => new DocumentClient(), 'A document client is made with `db.documentClient()`'],

@@ -52,7 +52,7 @@ test('operations.md says of every operation whether it works', async () => {
 
 test('options.md has every option of a database and of the command', async () => {
   const documented = await rows('options');
-  const { checkNetwork } = await load('options.js');
+  const { checkNetwork } = await load('options/options.js');
   const unknown = { unknown: 1 };
   const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
   const network = await known(() => checkNetwork(unknown));

@@ -1,15 +1,16 @@
 // Makes one call: writes the request into the engine's memory, calls the engine and reads its answer where it lies, all before
 // the caller gets the promise. Only a call that must wait (for simulated latency, or for the bytes of a Blob) takes longer.
+
+import { AbortError, type DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import { Rerouted } from '../base/rerouted.js';
 import type { Decoder } from '../codec/decoder.js';
 import type { DocumentEncoder } from '../codec/encoder.js';
 import { HalfPairError } from '../codec/half-pairs.js';
 import { requestShape } from '../codec/request-shapes.js';
 import type { Shape } from '../codec/shapes.js';
-import { Status } from '../engine.js';
-import { AbortError, type DynamoDBServiceException, type ErrorMetadata, serviceException } from '../errors.js';
-import { hostMicrotask } from '../host-timers.js';
-import type { Session } from '../session.js';
-import { Rerouted } from '../tabs/rerouted.js';
+import { Status } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
 import { type Deferred, DynamoRequest, deferred } from './request.js';
 
 /** An operation as a caller knows it. */

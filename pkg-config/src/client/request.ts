@@ -1,7 +1,7 @@
 // The return value of every call: a promise that is also the version 2 SDK's request object. The call has already been sent when
 // the caller gets it, while version 2 waited for `.promise()` or `.send()`. It is sent once, however often the caller asks for
 // its promise.
-import { AbortError } from '../errors.js';
+import { AbortError } from '../base/errors.js';
 import { RequestResponse } from './response.js';
 
 /** `callback(error, data)`, as both SDKs call it. */

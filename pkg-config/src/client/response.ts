@@ -1,5 +1,5 @@
 // The version 2 SDK's response object. The handlers of `.on()` get it, and the data of `.promise()` has it as `$response`.
-import type { ErrorMetadata } from '../errors.js';
+import type { ErrorMetadata } from '../base/errors.js';
 import type { Callback, DynamoRequest } from './request.js';
 
 /** A call's answer with what is known about it. */

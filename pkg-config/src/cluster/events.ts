@@ -1,7 +1,7 @@
 // Events of the cluster, and the handlers that are called with them.
 
-import { DatabaseClosedError } from '../errors.js';
-import { hostMicrotask } from '../host-timers.js';
+import { DatabaseClosedError } from '../base/errors.js';
+import { hostMicrotask } from '../base/host-timers.js';
 import type { ClusterTarget } from './targets.js';
 
 /** The names of all events. */

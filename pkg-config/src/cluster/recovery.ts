@@ -1,7 +1,7 @@
 // `db.cluster.recovered()`: waits until every partition has a leader and three replicas with its data.
 
-import type { Session } from '../session.js';
-import type { ClusterDescription } from './description.js';
+import type { Session } from '../engine/session.js';
+import type { ClusterDescription } from '../types/cluster.js';
 
 /** How long that may take, in the database's time: two minutes, or so many heartbeats if they take longer. */
 const PATIENCE_MS_MIN = 120_000;

@@ -1,8 +1,8 @@
 // What faults are about: replicas, zones and keys, as callers name them, and errors that say what there is.
 
-import { isRecord, shown } from '../checks.js';
+import { isRecord, shown } from '../base/checks.js';
 import { binaryBytes } from '../codec/binary.js';
-import type { ClusterDescription } from './description.js';
+import type { ClusterDescription } from '../types/cluster.js';
 
 /** What a fault is about: the `id` of a replica, or the name of a zone. See `cluster.describe()`. */
 export type ClusterTarget = number | string;

@@ -2,10 +2,10 @@
 //
 // The engine notes what passes only while somebody watches. Nothing is asked of it unless it has been called since.
 
-import { expect, isRecord, refuseUnknown } from '../checks.js';
-import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../host-timers.js';
-import type { Session } from '../session.js';
-import type { PartitionDescription } from './description.js';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../base/host-timers.js';
+import type { Session } from '../engine/session.js';
+import type { PartitionDescription } from '../types/cluster.js';
 import type { ClusterEvent } from './events.js';
 
 /** What is new in a cluster since the view before. */

@@ -2,12 +2,13 @@
 // `deleteAll()` or by a transaction that is rolled back. A write after that gap would make the database unreadable.
 //
 // Both remove the latest writes first. So it is enough to check, before each request and each write, that the latest write is still there.
-import { cipherKey } from '../persistence/keys.js';
+
+import { StorageError } from '../base/storage-error.js';
 import { release } from '../persistence/sharing.js';
+import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
 import { type DurableObjectStorage, peek } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
-import { StorageError } from '../storage/storage-error.js';
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import { cipherKey } from '../storage/keys.js';
 import type { Lease } from './lease.js';
 import { registry } from './registry.js';
 

@@ -1,7 +1,7 @@
 // A lease is the wasm memory of one loaded database: its engine and its jobs. The registry may revoke it from any object of the isolate,
 // so it holds plain data only. It has no reference to its owner, which the garbage collector can then take.
-import type { Engine, EngineModule } from '../engine.js';
-import type { StoredEngine } from '../persistence/format.js';
+import type { Engine, EngineModule } from '../engine/engine.js';
+import type { StoredEngine } from '../engine/stored-format.js';
 
 /** An object in wasm memory, as wasm-bindgen generates it. */
 export interface Handle {

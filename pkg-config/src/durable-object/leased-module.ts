@@ -1,7 +1,8 @@
 // The wasm module as one loaded database sees it. Every engine and job that is created through it belongs to the database's lease, so the
 // registry can free them all at any time, also in the middle of a load or a checkpoint.
-import type { EngineModule } from '../engine.js';
-import { isTrap } from '../errors.js';
+
+import { isTrap } from '../base/errors.js';
+import type { EngineModule } from '../engine/engine.js';
 import type { Handle, Lease } from './lease.js';
 
 type Method = (...args: unknown[]) => unknown;

@@ -1,9 +1,9 @@
 // Loads a database from a Durable Object's storage, under a lease of the registry.
-import { type EngineModule, engineModule } from '../engine.js';
-import type { Settings } from '../options.js';
+import { type EngineModule, engineModule } from '../engine/engine.js';
+import type { Settings } from '../options/options.js';
 import { share } from '../persistence/sharing.js';
+import type { StorageAdapter } from '../storage/adapter.js';
 import type { DurableObjectStorage } from '../storage/durable-object.js';
-import type { StorageAdapter } from '../storage-adapter.js';
 import type { LocalDatabase } from '../tabs/tab.js';
 import { GuardedStorage } from './guarded-storage.js';
 import { type Lease, Workload } from './lease.js';

@@ -1,17 +1,18 @@
 // A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
-import type { OwnKey } from '../encryption.js';
-import type { Engine, EngineModule } from '../engine.js';
-import { DatabaseClosedError, isTrap } from '../errors.js';
-import { clearHostTimeout, hostMicrotask, hostTimeout } from '../host-timers.js';
-import { changeKeyOf, type DatabaseKeeper, type Kept, type Reloadable } from '../keeper.js';
-import { engineOptions, type Settings } from '../options.js';
+
+import { DatabaseClosedError, isTrap } from '../base/errors.js';
+import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
+import { StorageError } from '../base/storage-error.js';
+import { changeKeyOf, type DatabaseKeeper, type Kept, type Reloadable } from '../database/open.js';
+import type { Engine, EngineModule } from '../engine/engine.js';
+import type { ResponseKind, Session, StorageState } from '../engine/session.js';
+import { engineOptions, type Settings } from '../options/options.js';
 import { release, share } from '../persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
-import type { ResponseKind, Session, StorageState } from '../session.js';
+import type { StorageAdapter } from '../storage/adapter.js';
 import { type DurableObjectStorage, hostStorageOf } from '../storage/durable-object.js';
-import { StorageError } from '../storage/storage-error.js';
-import type { StorageAdapter } from '../storage-adapter.js';
+import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
 import type { LocalDatabase } from '../tabs/tab.js';
 import { emptiedError, type GuardedStorage } from './guarded-storage.js';
 import { Workload } from './lease.js';

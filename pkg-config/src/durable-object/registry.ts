@@ -1,9 +1,10 @@
 // All loaded databases on `DurableObjectStorage`. Objects share their isolate's memory and are evicted without notice, so that memory is
 // a cache: when an engine needs room, it calls `evict()`, which synchronously frees another one. No I/O, timer or promise of the other
 // object is touched. If that object is alive, it finds its lease revoked and reloads.
-import type { EngineModule } from '../engine.js';
-import { hostTimeout } from '../host-timers.js';
-import { isWorkerd } from '../workerd.js';
+
+import { hostTimeout } from '../base/host-timers.js';
+import { isWorkerd } from '../base/workerd.js';
+import type { EngineModule } from '../engine/engine.js';
 import { Lease, type LeaseTerms } from './lease.js';
 
 const MB = 2 ** 20;

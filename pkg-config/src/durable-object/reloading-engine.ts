@@ -1,8 +1,8 @@
 // The engine of a database that can be evicted. Its session keeps it for life, while the wasm engine behind it is freed and reloaded.
 // Requests are copied through a buffer of its own, and wait in order while there is no verified engine. Tickets, counters and live queries
 // are numbered here, so that they outlast a reload.
-import { type Engine, type EngineModule, Register, Status } from '../engine.js';
-import { Areas, errorTree } from '../tabs/areas.js';
+import { type Engine, type EngineModule, Register, Status } from '../engine/engine.js';
+import { Areas, errorTree } from '../remote/areas.js';
 import type { Summary, Workload } from './lease.js';
 
 /** The database that loads engines. */

@@ -2,10 +2,11 @@
 //
 // Updates are differences, so none may be skipped: while the storage fails, they are held until it recovers. A query whose first result is
 // not stored by then is opened again, and the engine serves it from the stored state.
-import { Status } from '../engine.js';
-import { DatabaseClosedError } from '../errors.js';
-import { hostMicrotask } from '../host-timers.js';
-import type { Session } from '../session.js';
+
+import { DatabaseClosedError } from '../base/errors.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import { Status } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
 
 /** Somebody who follows a live query. */
 export interface Follower {

@@ -1,11 +1,21 @@
 // Makes checkpoints and deletes the values that they supersede. The work is done in steps between groups, in proportion to the bytes
 // written, so that it keeps up with any write load and a small write waits for one step at most.
-import type { StorageAdapter } from '../storage-adapter.js';
-import type { CheckpointJob, StoredEngine, StoredFormat } from './format.js';
+
+import type { CheckpointJob, StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import {
+  firstGeneration,
+  journalPrefix,
+  journalValue,
+  manifestKey,
+  pageKey,
+  pagePrefix,
+  termOf,
+  termPrefix,
+} from '../storage/keys.js';
+import { putWhole, storedKeys } from '../storage/values.js';
 import type { Journal } from './journal.js';
-import { firstGeneration, journalPrefix, journalValue, manifestKey, pageKey, pagePrefix, termOf, termPrefix } from './keys.js';
 import { type Checkpoint, triples } from './recovery.js';
-import { putWhole, storedKeys } from './values.js';
 
 // A checkpoint begins when the journal is longer than 4 MB and than a quarter of the pages, or has 4,096 values. So whoever opens the database
 // reads little more than its pages.

@@ -1,11 +1,11 @@
 // Fencing for storages without a lock. Each owner writes in a term of its own, and acknowledges nothing unless its term is still the latest.
-import { hostTimeout } from '../host-timers.js';
-import { StorageError } from '../storage/storage-error.js';
-import type { StorageAdapter } from '../storage-adapter.js';
-import type { StoredFormat } from './format.js';
-import { groupPrefix, latestOf, termKey, termOf, termPrefix } from './keys.js';
+import { hostTimeout } from '../base/host-timers.js';
+import { StorageError } from '../base/storage-error.js';
+import type { StoredFormat } from '../engine/stored-format.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { groupPrefix, latestOf, termKey, termOf, termPrefix } from '../storage/keys.js';
+import { storedKeys } from '../storage/values.js';
 import { type Found, stateKeys } from './recovery.js';
-import { storedKeys } from './values.js';
 
 /** How often another term is drawn because another process has drawn the same. */
 const DRAWS_MAX = 20;

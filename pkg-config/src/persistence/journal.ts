@@ -1,8 +1,8 @@
 // Writes the journal of a database: each group of changes once, whole, before anybody is answered who may have seen them.
-import type { StorageAdapter } from '../storage-adapter.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { journalKey } from '../storage/keys.js';
+import { partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
 import type { Fencing, Opened } from './fencing.js';
-import { journalKey } from './keys.js';
-import { partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from './values.js';
 
 /** A group as a journal value that has nothing else. */
 export interface Group {

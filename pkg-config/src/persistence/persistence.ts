@@ -3,15 +3,15 @@
 // The changes since the last group are stored as the next one. One group is under way at a time; whoever writes meanwhile shares the next.
 // Between groups, checkpoints are made.
 
-import { isTrap } from '../errors.js';
-import { clearHostTimeout, elapsedMs, hostTimeout } from '../host-timers.js';
-import { beforePageLeft, onPageLeft } from '../page-leaving.js';
-import type { ResponseKind, StorageState } from '../session.js';
-import { StorageError, type StorageErrorReason } from '../storage/storage-error.js';
-import type { StorageAdapter } from '../storage-adapter.js';
+import { isTrap } from '../base/errors.js';
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../base/host-timers.js';
+import { beforePageLeft, onPageLeft } from '../base/page-lifecycle.js';
+import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
+import type { ResponseKind, StorageState } from '../engine/session.js';
+import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { StorageAdapter } from '../storage/adapter.js';
 import { Checkpoints } from './checkpoints.js';
 import { Fencing, type Opened } from './fencing.js';
-import type { StoredEngine, StoredFormat } from './format.js';
 import { type Group, Journal } from './journal.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';

@@ -1,12 +1,12 @@
 // Opens what a storage has of a database: the newest checkpoint that can be read whole, and the journal behind it. Databases that a
 // release before the journal has stored are snapshots; they are read here, and stored anew with their first change.
-import { joined } from '../body.js';
-import { isEncrypted } from '../encryption/header.js';
-import { breather } from '../host-timers.js';
-import type { ProgressHandler } from '../options.js';
-import { StorageError } from '../storage/storage-error.js';
-import type { StorageAdapter } from '../storage-adapter.js';
-import type { ReplayJob, StoredFormat } from './format.js';
+import { joined } from '../base/bytes.js';
+import { breather } from '../base/host-timers.js';
+import { StorageError } from '../base/storage-error.js';
+import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';
+import type { ProgressHandler } from '../options/options.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { isEncrypted } from '../storage/encryption/header.js';
 import {
   cipherKey,
   type JournalValue,
@@ -18,8 +18,8 @@ import {
   termOf,
   termOfGeneration,
   termPrefix,
-} from './keys.js';
-import { getValue, getWhole, storedKeys } from './values.js';
+} from '../storage/keys.js';
+import { getValue, getWhole, storedKeys } from '../storage/values.js';
 
 const SNAPSHOT_FORMAT = 2;
 const JOURNAL_FORMAT = 3;

@@ -1,5 +1,5 @@
 // One storage may hold several databases, all open through the same object. It is closed with the last of them.
-import type { StorageAdapter } from '../storage-adapter.js';
+import type { StorageAdapter } from '../storage/adapter.js';
 
 const users = new WeakMap<StorageAdapter, number>();
 

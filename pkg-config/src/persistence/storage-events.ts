@@ -1,6 +1,6 @@
 // Tells what becomes of a database's storage: to handlers, or to the host's log where there are none.
-import { hostMicrotask } from '../host-timers.js';
-import type { StorageErrorReason } from '../storage/storage-error.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import type { StorageErrorReason } from '../base/storage-error.js';
 
 /** What has become of the storage of a database. */
 export interface StorageEvent {

@@ -1,14 +1,14 @@
 // Several regions in one process, with global tables between them: what the class `Regions` does. It is imported when regions are opened.
 
-import { expect, isRecord, refuseUnknown } from '../checks.js';
-import { type Clock, makeClock } from '../clock.js';
-import type { EncryptedStorage } from '../encryption.js';
-import { answerFetch, type HttpEndpoint, signedRegion } from '../http.js';
-import type { DatabaseKeeper, Kept } from '../keeper.js';
-import { type OpenOptions, type Settings, type StorageOption, settingsOf } from '../options.js';
-import type { Session } from '../session.js';
-import type { Snowglobe } from '../snowglobe.js';
-import { openAlone, openTogether } from '../storing.js';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { type Clock, makeClock } from '../base/clock.js';
+import { answerFetch, type HttpEndpoint, signedRegion } from '../client/http.js';
+import type { DatabaseKeeper, Kept } from '../database/open.js';
+import { openAlone, openTogether } from '../database/open-persistent.js';
+import type { Snowglobe } from '../database/snowglobe.js';
+import type { Session } from '../engine/session.js';
+import { type OpenOptions, type Settings, type StorageOption, settingsOf } from '../options/options.js';
+import type { EncryptedStorage } from '../storage/encryption/encrypted-storage.js';
 import { JointClock } from './joint-clock.js';
 import { RegionNetwork } from './region-network.js';
 import type { RegionNetworkOptions } from './regions.js';

@@ -1,5 +1,5 @@
 // One clock for several regions, so that what happens in one of them happens at the same time for all.
-import type { Clock } from '../clock.js';
+import type { Clock } from '../base/clock.js';
 
 /** What somebody has asked for at a moment: see `schedule` in {@link Clock}. */
 interface Appointment {

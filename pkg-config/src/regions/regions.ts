@@ -1,5 +1,5 @@
-import type { HttpEndpoint } from '../http.js';
-import type { Snowglobe } from '../snowglobe.js';
+import type { HttpEndpoint } from '../client/http.js';
+import type { Snowglobe } from '../database/snowglobe.js';
 import type { JoinedRegions } from './joined-regions.js';
 
 /** The network between regions. */

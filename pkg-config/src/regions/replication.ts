@@ -1,10 +1,10 @@
 // Drives the replication between regions: carries their batches, lets them coordinate their tables, and reports what they have stored. The
 // engines make the decisions: see docs/internals/global-tables.md.
 
-import { hostMicrotask } from '../host-timers.js';
-import type { DatabaseKeeper } from '../keeper.js';
-import type { Session } from '../session.js';
-import type { RegionEngine, ReplicationBatch } from './engine.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import type { DatabaseKeeper } from '../database/open.js';
+import type { RegionEngine, ReplicationBatch } from '../engine/regions.js';
+import type { Session } from '../engine/session.js';
 import type { JointClock } from './joint-clock.js';
 import type { RegionNetwork } from './region-network.js';
 import { StorageProgress } from './storage-progress.js';

@@ -1,7 +1,7 @@
 // Regions that are opened together have one encryption key, so a change of it applies to all of them. They may be in separate storages, so
 // the change has two phases: first every region also accepts the new key, then each drops the old one. Whenever it is interrupted, one of the
 // two keys opens all regions.
-import type { EncryptedStorage, OwnKey } from '../encryption.js';
+import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
 
 /** Has `changeKey()` of any region change the key of all. If a change was interrupted, `key`, which has opened them, becomes their only one. */
 export async function shareKey(storages: readonly EncryptedStorage[], key: OwnKey): Promise<void> {

@@ -1,6 +1,6 @@
 // Stores a region when other regions wait for that, and reports to its engine how far that has got.
-import { clearHostTimeout, hostTimeout } from '../host-timers.js';
-import type { DatabaseKeeper } from '../keeper.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import type { DatabaseKeeper } from '../database/open.js';
 
 /** Nobody waits longer than this for another region's storage. */
 const STALL_MS = 5_000;

@@ -1,6 +1,6 @@
 // The items of a rehearsal: what their attributes have, and how large they are.
 import { virtualEpochMs } from 'snowglobe';
-import { expect } from '../checks.js';
+import { expect } from '../base/checks.js';
 import type { AttributeValue, CreateTableInput } from '../types/api.js';
 import type { ItemsPlan } from './plan.js';
 

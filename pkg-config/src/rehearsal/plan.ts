@@ -1,6 +1,6 @@
 // What is to be rehearsed: the members of a plan, their defaults, and errors that say what is wrong with them.
 import type { AutoscaleOptions } from 'snowglobe';
-import { expect, isRecord, refuseUnknown } from '../checks.js';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import type { CreateTableInput } from '../types/api.js';
 import { checkTemplate } from './items.js';
 import { type Prices, pricesOf } from './prices.js';

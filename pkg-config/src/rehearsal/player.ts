@@ -3,7 +3,7 @@
 // Where the load is too large, every n-th second is played, one after another and at its full rate: so limits by the second are met as in the
 // whole load. What a table saves up and what a month stores is put in proportion.
 import { Snowglobe } from 'snowglobe';
-import { breather } from '../host-timers.js';
+import { breather } from '../base/host-timers.js';
 import type { ProvisionedThroughput, ProvisionedThroughputDescription, UpdateTableInput } from '../types/api.js';
 import { type Identity, type Item, ItemMaker, keyNames, textOf } from './items.js';
 import { type Choice, choiceOf, drawFrom } from './keys.js';

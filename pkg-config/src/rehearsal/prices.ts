@@ -1,5 +1,5 @@
 // What AWS charges, and the bill of a day.
-import { expect, isRecord, refuseUnknown } from '../checks.js';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 
 /** Prices in US dollars. */
 export interface Prices {

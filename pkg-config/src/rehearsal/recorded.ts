@@ -1,5 +1,5 @@
 // A plan of what a region has really been asked in its last hours.
-import type { HeatMinute, HeatQuery, MetricMinute, MetricSeries } from '../metrics.js';
+import type { HeatMinute, HeatQuery, MetricMinute, MetricSeries } from '../metrics/metrics.js';
 import type { Document } from '../template/definition.js';
 import type { ItemsPlan, LoadLine, Rate, RehearsalPlan, RequestKind, TablePlan } from './plan.js';
 
@@ -61,7 +61,7 @@ class Span {
  * @throws Error if it was asked nothing
  */
 export async function recordedPlan(region: Recorded): Promise<RehearsalPlan> {
-  const { definitionAt } = await import('../template.js');
+  const { definitionAt } = await import('../template/template.js');
   const all = await region.snapshot();
   const asked = all.filter(({ table, operation }) => table !== undefined && operation !== undefined);
   const span = new Span(asked);

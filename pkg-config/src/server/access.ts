@@ -1,5 +1,5 @@
 // Access keys and resource policies for the routes that the server answers itself. The engine makes both decisions, as it does for operations.
-import type { AccessCheck, HttpRequest, HttpResponse } from '../http.js';
+import type { AccessCheck, HttpRequest, HttpResponse } from '../client/http.js';
 import type { ServerRequest } from './messages.js';
 
 /** Why a request may not proceed, as one of DynamoDB's errors. */

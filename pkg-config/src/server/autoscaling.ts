@@ -1,8 +1,9 @@
 // Application Auto Scaling for AWS's clients of `snowglobe serve`: the operations that set and tell what moves the provisioned capacity of
 // tables and global indexes.
-import { type ByAccess, type ScaledTable, scalingOf, scalingRequest } from '../autoscale.js';
-import { signedRegion } from '../http.js';
-import type { Snowglobe } from '../snowglobe.js';
+
+import { signedRegion } from '../client/http.js';
+import type { Snowglobe } from '../database/snowglobe.js';
+import { type ByAccess, type ScaledTable, scalingOf, scalingRequest } from '../metrics/autoscale.js';
 import type { AutoScalingSettingsDescription, AutoScalingSettingsUpdate } from '../types/api.js';
 import { type Authorizer, type Denial, tableDenial } from './access.js';
 import { type BodyReply, json, type ServerRequest } from './messages.js';

@@ -1,5 +1,5 @@
 // CBOR (RFC 8949), as far as AWS's protocol of that name needs it: plain values, bytes and moments.
-import { joined } from '../body.js';
+import { joined } from '../base/bytes.js';
 
 /** Lists and maps in each other, at most. */
 const DEPTH_MAX = 64;

@@ -1,5 +1,5 @@
 // The three operations of CloudWatch that read metrics: GetMetricData, GetMetricStatistics and ListMetrics, of the namespace `AWS/DynamoDB`.
-import type { MetricDimension, MetricPoint, MetricStatistic, Metrics } from '../metrics.js';
+import type { MetricDimension, MetricPoint, MetricStatistic, Metrics } from '../metrics/metrics.js';
 
 const NAMESPACE = 'AWS/DynamoDB';
 const LIST_PAGE = 500;

@@ -1,6 +1,6 @@
 // The cluster over HTTP: its views as server-sent events, and with `snowglobe serve --control` the methods of `db.cluster`, for tests in
 // other languages.
-import type { Cluster } from '../cluster.js';
+import type { Cluster } from '../cluster/cluster.js';
 import { type Authorizer, tableDenial } from './access.js';
 import { argumentsOf, json, type Reply, type ServerRequest } from './messages.js';
 

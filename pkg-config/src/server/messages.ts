@@ -1,5 +1,5 @@
 // The requests and replies of the server's routes, independent of the host's HTTP server.
-import type { HttpRequest, HttpResponse } from '../http.js';
+import type { HttpRequest, HttpResponse } from '../client/http.js';
 
 /** A request whose body has been read. `path` includes the query string. */
 export type ServerRequest = Pick<HttpRequest, 'method' | 'path' | 'headers' | 'body' | 'sourceIp'>;

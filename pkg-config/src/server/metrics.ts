@@ -1,6 +1,6 @@
 // Metrics over HTTP, as `snowglobe serve` answers them: in Prometheus's format, by the methods of `db.metrics` for the console, and as
 // CloudWatch for its clients. They only read.
-import type { Metrics } from '../metrics.js';
+import type { Metrics } from '../metrics/metrics.js';
 import type { Denial } from './access.js';
 import { readCbor, writeCbor } from './cbor.js';
 import { CloudWatchError, callCloudWatch } from './cloudwatch.js';

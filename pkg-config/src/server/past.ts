@@ -1,7 +1,7 @@
 // `/_snowglobe/at/TIME` of `snowglobe serve`: DynamoDB's protocol, answered by the database as it was at that second. Any client reads the past
 // there, with the same keys as the present.
-import type { HttpRequest, HttpResponse } from '../http.js';
-import type { Snowglobe } from '../snowglobe.js';
+import type { HttpRequest, HttpResponse } from '../client/http.js';
+import type { Snowglobe } from '../database/snowglobe.js';
 
 /** Below which path the past is asked for. */
 export const pastPath = '/_snowglobe/at/';

@@ -1,8 +1,9 @@
 // The routes of `snowglobe serve`: one table of path, access rule and handler. It needs no particular HTTP server.
-import type { Cluster } from '../cluster.js';
-import type { AccessCheck, HttpRequest, HttpResponse } from '../http.js';
-import type { Metrics } from '../metrics.js';
-import type { Credentials } from '../options.js';
+
+import type { AccessCheck, HttpRequest, HttpResponse } from '../client/http.js';
+import type { Cluster } from '../cluster/cluster.js';
+import type { Metrics } from '../metrics/metrics.js';
+import type { Credentials } from '../options/options.js';
 import { type Authorizer, allowAll, authorizerOf, type Denial } from './access.js';
 import { answerScaling, isScaling, rejectScaling, type ScaledRegions } from './autoscaling.js';
 import { answerBuckets, bucketsPath, type ServedBuckets } from './buckets.js';

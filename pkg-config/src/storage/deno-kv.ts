@@ -1,5 +1,5 @@
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
-import { fromStore, StorageError } from './storage-error.js';
+import { fromStore, StorageError } from '../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 
 type KvKey = readonly string[];
 

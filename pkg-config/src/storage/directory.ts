@@ -1,5 +1,5 @@
-import { lazyModule } from '../lazy-modules.js';
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import { lazyModule } from '../database/lazy-modules.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 import type { Folder } from './folder.js';
 
 /**

@@ -1,7 +1,7 @@
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import { fromStore } from '../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import { ownBytes } from './own-bytes.js';
-import { fromStore } from './storage-error.js';
 
 /** The part of a transaction of `ctx.storage` that is used here. */
 export interface DurableObjectTransactionLike {

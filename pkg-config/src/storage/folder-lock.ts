@@ -9,9 +9,9 @@
 // Process ids mean nothing in another container or on another machine. So the holder touches its lock every two seconds. Who cannot ask for
 // the process watches the file: a lock that is not touched for six seconds is dead. A holder that was stopped for so long looks whether the
 // lock is still its own before it writes again.
-import { clearHostTimeout, elapsedMs, hostTimeout } from '../host-timers.js';
-import { nodeModule } from './node-modules.js';
-import { StorageError } from './storage-error.js';
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../base/host-timers.js';
+import { nodeModule } from '../base/node-modules.js';
+import { StorageError } from '../base/storage-error.js';
 
 type Files = typeof import('node:fs/promises');
 

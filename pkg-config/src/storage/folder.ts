@@ -1,9 +1,9 @@
 import type { FileHandle } from 'node:fs/promises';
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import { nodeModule } from '../base/node-modules.js';
+import { fromStore, StorageError, storageError } from '../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 import { nameOf, textOf } from './file-names.js';
 import { FolderLock } from './folder-lock.js';
-import { nodeModule } from './node-modules.js';
-import { fromStore, StorageError, storageError } from './storage-error.js';
 
 const JOURNAL = 'JOURNAL';
 const ENTRIES = 'entries';

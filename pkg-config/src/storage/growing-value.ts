@@ -1,4 +1,4 @@
-import { joined } from '../body.js';
+import { joined } from '../base/bytes.js';
 
 /**
  * The value that has grown last, in a storage without appending: there, a value is written anew with all that was added. So many small

@@ -1,6 +1,6 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
-import { StorageError, storageError } from './storage-error.js';
+import { StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
 const SCHEMA_VERSION = 1;

@@ -4,13 +4,13 @@
 // left gets no callback. So a write ends with a guard: `add()` of a key that a successor has filled with a mark, which aborts the transaction.
 // docs/internals/tabs.md explains the protocol, and why few marks are enough.
 
-import { elapsedMs } from '../host-timers.js';
-import { onPageLeft, onPageRestored } from '../page-leaving.js';
-import type { StorageOperation } from '../storage-adapter.js';
+import { elapsedMs } from '../base/host-timers.js';
+import { onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import { StorageError } from '../base/storage-error.js';
+import type { StorageOperation } from './adapter.js';
 import { ended, failureOf, type IndexedDbConnection, keysOf, settled, type Work } from './indexeddb-connection.js';
 import { ownBytes } from './own-bytes.js';
 import type { Ownership } from './ownership.js';
-import { StorageError } from './storage-error.js';
 
 // No database's own keys begin like these. Release 0.1.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
 const RESERVED = '\0';

@@ -1,9 +1,9 @@
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import { StorageError } from '../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import { failureOf, IndexedDbConnection, keysOf, refusalOf, settled, storeName } from './indexeddb-connection.js';
 import { Fence } from './indexeddb-fence.js';
 import type { Ownership } from './ownership.js';
-import { StorageError } from './storage-error.js';
 import { type HeldLock, holdLock, hostLocks } from './web-lock.js';
 
 /** A page that reloads gives up its lock a moment after the new page asks for it. */

@@ -1,4 +1,4 @@
-import type { StorageAdapter, StorageOperation } from '../storage-adapter.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
 
 /** A storage in this process: for tests, and to pass a database from one instance to the next. */
 export class MemoryStorage implements StorageAdapter {

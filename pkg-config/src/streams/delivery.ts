@@ -1,6 +1,6 @@
 // Delivers batches to a function. A batch that fails is tried again, cut in two or given up, as AWS Lambda's event source
 // mappings do.
-import { DatabaseClosedError } from '../errors.js';
+import { DatabaseClosedError } from '../base/errors.js';
 
 /** A batch that was given up, as Lambda tells a destination for failures. */
 export interface FailedBatch<Item> {

@@ -1,7 +1,7 @@
 // The stored positions of named subscriptions. The engine keeps them (`src/region/journal/subscriptions.rs`), in whichever tab or worker owns
 // the database.
-import type { Engine } from '../engine.js';
-import type { Session } from '../session.js';
+import type { Engine } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
 
 /** A command on a named subscription: see `src/js/subscriptions.rs`. */
 export interface PositionCommand {

@@ -1,5 +1,6 @@
 // Writes changes as functions get them: in AWS Lambda's form, or as DynamoDB sends them to Kinesis. Both are JSON.
 import type { AttributeValue } from '../types/api.js';
+import type { Feed } from '../types/feed.js';
 import type {
   ChangeRecord,
   EventAttributeValue,
@@ -8,7 +9,6 @@ import type {
   KinesisChange,
   StreamEventRecord,
 } from '../types/streams.js';
-import type { Feed } from './feed.js';
 
 /** What GetRecords answers has all members that the types of AWS's model leave open. */
 type Complete = { [Member in keyof ChangeRecord]-?: NonNullable<ChangeRecord[Member]> } & {

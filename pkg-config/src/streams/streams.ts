@@ -1,12 +1,13 @@
 // `db.streams`: calls functions with a table's changes, in place of AWS Lambda's event source mappings and of Kinesis data
 // streams.
+
+import { hostIdle } from '../base/host-timers.js';
 import type { Caller } from '../client/caller.js';
-import { hostIdle } from '../host-timers.js';
-import type { Session } from '../session.js';
+import type { Session } from '../engine/session.js';
+import type { Feed } from '../types/feed.js';
 import type { ChangeRecord, KinesisChange, StreamEvent, StreamEventRecord } from '../types/streams.js';
 import type { BatchResponse, FailedBatch } from './delivery.js';
 import { recordsThatFit } from './event-size.js';
-import type { Feed } from './feed.js';
 import { compilePattern, type FilterPattern } from './filter.js';
 import type { Positions } from './positions.js';
 import { kinesisChange, lambdaRecord } from './render.js';

@@ -1,13 +1,14 @@
 // A subscription reads all shards of its streams: several at once, each in order, and a child after its parent. It reads when
 // changes have been recorded, never by the clock. A named one continues from its stored position.
+
+import { DatabaseClosedError, EngineFailedError } from '../base/errors.js';
+import { hostMicrotask, hostTimeout } from '../base/host-timers.js';
 import type { Caller, Operation } from '../client/caller.js';
-import { DatabaseClosedError, EngineFailedError } from '../errors.js';
-import { hostMicrotask, hostTimeout } from '../host-timers.js';
-import type { Session } from '../session.js';
+import type { Session } from '../engine/session.js';
+import { type Feed, positionOf } from '../types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
 import { type Delivered, type DeliveryOptions, deliver } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
-import { type Feed, positionOf } from './feed.js';
 import type { Position } from './positions.js';
 
 /** What a subscription is to do. */

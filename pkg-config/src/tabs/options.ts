@@ -1,6 +1,6 @@
-import { shown } from '../checks.js';
-import type { Settings } from '../options.js';
-import type { SharedOptions } from './messages.js';
+import { shown } from '../base/checks.js';
+import type { Settings } from '../options/options.js';
+import type { SharedOptions } from '../remote/protocol.js';
 
 /** The options that have to be alike in all tabs. `seed` is what the application has given: otherwise each tab draws its own. */
 export function sharedOptions(settings: Settings, seed: number | undefined): SharedOptions {

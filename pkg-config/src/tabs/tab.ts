@@ -2,23 +2,23 @@
 // crashes, the next one in the queue gets the lock. An owner that says nothing for some seconds is frozen, and loses the lock. A page that
 // enters the back/forward cache leaves, and joins again when it is restored.
 
-import type { EncryptedStorage, OwnKey } from '../encryption.js';
-import { clearHostTimeout, hostTimeout } from '../host-timers.js';
-import { isPage, onPageLeft, onPageRestored } from '../page-leaving.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import { StorageError } from '../base/storage-error.js';
+import type { Keeper, Keys } from '../database/open-persistent.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
+import { RemoteDatabase, type Welcome } from '../remote/client.js';
+import type { LocalEngine } from '../remote/moving-engine.js';
+import { type GuestMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from '../remote/protocol.js';
+import { DatabaseServer, type Served } from '../remote/server.js';
+import { SharedDatabase } from '../remote/shared-database.js';
+import { Line, type Port } from '../remote/transport.js';
+import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { storeName } from '../storage/indexeddb-connection.js';
 import type { Ownership } from '../storage/ownership.js';
-import { StorageError } from '../storage/storage-error.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
-import type { Keeper, Keys } from '../storing.js';
-import { Line, type Port } from './line.js';
-import { type GuestMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from './messages.js';
-import type { LocalEngine } from './moving-engine.js';
 import { differing } from './options.js';
-import { RemoteDatabase, type Welcome } from './remote.js';
-import { DatabaseServer, type Served } from './server.js';
-import { SharedDatabase } from './shared-database.js';
 
 /** A database that has been opened in this tab. */
 export interface LocalDatabase extends LocalEngine {

@@ -1,12 +1,13 @@
 // Finds out what a template is: an object, a text, a file, or the folder that `cdk synth` has written.
-import { FileError } from '../files/file-error.js';
-import { JsonValues } from '../files/json-values.js';
-import { textOf } from '../files/text.js';
-import { nodeModule } from '../storage/node-modules.js';
-import { readYaml } from '../yaml.js';
+
+import { nodeModule } from '../base/node-modules.js';
+import { FileError } from '../formats/file-error.js';
+import { JsonValues } from '../formats/json-values.js';
+import { textOf } from '../formats/text.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, isDocument } from './definition.js';
 import { section } from './intrinsics.js';
+import { readYaml } from './yaml.js';
 
 const OF_CDK = 'Give the folder cdk.out, which cdk synth writes';
 /** What to give instead of a source, by the ending of its name. */

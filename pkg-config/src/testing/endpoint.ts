@@ -2,7 +2,7 @@
 //
 // The AWS SDK reads its endpoint from variables, and so do many applications. In Node nobody listens at the endpoint: requests to it are
 // answered in the process, so any number of test files can run at once. Bun and Deno have HTTP clients of their own; there a server listens.
-import type { SdkClientConfig } from '../sdk-config.js';
+import type { SdkClientConfig } from '../client/sdk-config.js';
 import { type Exchange, intercept } from './intercept.js';
 
 /** The endpoints of DynamoDB and of its streams, and that of all services. */

@@ -2,7 +2,7 @@
 // two streams instead, so no port is needed.
 import type { Agent, ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { HttpRequest, HttpResponse } from '../http.js';
+import type { HttpRequest, HttpResponse } from '../client/http.js';
 import { hostModule } from './host.js';
 import { stackOnTheWay, withStack } from './places.js';
 

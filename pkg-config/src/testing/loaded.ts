@@ -2,9 +2,9 @@
 //
 // Outside of tests, as in a `beforeAll` hook, the present database is the one that all tests get copies of. In a test it is that test's copy.
 import { Cluster, DocumentClient, type DocumentClientOptions, Faults, type OpenOptions, Snowglobe, Streams } from 'snowglobe';
-import { expect, isRecord } from '../checks.js';
-import type { HttpRequest, HttpResponse, SdkRequestHandler } from '../http.js';
-import { sdkClientConfig } from '../sdk-config.js';
+import { expect, isRecord } from '../base/checks.js';
+import type { HttpRequest, HttpResponse, SdkRequestHandler } from '../client/http.js';
+import { sdkClientConfig } from '../client/sdk-config.js';
 import { answerClients, isEndpoint } from './endpoint.js';
 import { follower } from './follower.js';
 import { hostModule } from './host.js';

@@ -1,7 +1,7 @@
 // The options of `shake`: their types, their defaults, and errors that say what is wrong with them.
 import type { Snowglobe } from 'snowglobe';
-import { expect, isRecord, refuseUnknown } from '../checks.js';
-import { worldOf } from '../testing-door.js';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { worldOf } from '../engine/test-hook.js';
 import { FAULTS, isPlan, type ShakeEvent, type ShakeFault } from './plan.js';
 
 /** The options of {@link shake}. All may be left out. */

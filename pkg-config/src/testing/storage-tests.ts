@@ -1,7 +1,7 @@
 // Checks a storage of somebody's own. It needs no test runner: a test is a function that throws.
-import { joined } from '../body.js';
-import { getValue } from '../persistence/values.js';
-import type { StorageAdapter } from '../storage-adapter.js';
+import { joined } from '../base/bytes.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { getValue } from '../storage/values.js';
 
 /** A test of a storage. `run` rejects with an error that says what is wrong. */
 export interface StorageTest {

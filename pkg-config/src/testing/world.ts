@@ -1,8 +1,8 @@
 // A world: one run of a scenario, in a database of its own, where a plan befalls its requests.
 import type { Snowglobe } from 'snowglobe';
-import { type Engine, Status } from '../engine.js';
-import { clearHostTimeout, hostIdle, hostTimeout } from '../host-timers.js';
-import { worldOf } from '../testing-door.js';
+import { clearHostTimeout, hostIdle, hostTimeout } from '../base/host-timers.js';
+import { type Engine, Status } from '../engine/engine.js';
+import { worldOf } from '../engine/test-hook.js';
 import { redeliver } from './deliveries.js';
 import { type Place, placesOn, takeStack, wantPlaces } from './places.js';
 import { type Happening, isRedelivery, numbersOf, type ShakeEvent } from './plan.js';

@@ -1,6 +1,6 @@
 // Carries out a bulk operation: puts the items of a bucket's objects into a table, and reports what could not be put.
-import { joined } from '../body.js';
-import { breather } from '../host-timers.js';
+import { joined } from '../base/bytes.js';
+import { breather } from '../base/host-timers.js';
 import type { BulkOperationDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
 import { gzipped, unpacked } from './compression.js';

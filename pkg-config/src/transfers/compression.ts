@@ -1,5 +1,5 @@
 // Packs and unpacks objects, piece by piece.
-import { unpackedZstd } from '../zstd.js';
+import { unpackedZstd } from './zstd.js';
 
 /** The pieces of an object, unpacked as ImportTable's InputCompressionType says. */
 export async function* unpacked(pieces: AsyncIterable<Uint8Array>, compression: string): AsyncGenerator<Uint8Array> {

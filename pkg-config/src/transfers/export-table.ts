@@ -1,6 +1,6 @@
 // Carries out an export: packs the lines that the engine makes, and writes AWS's files.
-import { joined } from '../body.js';
-import type { Engine, ExportLines } from '../engine.js';
+import { joined } from '../base/bytes.js';
+import type { Engine, ExportLines } from '../engine/engine.js';
 import type { ExportDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
 import { gzipped } from './compression.js';

@@ -1,5 +1,5 @@
 // A bucket in a folder: each object is a file, and each part of its key but the last a folder.
-import { nodeModule } from '../storage/node-modules.js';
+import { nodeModule } from '../base/node-modules.js';
 import type { Bucket } from './bucket.js';
 import { TransferFailure } from './failure.js';
 

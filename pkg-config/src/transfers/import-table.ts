@@ -1,7 +1,7 @@
 // Carries out an import: reads the objects of a bucket, and gives the engine their lines.
 
-import type { ImportLines } from '../engine.js';
-import { TextReader } from '../files/text.js';
+import type { ImportLines } from '../engine/engine.js';
+import { TextReader } from '../formats/text.js';
 import type { ImportTableDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
 import { unpacked } from './compression.js';

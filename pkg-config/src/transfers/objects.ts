@@ -1,5 +1,5 @@
 // The objects of a bucket, as jobs read them.
-import { FileError } from '../files/file-error.js';
+import { FileError } from '../formats/file-error.js';
 
 /** The pieces of an object. */
 export async function* piecesOf(object: Uint8Array | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -1,6 +1,6 @@
 // The inputs and outputs of the document client: those of the operations, with plain values in place of attribute values.
 
-import type { ErrorMetadata } from '../errors.js';
+import type { ErrorMetadata } from '../base/errors.js';
 import type * as api from './api.js';
 
 /** An item, a key, or expression values, as native values. */

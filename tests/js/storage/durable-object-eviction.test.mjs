@@ -9,7 +9,7 @@ import { generator } from '../support/random.mjs';
 
 const { DurableObjectStorage, paginateScan, Snowglobe } = await load('entries/node.js');
 const { registry } = await load('durable-object/registry.js');
-const { engineModule } = await load('engine.js');
+const { engineModule } = await load('engine/engine.js');
 const { TableName } = ID_TABLE;
 
 /** A `ctx.storage` over `data`. Another one over the same data is that of the object's next instance. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
-import { EncryptedStorage } from '../../../target/js/encryption.js';
+import { EncryptedStorage } from '../../../target/js/storage/encryption/encrypted-storage.js';
 import { AppendingStorage, CrashingStorage, jittery } from '../../support/storage.mjs';
 
 const TABLE = {

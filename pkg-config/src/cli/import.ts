@@ -1,0 +1,176 @@
+// `snowglobe import`: the items of files into a table.
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { parseArgs } from 'node:util';
+import { createGunzip } from 'node:zlib';
+import type { CellType, Column } from '../formats/csv-columns.js';
+import { FileError, type Remedy } from '../formats/file-error.js';
+import { type FileForm, type ReadOptions, readItems } from '../formats/read-items.js';
+import { Progress } from './progress.js';
+import { type Target, targetHelp, targetOptions, withTable } from './target.js';
+import { assignment, count, UsageError } from './usage.js';
+import { BatchWriter, RefusedItem } from './writer.js';
+
+const help = `Usage: snowglobe import FILE... --table TABLE [options]
+
+Writes the items of files into a table. Items with the same key are replaced. A file has JSON (a list, or a value a line), DynamoDB JSON, or
+separated values (CSV), and may be packed with gzip. '-' reads the standard input.
+
+${targetHelp}  --format FORMAT   json, dynamodb or csv, where the file's content does not show it
+  --encoding NAME   encoding of the file, such as windows-1252 (default UTF-8 or UTF-16)
+  --columns A,B,C   names of the columns of a CSV file without a header
+  --types A=T       what a column of a CSV file has: S (text), N (number) or B; may be given several times
+  --decimal SIGN    sign before the decimals in a CSV file: . or ,
+  -h, --help        print this text
+`;
+
+const FORMS = ['json', 'dynamodb', 'csv'];
+const TYPES = ['S', 'N', 'B'];
+
+export async function importItems(args: string[]): Promise<void> {
+  const { values, positionals: files } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      ...targetOptions,
+      format: { type: 'string' },
+      encoding: { type: 'string' },
+      columns: { type: 'string' },
+      types: { type: 'string', multiple: true, default: [] },
+      decimal: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) {
+    process.stdout.write(help);
+    return;
+  }
+  if (files.length === 0) throw new UsageError('The file is missing: snowglobe import FILE --table TABLE');
+  const options = readOptions(values);
+  await withTable(values, async (found) => {
+    const target = { ...found, known: await namesIn(found) };
+    for (const file of files) await importFile(target, file, options);
+  });
+}
+
+/** The names of attributes, as far as the first items of a table have them. */
+async function namesIn({ region, table }: Target): Promise<Set<string>> {
+  const { Items } = await region.call('Scan', { TableName: table, Limit: 100 });
+  return new Set((Items as object[]).flatMap(Object.keys));
+}
+
+interface Given {
+  readonly format?: string | undefined;
+  readonly encoding?: string | undefined;
+  readonly columns?: string | undefined;
+  readonly types: readonly string[];
+  readonly decimal?: string | undefined;
+}
+
+function readOptions({ format, encoding, columns, types, decimal }: Given): ReadOptions {
+  if (format !== undefined && !FORMS.includes(format))
+    throw new UsageError(`--format takes json, dynamodb or csv, not '${format}'`);
+  if (decimal !== undefined && decimal !== '.' && decimal !== ',')
+    throw new UsageError(`--decimal takes . or , and not '${decimal}'`);
+  const named = types.flatMap((text) => text.split(',')).map((text) => assignment('--types', text));
+  const wrong = named.find(([, type]) => !TYPES.includes(type));
+  if (wrong !== undefined) throw new UsageError(`--types takes S, N or B for a column, not '${wrong[1]}'`);
+  if (encoding !== undefined) {
+    try {
+      new TextDecoder(encoding);
+    } catch {
+      throw new UsageError(`--encoding: there is no encoding '${encoding}'`);
+    }
+  }
+  return {
+    form: format as FileForm | undefined,
+    encoding,
+    columns: columns?.split(',').map((name) => name.trim()),
+    types: Object.fromEntries(named) as Record<string, CellType>,
+    decimal,
+  };
+}
+
+/** The option that says what a file leaves open. */
+const REMEDIES: Record<Remedy, string> = {
+  columns: '--columns A,B,C',
+  decimal: '--decimal , or --decimal . or --types NAME=S',
+  types: '--types NAME=S',
+  encoding: '--encoding windows-1252',
+};
+
+/** More items than a writer has under way. */
+const PENDING_MAX = 1_000;
+
+async function importFile(target: Target, file: string, options: ReadOptions): Promise<void> {
+  const { region, table, keys } = target;
+  const writer = new BatchWriter(region, table, keys);
+  const progress = new Progress(file);
+  const { size } = file === '-' ? { size: undefined } : await stat(file).catch(() => refuse(file));
+  let read = 0;
+  const seen = (bytes: number): void => {
+    read += bytes;
+  };
+  // The line of each item that may still be refused.
+  const lines: { first: number; lines: number[] }[] = [];
+  const onColumns = (columns: readonly Column[]): void => {
+    const numeric = columns.filter(({ type, isNumeric }) => type === 'N' || (type === undefined && isNumeric));
+    if (numeric.length > 0) console.log(`columns with numbers: ${numeric.map(({ name }) => name).join(', ')}`);
+  };
+  const onStray: ReadOptions['onStray'] = (name, { line, text }) => {
+    progress.end();
+    console.error(`${file}: line ${line}: ${name} is '${text}', a text among numbers`);
+  };
+  try {
+    for await (const items of readItems(pieces(file, seen), target, { ...options, onColumns, onStray })) {
+      lines.push({ first: writer.count, lines: items.map(({ line }) => line) });
+      while (lines.length > 1 && lines[1]!.first < writer.count - PENDING_MAX) lines.shift();
+      await writer.write(items.map(({ item }) => item));
+      progress.show(writer.count, size === undefined ? undefined : read / size);
+    }
+    await writer.flush();
+  } catch (error) {
+    progress.end();
+    await writer.flush().catch(() => undefined);
+    if (error instanceof FileError) {
+      const remedy = error.remedy === undefined ? '' : ` (${REMEDIES[error.remedy]})`;
+      throw new Error(`${file}: ${error.message}${remedy}. ${before(writer.count)}`);
+    }
+    if (!(error instanceof RefusedItem)) throw error;
+    const part = lines.findLast(({ first }) => first <= error.place);
+    throw new Error(`${file}: line ${part?.lines[error.place - part.first] ?? '?'}: ${error.message}`);
+  }
+  progress.end();
+  console.log(
+    `${count(writer.count)} from ${file === '-' ? 'the standard input' : file} ${writer.count === 1 ? 'is' : 'are'} in ${table}`,
+  );
+}
+
+function before(items: number): string {
+  return items === 0 ? 'Nothing of the file was imported' : `The ${count(items)} before were imported`;
+}
+
+function refuse(file: string): never {
+  throw new UsageError(`There is no file ${file}`);
+}
+
+/** The bytes of a file, unpacked. `seen` is told of the bytes as they are in the file. */
+async function* pieces(file: string, seen: (bytes: number) => void): AsyncGenerator<Uint8Array> {
+  const source = (file === '-' ? process.stdin : createReadStream(file)) as AsyncIterable<Buffer>;
+  const counted = (async function* () {
+    for await (const piece of source) {
+      seen(piece.length);
+      yield piece;
+    }
+  })();
+  const { value: first } = await counted.next();
+  if (first === undefined) return;
+  const all = (async function* () {
+    yield first;
+    yield* counted;
+  })();
+  const isPacked = first[0] === 0x1f && first[1] === 0x8b;
+  if (!isPacked) yield* all;
+  else yield* Readable.from(all).pipe(createGunzip()) as AsyncIterable<Buffer>;
+}

@@ -1,0 +1,56 @@
+// Serves the console's static files from a folder.
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { extname, join, sep } from 'node:path';
+import type { BodyReply, ServerRequest } from '../../server/messages.js';
+
+const mediaTypes: Record<string, string> = {
+  '.css': 'text/css; charset=utf-8',
+  '.html': 'text/html; charset=utf-8',
+  '.ico': 'image/x-icon',
+  '.js': 'text/javascript; charset=utf-8',
+  '.json': 'application/json; charset=utf-8',
+  '.map': 'application/json; charset=utf-8',
+  '.mjs': 'text/javascript; charset=utf-8',
+  '.png': 'image/png',
+  '.svg': 'image/svg+xml',
+  '.txt': 'text/plain; charset=utf-8',
+  '.wasm': 'application/wasm',
+  '.webmanifest': 'application/manifest+json',
+  '.woff2': 'font/woff2',
+};
+
+/** The console's file for a path: at `/` only for those who accept a page, everyone else asks after the endpoint's health. */
+async function consoleFile(folder: string, url: string, accept: string): Promise<string | undefined> {
+  const path = pathOf(url);
+  if (path === undefined || (path === '/' && !accept.includes('text/html'))) return undefined;
+  const wanted = join(folder, path === '/' ? 'index.html' : path);
+  try {
+    // Links are followed before the check, so that none leads out of the folder.
+    const file = await realpath(wanted);
+    if (!file.startsWith(folder + sep)) return undefined;
+    return (await stat(file)).isFile() ? file : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function pathOf(url: string): string | undefined {
+  try {
+    const path = decodeURIComponent(url.replace(/[?#].*$/, ''));
+    return path.includes('\0') ? undefined : path;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the function that finds the file for a request. */
+export async function consoleFiles(given: string): Promise<(request: ServerRequest) => Promise<BodyReply | undefined>> {
+  const folder = await realpath(given);
+  return async ({ path, headers }) => {
+    const file = await consoleFile(folder, path, headers['accept'] ?? '');
+    if (file === undefined) return undefined;
+    const type = mediaTypes[extname(file).toLowerCase()] ?? 'application/octet-stream';
+    const own = { 'content-type': type, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
+    return { status: 200, headers: own, body: await readFile(file) };
+  };
+}

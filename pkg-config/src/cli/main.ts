@@ -1,0 +1,52 @@
+#!/usr/bin/env node
+// The command `snowglobe`.
+import { readFile } from 'node:fs/promises';
+import { copyTables } from './copy.js';
+import { exportItems } from './export.js';
+import { importItems } from './import.js';
+import { rehearseLoad } from './rehearse.js';
+import { serveDatabase, serveHelp } from './serve.js';
+import { UsageError } from './usage.js';
+
+const help = `snowglobe: a whole DynamoDB region in one process
+
+  snowglobe serve    serves a database over HTTP
+  snowglobe import   writes the items of files into a table
+  snowglobe export   writes the items of a table into a file
+  snowglobe copy     copies tables from AWS, or from another DynamoDB
+  snowglobe rehearse plays a day of traffic, and tells what it would do and cost
+
+Each command explains itself: snowglobe import --help
+
+${serveHelp}  -v, --version     print the package's version
+`;
+
+const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {
+  import: importItems,
+  export: exportItems,
+  copy: copyTables,
+  rehearse: (args) => rehearseLoad(args, () => import('../rehearsal/rehearsal.js')),
+};
+
+async function version(): Promise<string> {
+  const manifest = await readFile(new URL('../package.json', import.meta.url), 'utf8');
+  return (JSON.parse(manifest) as { version: string }).version;
+}
+
+async function main(): Promise<void> {
+  const [name = '--help', ...others] = process.argv.slice(2);
+  if (Object.hasOwn(COMMANDS, name)) return COMMANDS[name]!(others);
+  const wanted = await serveDatabase([name, ...others]);
+  if (wanted === 'help') process.stdout.write(help);
+  if (wanted === 'version') console.log(await version());
+}
+
+main().catch((error: unknown) => {
+  const isUsage = error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS') === true;
+  const message = error instanceof Error ? error.message : String(error);
+  // Node goes on to say how an argument that begins with a dash could be no option, which nobody has meant.
+  console.error(`snowglobe: ${message.replace(/(?<=^Unknown option '.*'\.) To specify .*/s, '')}`);
+  const [name = ''] = process.argv.slice(2);
+  if (isUsage) console.error(`Try 'snowglobe ${Object.hasOwn(COMMANDS, name) ? `${name} ` : ''}--help'.`);
+  process.exitCode = isUsage ? 2 : 1;
+});

@@ -1,0 +1,120 @@
+// `snowglobe rehearse`: a day of traffic, played on a virtual clock.
+import { access, constants, readFile, writeFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import type { HeatMinute, MetricSeries } from '../metrics/metrics.js';
+import type { RehearsalPlan } from '../rehearsal/plan.js';
+import type { Recorded } from '../rehearsal/recorded.js';
+import { Progress } from './progress.js';
+import { Endpoint } from './region.js';
+import { integer, UsageError } from './usage.js';
+
+const help = `Usage: snowglobe rehearse PLAN [options]
+       snowglobe rehearse --record URL > PLAN
+
+Plays the load that a plan describes against its tables, in memory. Reports which keys turn hot, what is throttled, and what AWS would charge.
+
+  --requests N      play at most this many requests of each design (default 1000000)
+  --json            print the report as JSON
+  --html FILE       write the report as a page, too
+  --record URL      print a plan of what the region at this address was asked in the last three hours
+  -h, --help        print this text
+`;
+
+type Rehearsal = typeof import('../rehearsal/rehearsal.js');
+
+/** `load` brings the part of the package that plays. */
+export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal>): Promise<void> {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      requests: { type: 'string' },
+      json: { type: 'boolean' },
+      html: { type: 'string' },
+      record: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) {
+    process.stdout.write(help);
+    return;
+  }
+  const [file] = positionals;
+  if (values.record !== undefined) {
+    if (file !== undefined) throw new UsageError('--record makes a plan, and takes none');
+    const { recordedPlan } = await load();
+    process.stdout.write(`${planText(await recordedPlan(await servedRegion(values.record)))}\n`);
+    return;
+  }
+  if (file === undefined || positionals.length > 1) throw new UsageError('rehearse takes the file of one plan');
+  const { requests, html } = values;
+  if (html === '') throw new UsageError('--html takes the name of a file');
+  const limit = requests === undefined ? {} : { requests: integer('--requests', requests, Number.MAX_SAFE_INTEGER, 1) };
+  const plan = await readPlan(file);
+  if (html !== undefined) await checkPlace(html);
+  const { play, reportPage, reportText } = await load();
+  const progress = new Progress(file);
+  const onProgress = ({ done, total }: { done: number; total: number }): void => progress.show(done, done / total, 'request');
+  const report = await play(plan, { ...limit, onProgress })
+    .catch((error: unknown) => {
+      // A wrong plan is a mistake of whoever wrote it, like a wrong option.
+      throw error instanceof TypeError ? new UsageError(`${file}: ${error.message}`) : error;
+    })
+    .finally(() => progress.end());
+  process.stdout.write(values.json ? `${JSON.stringify(report, undefined, 2)}\n` : reportText(report));
+  if (html !== undefined) {
+    await writeFile(html, reportPage(report));
+    console.error(`${html} is written`);
+  }
+}
+
+/** A region that `snowglobe serve` serves. */
+async function servedRegion(address: string): Promise<Recorded> {
+  const endpoint = await Endpoint.open('--record', address);
+  const ask = async (method: string, ...given: object[]): Promise<unknown> => {
+    const response = await endpoint.post(`/_snowglobe/metrics/${method}`, JSON.stringify(given)).catch((error: Error) => {
+      throw new Error(
+        `${endpoint.url.origin} does not answer: ${(error.cause as Error | undefined)?.message ?? error.message}`,
+      );
+    });
+    if (response.status === 401)
+      throw new UsageError('--record needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
+    if (!response.ok)
+      throw new UsageError(`--record needs a region that snowglobe serves, which ${endpoint.url.origin} is not`);
+    return response.json();
+  };
+  return {
+    call: (operation, input) => endpoint.call(operation, input),
+    snapshot: async () => (await ask('snapshot')) as MetricSeries[],
+    heat: async (query) => (await ask('heat', query)) as HeatMinute[],
+  };
+}
+
+/** A plan in JSON, with the numbers of a rate in one line. */
+function planText(plan: RehearsalPlan): string {
+  return JSON.stringify(plan, undefined, 2).replaceAll(/"rate": \{[^}]*\}/g, (rate) => rate.replaceAll(/\s+/g, ' '));
+}
+
+/** A page that cannot be written must not be found out after minutes. */
+async function checkPlace(html: string): Promise<void> {
+  try {
+    await access(dirname(resolve(html)), constants.W_OK);
+  } catch (error) {
+    throw new UsageError(`${html} cannot be written: ${(error as Error).message}`);
+  }
+}
+
+async function readPlan(file: string): Promise<RehearsalPlan> {
+  const text = await readFile(file, 'utf8').catch((error: Error) => {
+    throw new UsageError(`${file} cannot be read: ${error.message}`);
+  });
+  let plan: RehearsalPlan;
+  try {
+    plan = JSON.parse(text) as RehearsalPlan;
+  } catch (error) {
+    throw new UsageError(`${file} is not JSON: ${(error as Error).message}`);
+  }
+  // A plan names its template as seen from itself.
+  return typeof plan?.template === 'string' ? { ...plan, template: resolve(dirname(file), plan.template) } : plan;
+}

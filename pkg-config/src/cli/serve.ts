@@ -1,0 +1,297 @@
+// `snowglobe serve`: a database over HTTP, until a signal ends it.
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { DatabaseClosedError, type OpenOptions, type RegionNetworkOptions, Snowglobe } from 'snowglobe';
+import type { ServedBuckets } from '../server/buckets.js';
+import type { Endpoint } from '../server/routes.js';
+import { type RunningServer, serve } from './listener/server.js';
+import { accessKey, assignment, integer, UsageError } from './usage.js';
+
+export const serveHelp = `Usage: snowglobe serve [options]
+
+  --port N          listen on this port (default 8000; 0 takes a free one)
+  --host HOST       listen on this address (default 127.0.0.1)
+  --data DIR        keep the database in this folder
+  --name NAME       the database's name in the folder, as in Snowglobe.open() (default snowglobe)
+  --memory          keep the database in memory, as without --data
+  --region NAME     region in ARNs, for requests that name none (default local-1)
+  --regions A,B     serve these regions at once: a request goes to the one that its signature names
+  --region-latency A-B   simulated latency between regions, in milliseconds: 80 or 60-90
+  --seed N          start all generated ids and random choices from this number
+  --latency A-B     simulated latency between replicas, in milliseconds: 5 or 1-20
+  --throttling      refuse requests above the capacity of a table, an index or a partition, as AWS does
+  --faults SEED     kill, stop and cut off replicas at random; the same seed draws the same faults
+  --control         let programs on this machine do the same over HTTP, and ask for events
+  --console DIR     serve the console's page from this folder ('none' serves no page)
+  --template PATH   create the tables of a template of CloudFormation, SAM, CDK or Terraform that are missing
+  --parameter NAME=VALUE   say what the template leaves open; may be given several times
+  --buckets DIR     export tables to the folders in this one, and import from there: each is a bucket
+  --access-key ID:SECRET   accept only requests signed with this key; may be given several times
+  --private         serve web pages on this machine only; with access keys, require one on every route
+  --cors ORIGINS    serve only web pages of these origins: https://a.example,http://localhost:5173
+  -h, --help        print this text
+`;
+
+interface Command {
+  readonly open: OpenOptions;
+  /** Several regions, with the network between them; undefined for one. */
+  readonly regions: { readonly names: string[]; readonly network: RegionNetworkOptions } | undefined;
+  readonly port: number;
+  readonly host: string;
+  readonly console: string | undefined;
+  /** Whether programs may control the cluster. */
+  readonly control: boolean;
+  readonly private: boolean;
+  /** The allowed origins; undefined for the default. */
+  readonly cors: string[] | undefined;
+  /** The seed of the faults; undefined if there are to be none. */
+  readonly faults: number | undefined;
+  /** Whose tables are to be there. */
+  readonly template: string | undefined;
+  readonly parameters: Record<string, string>;
+  readonly buckets: ServedBuckets | undefined;
+  /** Whether nobody has said where the data is to be. */
+  readonly isUndecided: boolean;
+}
+
+function parse(args: string[]): Command | 'help' | 'version' {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      port: { type: 'string', default: '8000' },
+      host: { type: 'string', default: '127.0.0.1' },
+      data: { type: 'string' },
+      name: { type: 'string' },
+      memory: { type: 'boolean', default: false },
+      region: { type: 'string' },
+      regions: { type: 'string' },
+      'region-latency': { type: 'string' },
+      seed: { type: 'string' },
+      latency: { type: 'string' },
+      throttling: { type: 'boolean', default: false },
+      console: { type: 'string' },
+      control: { type: 'boolean', default: false },
+      faults: { type: 'string' },
+      template: { type: 'string' },
+      parameter: { type: 'string', multiple: true, default: [] },
+      buckets: { type: 'string' },
+      'access-key': { type: 'string', multiple: true },
+      private: { type: 'boolean', default: false },
+      cors: { type: 'string', multiple: true },
+      help: { type: 'boolean', short: 'h', default: false },
+      version: { type: 'boolean', short: 'v', default: false },
+    },
+  });
+  if (values.help) return 'help';
+  if (values.version) return 'version';
+  if (positionals.length === 0) throw new UsageError("A command is missing: use 'snowglobe serve' with these options");
+  if (positionals.length !== 1 || positionals[0] !== 'serve')
+    throw new UsageError(`There is no command '${positionals.join(' ')}'`);
+  if (values.memory && values.data !== undefined) throw new UsageError('--memory and --data exclude each other');
+  if (values.data === '') throw new UsageError('--data takes the name of a folder');
+  if (values.name === '') throw new UsageError('--name takes the name of a database');
+  if (values.parameter.length > 0 && values.template === undefined) throw new UsageError('--parameter belongs to --template');
+  const open: OpenOptions = {
+    region: values.region ?? 'local-1',
+    storage: values.data === undefined ? 'memory' : { directory: values.data },
+  };
+  if (values.name !== undefined) open.name = values.name;
+  if (values.seed !== undefined) open.seed = integer('--seed', values.seed, Number.MAX_SAFE_INTEGER);
+  if (values.latency !== undefined) open.cluster = { network: { latencyMs: latency('--latency', values.latency) } };
+  if (values.throttling) open.cluster = { ...open.cluster, throttling: true };
+  const buckets = values.buckets === undefined ? undefined : bucketsIn(values.buckets);
+  if (buckets !== undefined)
+    open.buckets = (name) => {
+      const directory = buckets.find(name);
+      return directory === undefined ? undefined : { directory };
+    };
+  if (values['access-key'] !== undefined) open.credentials = Object.fromEntries(values['access-key'].map(accessKey));
+  return {
+    open,
+    regions: regionsOf(values),
+    port: integer('--port', values.port, 65_535),
+    host: values.host,
+    console: consoleFolder(values.console),
+    control: values.control,
+    private: values.private,
+    cors: values.cors?.flatMap((list) => list.split(',')).map(origin),
+    faults: values.faults === undefined ? undefined : integer('--faults', values.faults, Number.MAX_SAFE_INTEGER),
+    template: values.template,
+    parameters: Object.fromEntries(values.parameter.map((text) => assignment('--parameter', text))),
+    buckets,
+    isUndecided: values.data === undefined && !values.memory,
+  };
+}
+
+function regionsOf(values: { region?: string; regions?: string; 'region-latency'?: string }): Command['regions'] {
+  const { region, regions, 'region-latency': between } = values;
+  if (regions === undefined) {
+    if (between !== undefined) throw new UsageError('--region-latency belongs to --regions');
+    return undefined;
+  }
+  if (region !== undefined) throw new UsageError('--region and --regions exclude each other');
+  const names = regions.split(',').map((name) => name.trim());
+  const areNames = names.every((name) => /^[a-z0-9-]+$/.test(name)) && new Set(names).size === names.length;
+  if (!areNames) throw new UsageError(`--regions takes different names such as eu-west-1,us-east-1, not '${regions}'`);
+  return { names, network: between === undefined ? {} : { latencyMs: latency('--region-latency', between) } };
+}
+
+/** An origin as browsers send it, or `*`. */
+function origin(given: string): string {
+  const text = given.trim();
+  if (text === '*') return text;
+  const url = /^[a-z][\w+.-]*:\/\/[^/?#@*]+\/?$/i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined)
+    throw new UsageError(`--cors takes origins such as https://app.example,http://localhost:5173, not '${text}'`);
+  // `url.origin` is 'null' for the schemes of extensions and mobile apps.
+  return `${url.protocol}//${url.host}`;
+}
+
+function latency(option: string, text: string): [number, number] {
+  const [, from, to] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
+  const range: [number, number] = [Number(from), Number(to ?? from)];
+  if (from === undefined || range[0] > range[1])
+    throw new UsageError(`${option} takes milliseconds such as 5 or 1-20, not '${text}'`);
+  return range;
+}
+
+/** The folders in a folder, also those that come later. */
+function bucketsIn(folder: string): ServedBuckets {
+  if (!existsSync(folder)) throw new UsageError(`--buckets: there is no folder ${folder}`);
+  return {
+    folder,
+    names: async () => {
+      const entries = await readdir(folder, { withFileTypes: true });
+      return entries
+        .filter((entry) => entry.isDirectory())
+        .map(({ name }) => name)
+        .filter(isBucketName)
+        .sort();
+    },
+    find: (name) => {
+      const directory = join(folder, name);
+      return isBucketName(name) && existsSync(directory) ? directory : undefined;
+    },
+  };
+}
+
+/** False for names that lead out of the folder, and for hidden folders. */
+function isBucketName(name: string): boolean {
+  return basename(name) === name && !name.startsWith('.');
+}
+
+/** The package brings the console along, beside the folder with the command; a checkout may not have built it. */
+function consoleFolder(given: string | undefined): string | undefined {
+  if (given === 'none') return undefined;
+  if (given !== undefined) {
+    if (!existsSync(given)) throw new UsageError(`--console: there is no folder ${given}`);
+    return given;
+  }
+  const own = fileURLToPath(new URL('../console', import.meta.url));
+  return existsSync(own) ? own : undefined;
+}
+
+/** `args` hold the word `serve`, which may stand behind its options. Returns what else was asked for instead. */
+export async function serveDatabase(args: string[]): Promise<'help' | 'version' | undefined> {
+  const command = parse(args);
+  if (typeof command === 'string') return command;
+  await run(command);
+  return undefined;
+}
+
+async function run(command: Command): Promise<void> {
+  const { opened, db, regionOf, endpoint } = await open(command);
+  const { port, host, console: folder } = command;
+  const control = command.control ? db.cluster : undefined;
+  const start = async (): Promise<RunningServer> => {
+    if (command.template !== undefined) await createTables(db, command.template, command.parameters);
+    return serve(endpoint, {
+      port,
+      host,
+      console: folder,
+      control,
+      watch: db.cluster,
+      metrics: db.metrics,
+      scaled: regionOf,
+      live: db,
+      past: db,
+      buckets: command.buckets,
+      credentials: command.open.credentials,
+      private: command.private,
+      cors: command.cors,
+      onForeignOrigin: warnOfOrigin,
+    });
+  };
+  const server = await start().catch(async (error: unknown) => {
+    await opened.close();
+    throw error;
+  });
+  const signalled = new Promise<void>((resolve) => {
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
+  });
+  const lines = [`listening on ${server.url}`];
+  if (command.isUndecided) lines.push('The data is in memory and is lost when this process ends; --data DIR keeps it.');
+  if (server.openRoutes.length > 0) {
+    lines.push(`These routes need no access key: ${server.openRoutes.join(', ')}. --private requires one on all of them.`);
+  }
+  // In one write, so that a program that waits for the first line has the others too.
+  console.log(lines.join('\n'));
+  if (command.faults !== undefined) void causeFaults(db, command.faults);
+  await signalled;
+  await server.stop();
+  await opened.close();
+}
+
+function warnOfOrigin(origin: string): void {
+  console.error(
+    `snowglobe: a web page of ${origin} has sent a request. Pages of every site can use this database: ` +
+      '--cors ORIGINS allows only those that you list, and --private only those on this machine.',
+  );
+}
+
+/** One region or several. Of several, the console shows the first. */
+async function open({ open, regions }: Command): Promise<{
+  opened: { close(): Promise<void> };
+  db: Snowglobe;
+  regionOf: (name: string | undefined) => Snowglobe;
+  endpoint: Endpoint;
+}> {
+  if (regions === undefined) {
+    const db = await Snowglobe.open(open);
+    return { opened: db, db, regionOf: () => db, endpoint: db.httpEndpoint() };
+  }
+  const opened = await Snowglobe.openRegions(regions.names, open);
+  opened.setNetwork(regions.network);
+  const db = opened.get(regions.names[0]!);
+  const regionOf = (name = '') => (regions.names.includes(name) ? opened.get(name) : db);
+  return { opened, db, regionOf, endpoint: opened.httpEndpoint() };
+}
+
+/** Creates what is missing of a template's tables, and says which are there and not as the template has them. */
+async function createTables(db: Snowglobe, template: string, parameters: Record<string, string>): Promise<void> {
+  const tables = await db.createFrom(template, { parameters });
+  const created = tables.filter(({ state }) => state === 'created').map(({ TableName }) => TableName);
+  if (created.length > 0) console.log(`created ${created.join(', ')}`);
+  for (const { TableName, differences } of tables.filter(({ state }) => state === 'different')) {
+    console.error(`snowglobe: the table ${TableName} was there, and differs from the template:`);
+    for (const difference of differences) console.error(`  ${difference}`);
+  }
+}
+
+/** Shakes the cluster until the database is closed, each time with the next seed. */
+async function causeFaults(db: Snowglobe, first: number): Promise<void> {
+  const say = (text: string): void => console.error(`${new Date().toISOString()} ${text}`);
+  for (let seed = first; ; seed = (seed + 1) % Number.MAX_SAFE_INTEGER) {
+    say(`faults of seed ${seed}`);
+    try {
+      await db.cluster.shake({ seed, onFault: say });
+    } catch (error) {
+      if (!(error instanceof DatabaseClosedError)) say(`no more faults: ${error instanceof Error ? error.message : error}`);
+      return;
+    }
+  }
+}

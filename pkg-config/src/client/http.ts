@@ -1,0 +1,319 @@
+// HTTP without a server: hands an exchange to the engine, for the web's fetch and for the AWS SDK's request handlers. The engine
+// decides the answer (operations, errors, health, CORS, signatures, checksums). This file handles bodies, headers and aborts.
+import { bodyBytesMax, joined } from '../base/bytes.js';
+import { AbortError } from '../base/errors.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import { Rerouted } from '../base/rerouted.js';
+import { Decoder } from '../codec/decoder.js';
+import { Tag } from '../codec/layout.js';
+import { FlatWriter } from '../codec/writer.js';
+import { Status } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
+import { type AbortSignalLike, onAbort } from './caller.js';
+
+/** An HTTP request, taken apart. Header names are in lower case. */
+export interface HttpRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+  /** If true, most answers come without `x-amz-crc32`: whoever sends them adds it. */
+  readonly isSummedByHost?: boolean;
+  /** The client's IP address, for the condition key `aws:SourceIp`. */
+  readonly sourceIp?: string | undefined;
+  /** If set, the request is only authenticated and authorized. The response is an empty 200, or the error. */
+  readonly check?: AccessCheck;
+}
+
+/** An access check for a request that the host serves itself. The request presents its key by HTTP Basic, or by a signature. */
+export interface AccessCheck {
+  /** The service for which a signature is accepted. */
+  readonly service?: 'dynamodb' | 'monitoring' | 'application-autoscaling' | undefined;
+  /** If true, a request without a valid key counts as that of the account's root user. */
+  readonly isKeyOptional?: boolean;
+  /** The DynamoDB operation that the request amounts to. Without one, no policy is evaluated. */
+  readonly operation?: string;
+  /** The operation's input, as JSON. */
+  readonly input?: string;
+  /** The action that policies decide on, if it is not the operation. */
+  readonly action?: string;
+}
+
+/** An answer to an {@link HttpRequest}. */
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly body: Uint8Array<ArrayBuffer>;
+}
+
+class ExchangeWriter extends FlatWriter {
+  encode(request: HttpRequest): number {
+    this.begin();
+    const tree = this.open(Tag.M);
+    this.name('method');
+    this.string(request.method);
+    this.name('path');
+    this.string(request.path);
+    this.name('headers');
+    const headers = this.open(Tag.M);
+    const names = Object.keys(request.headers);
+    for (const name of names) {
+      this.name(name);
+      this.string(request.headers[name]!);
+    }
+    this.close(headers, names.length);
+    this.name('body');
+    this.tag(Tag.B);
+    this.blob(request.body);
+    let count = 4 + this.optional('isSummedByHost', request.isSummedByHost) + this.optional('sourceIp', request.sourceIp);
+    if (request.check !== undefined) {
+      this.name('check');
+      const check = this.open(Tag.M);
+      let written = 0;
+      for (const [name, value] of Object.entries(request.check)) written += this.optional(name, value);
+      this.close(check, written);
+      count += 1;
+    }
+    this.close(tree, count);
+    return this.length;
+  }
+
+  /** Writes a member unless it is undefined or false. Returns how many it has written. */
+  private optional(name: string, value: string | boolean | undefined): number {
+    if (value === undefined || value === false) return 0;
+    this.name(name);
+    if (value === true) this.tag(Tag.True);
+    else this.string(value);
+    return 1;
+  }
+}
+
+/** Hands HTTP exchanges to an engine. */
+export class HttpEndpoint {
+  private readonly writer: ExchangeWriter;
+  private readonly decoder: Decoder;
+  private second = Number.NaN;
+  private dateText = '';
+
+  constructor(private readonly session: Session) {
+    this.writer = new ExchangeWriter(session.window, session);
+    this.decoder = new Decoder(session.window, 'json');
+  }
+
+  /** What the cluster looks like now. */
+  describe(): unknown {
+    return this.session.describe();
+  }
+
+  /** A number that changes with the definitions of tables, including their policies and tags. */
+  catalogVersion(): number {
+    return this.session.use((engine) => engine.catalogVersion());
+  }
+
+  /** Calls `listener` soon after {@link catalogVersion} has changed. Returns the function that unsubscribes. */
+  onCatalogChange(listener: () => void): () => void {
+    let seen = this.catalogVersion();
+    const compare = (): void => {
+      const version = this.session.isOpen ? this.catalogVersion() : seen;
+      if (version === seen) return;
+      seen = version;
+      listener();
+    };
+    return this.session.onTouched(() => hostMicrotask(compare));
+  }
+
+  /** Answers one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
+  exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+    return this.send(request, signal, true);
+  }
+
+  private async send(request: HttpRequest, signal: AbortSignalLike | undefined, mayRetry: boolean): Promise<HttpResponse> {
+    if (signal?.aborted === true) throw new AbortError(signal.reason);
+    // A body may come from a caller's code in the middle of another request; it takes its turn behind that one.
+    while (this.session.busy) await undefined;
+    this.session.check();
+    const length = this.writer.encode(request);
+    if (this.session.exchange(length) !== Status.Pending) {
+      const response = this.read(this.session.answer);
+      // A check shows no data, and must work while the storage fails.
+      if (request.check !== undefined) return response;
+      const stored = this.session.whenStored(response.status >= 400);
+      return stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined);
+    }
+    return this.pending(signal, mayRetry ? request : undefined);
+  }
+
+  /** The response to the last exchange, which the engine has not answered yet. */
+  private pending(signal: AbortSignalLike | undefined, retried: HttpRequest | undefined): Promise<HttpResponse> {
+    let takeBack: () => void = () => undefined;
+    let giveUp: (reason: unknown) => void = () => undefined;
+    const pending = new Promise<HttpResponse>((resolve, reject) => {
+      const done = (address: number): void => {
+        const response = this.read(address);
+        const stored = this.session.whenStored(response.status >= 400);
+        resolve(stored === undefined ? response : this.once(stored, response, retried));
+      };
+      takeBack = this.session.wait({ done, failed: reject });
+      giveUp = reject;
+    });
+    if (signal !== undefined) {
+      onAbort(signal, pending, () => {
+        takeBack();
+        giveUp(new AbortError(signal.reason));
+      });
+    }
+    return pending;
+  }
+
+  /** The response, once everything that it can show is stored. If that fails, a read is retried as `retried`. */
+  private async once(stored: Promise<void>, response: HttpResponse, retried: HttpRequest | undefined): Promise<HttpResponse> {
+    const { isWrite } = this.session;
+    try {
+      await stored;
+      return response;
+    } catch (cause) {
+      if (cause instanceof Rerouted) {
+        cause.resend();
+        return this.pending(undefined, retried);
+      }
+      if (!isWrite && retried !== undefined) return this.send(retried, undefined, false);
+      const { name, message, $metadata } = isWrite ? this.session.notStored(cause) : this.session.unavailable(cause);
+      const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));
+      // These are about the other body.
+      const { 'x-amz-crc32': _, 'content-encoding': __, 'content-length': ___, ...headers } = response.headers;
+      return { status: $metadata.httpStatusCode, headers, body };
+    }
+  }
+
+  private read(address: number): HttpResponse {
+    const response = this.decoder.decode(address, {}) as HttpResponse;
+    response.headers['date'] = this.date();
+    return response;
+  }
+
+  /** The time by which signatures are judged. The AWS SDK sets its clock by it when a signature was refused for its date. */
+  private date(): string {
+    const second = Math.floor(this.session.clock.callersNow() / 1000);
+    if (second !== this.second) {
+      this.second = second;
+      this.dateText = new Date(second * 1000).toUTCString();
+    }
+    return this.dateText;
+  }
+}
+
+/** What the AWS SDK's clients hand to a request handler. */
+export interface SdkHttpRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string | string[] | null>>;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: unknown;
+}
+
+/** A request handler for the AWS SDK's version 3 clients. */
+export interface SdkRequestHandler {
+  readonly metadata: { readonly handlerProtocol: 'http/1.1' };
+  handle(
+    request: SdkHttpRequest,
+    options?: { abortSignal?: AbortSignalLike | undefined; requestTimeout?: number | undefined },
+  ): Promise<{ response: { statusCode: number; headers: Record<string, string>; body: Uint8Array } }>;
+  /** Does nothing: the database may have other users. */
+  destroy(): void;
+  updateHttpClientConfig(): void;
+  httpHandlerConfigs(): Record<string, never>;
+}
+
+const utf8 = new TextEncoder();
+
+/** Makes a request handler of an endpoint. */
+export function sdkRequestHandler(endpoint: HttpEndpoint): SdkRequestHandler {
+  return {
+    metadata: { handlerProtocol: 'http/1.1' },
+    async handle(request, options = {}) {
+      const body = await sdkBody(request.body);
+      const { method, path } = request;
+      const answer = await endpoint.exchange(
+        { method, path: path + queryText(request.query), headers: lowerCase(request.headers), body },
+        options.abortSignal,
+      );
+      return { response: { statusCode: answer.status, headers: answer.headers, body: answer.body } };
+    },
+    destroy: () => undefined,
+    updateHttpClientConfig: () => undefined,
+    httpHandlerConfigs: () => ({}),
+  };
+}
+
+/** Bytes of a body in any of the forms that SDK versions send; never calls a string method on bytes. */
+async function sdkBody(body: unknown): Promise<Uint8Array> {
+  if (body === undefined || body === null) return new Uint8Array(0);
+  if (typeof body === 'string') return utf8.encode(body);
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
+  if (body instanceof ArrayBuffer) return new Uint8Array(body);
+  return new Uint8Array(await new Response(body as BodyInit).arrayBuffer());
+}
+
+function queryText(query: SdkHttpRequest['query']): string {
+  const pairs = Object.entries(query ?? {}).flatMap(([name, value]) =>
+    [value]
+      .flat()
+      .map((one) => (one === null ? encodeURIComponent(name) : `${encodeURIComponent(name)}=${encodeURIComponent(one)}`)),
+  );
+  return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
+}
+
+function lowerCase(headers: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), String(value)]));
+}
+
+/** The region that a signature names; undefined without one. */
+export function signedRegion(authorization: string | null | undefined): string | undefined {
+  return /Credential=[^/]+\/\d+\/([\w-]+)\//.exec(authorization ?? '')?.[1];
+}
+
+/** Answers a web request, as a fetch handler does. */
+export async function answerFetch(endpoint: HttpEndpoint, request: Request): Promise<Response> {
+  const url = new URL(request.url);
+  const headers = Object.fromEntries(request.headers);
+  const body = await webBody(request);
+  const answer = await endpoint.exchange(
+    { method: request.method, path: url.pathname + url.search, headers, body },
+    request.signal,
+  );
+  const hasBody = answer.status !== 204 && answer.status !== 304 && request.method !== 'HEAD';
+  return new Response(hasBody ? answer.body : null, { status: answer.status, headers: answer.headers });
+}
+
+/** A request's body, decompressed where its header says so. One that cannot be decompressed is as good as none. */
+async function webBody(request: Request): Promise<Uint8Array> {
+  const encoding = request.headers.get('content-encoding')?.trim().toLowerCase();
+  const compressed = encoding === 'gzip' || encoding === 'deflate';
+  // Firefox has no `Request.body`: it is undefined there, whether or not the request has a body.
+  if (!request.body && !compressed) return new Uint8Array(await request.arrayBuffer());
+  const body = request.body ?? (await request.blob()).stream();
+  const stream: ReadableStream<Uint8Array> = compressed
+    ? body.pipeThrough(new DecompressionStream(encoding) as unknown as ReadableWritablePair<Uint8Array, Uint8Array>)
+    : body;
+  try {
+    return await readAll(stream.getReader());
+  } catch (error) {
+    if (compressed && !request.signal.aborted) return new Uint8Array(0);
+    throw error;
+  }
+}
+
+async function readAll(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) return joined(chunks);
+    length += value.length;
+    chunks.push(value);
+    if (length > bodyBytesMax) {
+      await reader.cancel();
+      return joined(chunks);
+    }
+  }
+}

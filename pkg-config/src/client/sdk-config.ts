@@ -1,0 +1,36 @@
+// What an AWS SDK client is made with to use a database in the same process.
+
+import type { Credentials } from '../options/options.js';
+import type { SdkRequestHandler } from './http.js';
+
+/** The options with which an AWS SDK client uses a database in the same process. */
+export interface SdkClientConfig {
+  region: string;
+  credentials: { accessKeyId: string; secretAccessKey: string };
+  requestHandler: SdkRequestHandler;
+  /** Says who sends a request. The SDK's own takes a twentieth of a request's time, and nobody reads it here. */
+  defaultUserAgentProvider?(): Promise<[name: string, version?: string][]>;
+  /** Leaves requests unsigned. It is absent if the database checks signatures. */
+  signer?: { sign<Request>(request: Request): Promise<Request> };
+}
+
+/** The options for a client of a database that has these. */
+export function sdkClientConfig(
+  { region, credentials }: { region: string; credentials: Credentials | undefined },
+  requestHandler: SdkRequestHandler,
+): SdkClientConfig {
+  const defaultUserAgentProvider = async (): Promise<[string][]> => [['snowglobe']];
+  const base = { region, requestHandler, defaultUserAgentProvider };
+  const [first] = Object.entries(credentials ?? {});
+  if (first !== undefined) {
+    const [accessKeyId, secret] = first;
+    const { secretAccessKey, sessionToken } = typeof secret === 'string' ? { secretAccessKey: secret } : secret;
+    const token = sessionToken === undefined ? {} : { sessionToken };
+    return { ...base, credentials: { accessKeyId, secretAccessKey, ...token } };
+  }
+  return {
+    ...base,
+    credentials: { accessKeyId: 'local', secretAccessKey: 'local' },
+    signer: { sign: async (request) => request },
+  };
+}

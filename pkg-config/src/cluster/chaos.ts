@@ -1,0 +1,181 @@
+// `db.cluster.shake()`: ten seconds of faults that follow from a seed.
+//
+// At most one zone is in trouble at a time, and a leader is lost only while every partition has one. So each request finds a leader before
+// its patience ends, and none fails but transactions whose coordinator is lost.
+
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import type { PartitionDescription } from '../types/cluster.js';
+import type { Cluster } from './cluster.js';
+
+/** Options of `cluster.shake()`. */
+export interface ShakeClusterOptions {
+  /** The number from which the faults follow. By default, it is drawn. */
+  seed?: number;
+  /** Is called with each fault, in words. */
+  onFault?: (fault: string) => void;
+}
+
+const PLAN_MS = 10_000;
+/** Seeds are drawn from so many: short enough to be copied by hand. */
+const SEEDS = 1_000_000;
+
+/** A replica or a zone that a fault is about, and how it is called. */
+interface Victim {
+  readonly target: number | string;
+  readonly words: string;
+}
+
+/** Returns the seed. @throws TypeError for wrong options */
+export async function shakeCluster(
+  cluster: Cluster,
+  options: ShakeClusterOptions = {},
+  pause: (ms: number) => Promise<void>,
+): Promise<number> {
+  expect(isRecord(options), 'The argument of cluster.shake()', options, 'an object such as { seed: 1 }');
+  refuseUnknown('option of cluster.shake()', options, ['seed', 'onFault']);
+  const { seed = Math.floor(Math.random() * SEEDS), onFault = () => undefined } = options;
+  expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
+  expect(typeof onFault === 'function', 'onFault', onFault, 'a function');
+  await new Shaker(cluster, new Dice(seed), onFault).shake(pause);
+  return seed;
+}
+
+class Shaker {
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly dice: Dice,
+    private readonly tell: (fault: string) => void,
+  ) {}
+
+  async shake(pause: (ms: number) => Promise<void>): Promise<void> {
+    const { cluster, dice } = this;
+    const start = cluster.describe().now;
+    const pauseUpTo = (ms: number): Promise<void> => pause(Math.max(Math.min(start + PLAN_MS - cluster.describe().now, ms), 0));
+    const isOver = (): boolean => cluster.describe().now >= start + PLAN_MS;
+    try {
+      this.slowAll();
+      while (!isOver()) {
+        await pauseUpTo(dice.between(100, 1_000));
+        if (isOver() || !this.hasLeaders()) continue;
+        if (dice.below(3) > 0) {
+          this.disturb();
+        } else {
+          this.breakSomething();
+          await pauseUpTo(dice.between(500, 4_000));
+          this.mend();
+        }
+      }
+      this.mend();
+      await cluster.recovered();
+    } finally {
+      // Also when the caller's `onFault` throws.
+      this.endFaults();
+    }
+  }
+
+  private partitions(): PartitionDescription[] {
+    return this.cluster.describe().partitions;
+  }
+
+  private hasLeaders(): boolean {
+    const partitions = this.partitions();
+    return partitions.length > 0 && partitions.every(({ leader }) => leader !== null);
+  }
+
+  /**
+   * Lets requests take a little time. So faults find some under way, and an application that makes one after another leaves the thread to others
+   * in between.
+   */
+  private slowAll(): void {
+    const zones = new Set(this.partitions().flatMap(({ replicas }) => replicas.map(({ zone }) => zone)));
+    for (const zone of zones) this.cluster.slow(zone, this.dice.between(1, 5));
+  }
+
+  /** Something that costs nobody a leader, or only a hand-over. */
+  private disturb(): void {
+    const { cluster, dice } = this;
+    const { target, words } = this.victim();
+    const ms = dice.between(5, 100);
+    const deeds = [
+      () => this.do(`slow ${words} by ${ms} ms`, () => cluster.slow(target, ms)),
+      () => this.do(`lose the transaction coordinator`, () => cluster.kill('coordinator')),
+      () => this.promote(),
+    ];
+    dice.one(deeds)();
+  }
+
+  private promote(): void {
+    const { table, replicas } = this.dice.one(this.partitions());
+    const { id } = this.dice.one(replicas);
+    this.do(`let replica ${id} lead ${table}`, () => this.cluster.promote(id));
+  }
+
+  /** Something that may cost partitions their leaders. */
+  private breakSomething(): void {
+    const { cluster, dice } = this;
+    const { target, words } = this.victim();
+    const others = this.partitions().flatMap(({ replicas }) => replicas.map(({ id }) => id));
+    const oneWay = dice.below(2) === 0;
+    const deeds = [
+      () => this.do(`kill ${words}`, () => cluster.kill(target)),
+      () => this.do(`pause ${words}`, () => cluster.pause(target)),
+      () => this.do(`cut ${words} off${oneWay ? ', one way' : ''}`, () => cluster.cut([target], others, { oneWay })),
+    ];
+    dice.one(deeds)();
+  }
+
+  private victim(): Victim {
+    const { table, leader, replicas } = this.dice.one(this.partitions());
+    const { id, zone } = this.dice.one(replicas);
+    if (this.dice.below(2) === 0) return { target: zone, words: `zone ${zone}` };
+    if (this.dice.below(2) === 0 || leader === null) return { target: id, words: `replica ${id} of ${table}` };
+    return { target: leader, words: `replica ${leader}, which leads ${table}` };
+  }
+
+  private mend(): void {
+    this.do('mend everything', () => {
+      this.endFaults();
+      this.slowAll();
+    });
+  }
+
+  private endFaults(): void {
+    const { cluster } = this;
+    cluster.restart();
+    cluster.resume();
+    cluster.heal();
+  }
+
+  private do(words: string, deed: () => void): void {
+    deed();
+    this.tell(words);
+  }
+}
+
+/** Numbers that follow from a seed. */
+class Dice {
+  private state: number;
+
+  constructor(seed: number) {
+    this.state = (seed ^ Math.floor(seed / 2 ** 32)) | 0;
+  }
+
+  /** From 0 to below `end`. */
+  below(end: number): number {
+    // A counter, mixed until each of its bits changes half of the others (splitmix32).
+    this.state = (this.state + 0x9e3779b9) | 0;
+    let mixed = this.state;
+    mixed = Math.imul(mixed ^ (mixed >>> 16), 0x21f0aaad);
+    mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97);
+    return ((mixed ^ (mixed >>> 15)) >>> 0) % end;
+  }
+
+  /** From `min` to `max`. */
+  between(min: number, max: number): number {
+    return min + this.below(max - min + 1);
+  }
+
+  one<Thing>(things: readonly Thing[]): Thing {
+    return things[this.below(things.length)] as Thing;
+  }
+}

@@ -1,0 +1,309 @@
+// `db.cluster`: describes the cluster inside a database, controls its network and its time, and causes faults in it.
+
+import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
+import type { Engine } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
+import { checkNetwork, type NetworkOptions } from '../options/options.js';
+import type { ClusterDescription, Contributors } from '../types/cluster.js';
+import { type ShakeClusterOptions, shakeCluster } from './chaos.js';
+import { type ClusterEvent, type ClusterEventHandler, type ClusterEventName, ClusterEvents } from './events.js';
+import { whenRecovered } from './recovery.js';
+import { type ClusterTarget, keyValues, targetName, targetNames, unknownTarget } from './targets.js';
+import { type ClusterViewHandler, ClusterWatch, type WatchOptions } from './watch.js';
+
+/** Options of {@link Cluster.cut}. */
+export interface CutOptions {
+  /** Cuts the way from the first replicas to the others only: the others still reach them. */
+  oneWay?: boolean;
+}
+
+/** Longest delay of a message: a day. */
+const SLOW_MS_MAX = 86_400_000;
+
+/** `db.cluster`: the partitions and replicas inside a database, their events, network, time and faults. */
+export class Cluster {
+  private readonly events: ClusterEvents;
+  private readonly views: ClusterWatch;
+
+  constructor(
+    private readonly session: Session,
+    private readonly heartbeatMs?: number,
+  ) {
+    this.events = new ClusterEvents(session);
+    this.views = new ClusterWatch(session);
+  }
+
+  /** Describes all partitions and replicas as they are now. */
+  describe(): ClusterDescription {
+    return this.session.describe() as ClusterDescription;
+  }
+
+  /**
+   * Returns the keys of a table, or of one of its global indexes, that were asked for most and throttled most. Counting begins when
+   * UpdateContributorInsights enables it. Before that, all lists are empty.
+   *
+   * @throws TypeError if there is no such table or index
+   */
+  contributors(table: string, index?: string): Contributors {
+    // The module's generated code would take any value for a text, and read past it.
+    if (typeof table !== 'string' || (index !== undefined && typeof index !== 'string')) {
+      throw new TypeError('cluster.contributors() takes the name of a table, and that of an index');
+    }
+    const counted = this.session.contributors(table, index);
+    if (counted !== undefined) return counted as Contributors;
+    throw noPlace(table, index);
+  }
+
+  /**
+   * Moves a virtual clock forward by `ms` milliseconds. Everything that is due in that time happens, in order.
+   *
+   * @throws Error on a database whose clock is not virtual
+   */
+  advance(ms: number): void {
+    if (!(ms >= 0) || !Number.isFinite(ms)) throw new TypeError(`cluster.advance() takes milliseconds, not ${shown(ms)}`);
+    this.session.check();
+    this.session.advanceTo(this.session.clock.now() + ms);
+  }
+
+  /** Returns the last 1,024 events, the oldest first. */
+  trace(): ClusterEvent[] {
+    this.session.check();
+    return this.session.chronicle(0).notes;
+  }
+
+  /**
+   * Calls `handler` soon after each such event. The returned function ends that.
+   *
+   * `staleRead`: a replica has answered a read from older data than its leader's, whether or not the item itself had changed. This needs a
+   * network with latency. `throttled`: a request was throttled, once for each reason. This needs `cluster: { throttling: true }`.
+   *
+   * @throws TypeError for an unknown event
+   */
+  on<Name extends ClusterEventName>(event: Name, handler: ClusterEventHandler<Name>): () => void {
+    this.session.check();
+    return this.events.on(event, handler);
+  }
+
+  /**
+   * Calls `handler` with the cluster as it is, and then with what is new: at most once in `everyMs` milliseconds, by default 100. The returned
+   * function ends that. Messages and requests are noted only while somebody watches.
+   *
+   * @throws TypeError for wrong options
+   */
+  watch(handler: ClusterViewHandler, options?: WatchOptions): () => void {
+    this.session.check();
+    return this.views.watch(handler, options);
+  }
+
+  /** Delivers the last events, when the database is closed. */
+  close(): void {
+    this.events.close();
+    this.views.close();
+  }
+
+  /**
+   * Changes the simulated network. Options that are left out have their defaults: no latency, no loss.
+   *
+   * @throws TypeError for wrong options
+   */
+  setNetwork(options: NetworkOptions): void {
+    checkNetwork(options);
+    // The engine gets a copy: an exception from a getter or a proxy must not unwind through wasm code.
+    const { latencyMs, loss, reorder } = options;
+    const network = {
+      ...(latencyMs && { latencyMs: [...latencyMs] }),
+      ...(loss !== undefined && { loss }),
+      ...(reorder !== undefined && { reorder }),
+    };
+    this.session.use((engine) => engine.setNetwork(network));
+    this.views.touch();
+  }
+
+  /**
+   * Ends the process of a replica, or of all replicas in a zone. What it has stored stays. `'coordinator'` is the transaction coordinator:
+   * another one takes over at once.
+   *
+   * @throws TypeError if there is no such target
+   */
+  kill(target: ClusterTarget): void {
+    this.strike('kill', target, (engine, name) => engine.kill(name));
+  }
+
+  /**
+   * Loses a whole zone: all its replicas are killed, and no new ones are made there until `restart(zone)`.
+   *
+   * @throws TypeError if there is no such zone
+   */
+  loseZone(zone: string): void {
+    expect(typeof zone === 'string', 'The argument of cluster.loseZone()', zone, "the name of a zone such as 'a'");
+    this.strike('loseZone', zone, (engine, name) => engine.loseZone(name));
+  }
+
+  /**
+   * Damages the disk of a replica. That is noticed when the replica starts again, or after ten seconds. Then another one takes its place.
+   *
+   * @throws TypeError if there is no such replica
+   */
+  corrupt(id: number): void {
+    expect(typeof id === 'number', 'The argument of cluster.corrupt()', id, 'the id of a replica');
+    this.strike('corrupt', id, (engine, name) => engine.corrupt(name));
+  }
+
+  /**
+   * Starts replicas again that were killed, by default all.
+   *
+   * @throws TypeError if there is no such target
+   */
+  restart(target?: ClusterTarget): void {
+    this.end('restart', target, (engine, name) => engine.restart(name));
+  }
+
+  /**
+   * Stops replicas, as a long garbage collection does. Messages wait for them.
+   *
+   * @throws TypeError if there is no such target
+   */
+  pause(target: ClusterTarget): void {
+    this.strike('pause', target, (engine, name) => engine.pause(name));
+  }
+
+  /**
+   * Lets paused replicas go on, by default all.
+   *
+   * @throws TypeError if there is no such target
+   */
+  resume(target?: ClusterTarget): void {
+    this.end('resume', target, (engine, name) => engine.resume(name));
+  }
+
+  /**
+   * Loses all messages between two groups of replicas. Callers still reach all of them.
+   *
+   * @throws TypeError if there is no such target
+   */
+  cut(some: ClusterTarget[], others: ClusterTarget[], options: CutOptions = {}): void {
+    expect(isRecord(options), 'The third argument of cluster.cut()', options, 'an object');
+    refuseUnknown('option of cluster.cut()', options, ['oneWay']);
+    const { oneWay = false } = options;
+    expect(typeof oneWay === 'boolean', 'oneWay', oneWay, 'true or false');
+    const [from, to] = [targetNames('cut', some), targetNames('cut', others)];
+    this.apply('cut', `${from} ${to}`, (engine) => engine.cut(from, to, oneWay));
+  }
+
+  /**
+   * Ends what `cut`, `slow` and `skewClock` have done. With two lists of targets, it only ends the cuts between them, in both directions.
+   *
+   * @throws TypeError if there is no such target
+   */
+  heal(some?: ClusterTarget[], others?: ClusterTarget[]): void {
+    if (some === undefined && others === undefined) {
+      this.session.change((engine) => engine.heal());
+      return;
+    }
+    const [one, other] = [targetNames('heal', some), targetNames('heal', others)];
+    this.apply('heal', `${one} ${other}`, (engine) => engine.mend(one, other));
+  }
+
+  /**
+   * Lets every message from or to a replica take `ms` milliseconds longer.
+   *
+   * @throws TypeError if there is no such target
+   */
+  slow(target: ClusterTarget, ms: number): void {
+    const isDelay = typeof ms === 'number' && ms >= 0 && ms <= SLOW_MS_MAX;
+    expect(isDelay, 'The delay of cluster.slow()', ms, 'a number of milliseconds, a day at most');
+    this.strike('slow', target, (engine, name) => engine.slow(name, ms));
+  }
+
+  /**
+   * Sets the clock of a replica `ms` milliseconds ahead of the others', or behind them if `ms` is negative: by a sixth of `heartbeatMs`
+   * at most, which is 250 ms by default.
+   *
+   * @throws TypeError if there is no such target
+   */
+  skewClock(target: ClusterTarget, ms: number): void {
+    const most = this.session.use((engine) => engine.skewMaxMs());
+    const isSkew = typeof ms === 'number' && ms >= -most && ms <= most;
+    expect(isSkew, 'The time of cluster.skewClock()', ms, `a number of milliseconds from -${most} to ${most}`);
+    this.strike('skewClock', target, (engine, name) => engine.skewClock(name, ms));
+  }
+
+  /**
+   * Lets a replica lead its partition. The present leader hands over to it, so nobody has to wait for an election.
+   *
+   * @throws TypeError if there is no such replica
+   */
+  promote(id: number): void {
+    expect(typeof id === 'number', 'The argument of cluster.promote()', id, 'the id of a replica');
+    this.strike('promote', id, (engine, name) => engine.promote(name));
+  }
+
+  /**
+   * Splits a partition into two with about as many items each. Items with the same partition key stay together.
+   *
+   * @throws TypeError if there is no such partition, or if all its items have the same partition key
+   */
+  split(partition: number): void {
+    // The engine takes 32 bits of it.
+    const isId = Number.isInteger(partition) && partition >>> 0 === partition;
+    expect(isId, 'The argument of cluster.split()', partition, 'the id of a partition');
+    if (this.session.change((engine) => engine.split(partition))) return;
+    const ids = this.describe().partitions.map(({ id }) => id);
+    throw new TypeError(`cluster.split() finds no partition ${partition}; there are ${ids.join(', ') || 'none'}`);
+  }
+
+  /**
+   * Returns the id of the replica that leads the partition with a key: of a table, or of one of its global or vector indexes. Without a key,
+   * it is the first partition. While nobody leads, it is the last leader. Values may be plain or in DynamoDB JSON.
+   *
+   * @throws TypeError if there is no such table or index, or if the key has no partition key
+   */
+  leaderOf(table: string, key?: object, index?: string): number {
+    const areNames = typeof table === 'string' && (index === undefined || typeof index === 'string');
+    if (!areNames) throw new TypeError('cluster.leaderOf() takes the name of a table, a key, and the name of an index');
+    const values = keyValues(key);
+    const leader = this.session.look((engine) => engine.leaderOf(table, index, values));
+    if (leader === undefined) throw noPlace(table, index);
+    return leader;
+  }
+
+  /**
+   * Resolves when every partition has a leader and three replicas that are up and have its data. A virtual clock moves as far as that needs.
+   * Rejects after two minutes of the database's time, or after 80 heartbeats if they take longer.
+   */
+  recovered(): Promise<void> {
+    return whenRecovered(this.session, this.heartbeatMs);
+  }
+
+  /**
+   * Causes faults for ten seconds: replicas that die or stand still, links that are cut or slow, a coordinator that is lost. The same seed
+   * draws the same faults. Without a seed, one is drawn. Requests wait, and do not fail; but transactions under way do when their coordinator is lost. Resolves when all is
+   * mended and has recovered, with the seed.
+   *
+   * @throws TypeError for wrong options
+   */
+  async shake(options?: ShakeClusterOptions): Promise<number> {
+    const { session } = this;
+    const pause = (ms: number): Promise<void> => session.sleepUntil(session.look((engine) => engine.now()) + ms);
+    return shakeCluster(this, options, pause);
+  }
+
+  private strike(method: string, target: unknown, fault: (engine: Engine, name: string) => boolean): void {
+    const name = targetName(method, target);
+    this.apply(method, name, (engine) => fault(engine, name));
+  }
+
+  /** Ends a fault, by default everywhere: also where there is nothing yet. */
+  private end(method: string, target: unknown, fault: (engine: Engine, name: string) => boolean): void {
+    if (target === undefined) this.session.change((engine) => fault(engine, ''));
+    else this.strike(method, target, fault);
+  }
+
+  private apply(method: string, names: string, fault: (engine: Engine) => boolean): void {
+    if (!this.session.change(fault)) throw unknownTarget(method, names, this.describe());
+  }
+}
+
+function noPlace(table: string, index?: string): TypeError {
+  return new TypeError(`there is no ${index === undefined ? '' : `index ${index} of a `}table ${table}`);
+}

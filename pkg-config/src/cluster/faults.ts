@@ -1,0 +1,137 @@
+// `db.faults`: lets chosen requests fail, come late or lose their answer, as they may on AWS. The engine decides which requests those are and
+// what they are answered with.
+
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import type { OperationName } from '../client/operations.js';
+import type { Session } from '../engine/session.js';
+
+/** The errors that a fault can answer with. */
+export type FaultError =
+  | 'ConditionalCheckFailedException'
+  | 'InternalServerError'
+  | 'LimitExceededException'
+  | 'ProvisionedThroughputExceededException'
+  | 'RequestLimitExceeded'
+  | 'ServiceUnavailable'
+  | 'ThrottlingException'
+  | 'TransactionCanceledException'
+  | 'TransactionConflictException'
+  | 'TransactionInProgressException';
+
+/** Which requests a fault strikes, and what happens to them: an error, throttling, a delay, or one of the first two with a delay. */
+export interface FaultOptions {
+  /** The error that the request is answered with. It is not carried out. */
+  error?: FaultError;
+  /** With `error`: carries the request out all the same, as if only its answer were lost. */
+  carriedOut?: boolean;
+  /** Answers as a table does whose capacity is used up. A batch of several items is done in part. */
+  throttled?: boolean;
+  /** Answers so much later, in milliseconds of the database's time. */
+  delayMs?: number;
+  /** The operation, such as `'PutItem'`. By default it may be any. */
+  operation?: OperationName;
+  /** The table. By default it may be any. A request of several tables matches each of them. */
+  table?: string;
+  /** The number of matching requests that are left alone first: 0 by default. */
+  after?: number;
+  /** The number of requests that are struck then: 1 by default. `Infinity` strikes all until the fault is cleared. */
+  times?: number;
+}
+
+/** A fault that has been set. */
+export interface Fault {
+  /** How many requests it has struck so far. */
+  readonly strikes: number;
+  /** Takes the fault back. Doing so twice is fine, and so is doing it after the database was closed. */
+  clear(): void;
+  [Symbol.dispose](): void;
+}
+
+/** Why a key cannot be used any more. */
+export type KeyTrouble = 'disabled' | 'pendingDeletion' | 'deleted' | 'denied';
+
+const troubles = ['disabled', 'pendingDeletion', 'deleted', 'denied'];
+const known = ['operation', 'table', 'after', 'times', 'error', 'carriedOut', 'throttled', 'delayMs'];
+
+/** With any other text, such as an ARN, the fault would never strike. */
+const TABLE_NAME = /^[\w.-]{3,255}$/;
+/** Longest delay: a day. */
+const DELAY_MS_MAX = 86_400_000;
+/** The engine counts in 32 bits. */
+const COUNT_MAX = 2 ** 32 - 1;
+
+/** `db.faults`: errors, throttling and delays for chosen requests. */
+export class Faults {
+  constructor(private readonly session: Session) {}
+
+  /**
+   * Lets the next matching request fail or come late, however it reaches the database. `after` and `times` choose others than the next one.
+   *
+   * @throws TypeError for wrong options, and for an error that DynamoDB does not answer that operation with
+   */
+  next(options: FaultOptions): Fault {
+    expect(isRecord(options), 'The fault', options, 'an object');
+    refuseUnknown('fault option', options, known);
+    const { operation, table, after = 0, times = 1, ...effect } = options;
+    expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
+    const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));
+    expect(isName, 'table', table, 'the name of a table, and no ARN');
+    expect(isCount(after), 'after', after, 'a whole number from 0 on');
+    expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a whole number from 1 on, or Infinity');
+    checkEffect(effect);
+    return this.set({ ...effect, operation, table, after, times: times === Infinity ? undefined : times });
+  }
+
+  /**
+   * Takes a key of the Key Management Service from all tables that are encrypted with it, until the fault is cleared. Their items can
+   * neither be read nor written.
+   *
+   * @param key the `KMSMasterKeyId` of the tables: an id, an alias or an ARN. `'alias/aws/dynamodb'` is the key that AWS manages
+   * @throws TypeError for anything else than such a text, and for an unknown trouble
+   */
+  loseKey(key: string, trouble: KeyTrouble = 'disabled'): Fault {
+    expect(typeof key === 'string' && key !== '', 'key', key, "a key such as 'alias/orders'");
+    expect(troubles.includes(trouble), 'trouble', trouble, `one of ${troubles.join(', ')}`);
+    return this.handle(this.session.use((engine) => engine.loseKey(key, trouble)));
+  }
+
+  private set(options: object): Fault {
+    return this.handle(this.session.use((engine) => engine.setFault(options)));
+  }
+
+  private handle(id: number): Fault {
+    const { session } = this;
+    const clear = (): void => {
+      if (session.isOpen) session.use((engine) => engine.clearFault(id));
+    };
+    return {
+      get strikes() {
+        return session.use((engine) => engine.strikes(id));
+      },
+      clear,
+      [Symbol.dispose]: clear,
+    };
+  }
+
+  /** Takes all faults back. */
+  clear(): void {
+    this.session.use((engine) => engine.clearFaults());
+  }
+}
+
+function checkEffect({ error, carriedOut, throttled, delayMs }: FaultOptions): void {
+  expect(error === undefined || typeof error === 'string', 'error', error, "a name such as 'InternalServerError'");
+  expect(throttled === undefined || typeof throttled === 'boolean', 'throttled', throttled, 'true or false');
+  expect(carriedOut === undefined || typeof carriedOut === 'boolean', 'carriedOut', carriedOut, 'true or false');
+  const isDelay = delayMs === undefined || (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= DELAY_MS_MAX);
+  expect(isDelay, 'delayMs', delayMs, 'a number of milliseconds, a day at most');
+  if (error !== undefined && throttled) throw new TypeError('A fault has either an error or throttled: true, not both');
+  if (error === undefined && carriedOut) throw new TypeError('carriedOut: true needs an error to answer with');
+  if (error === undefined && !throttled && delayMs === undefined) {
+    throw new TypeError('The fault has no effect; it must have error, throttled: true or delayMs');
+  }
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= COUNT_MAX;
+}

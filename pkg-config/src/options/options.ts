@@ -1,0 +1,384 @@
+// The options of a database: their types, their defaults, and errors that say what is wrong with them.
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { type ClockOption, clockStart, isClock } from '../base/clock.js';
+import { binaryBytes } from '../codec/binary.js';
+import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
+import type { EncryptionKey, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import { type BucketsOption, isBucket } from '../transfers/bucket.js';
+
+/** The simulated network between replicas. By default, messages take no time and none are lost. */
+export interface NetworkOptions {
+  /** The shortest and the longest time that a message takes, in milliseconds. */
+  latencyMs?: [min: number, max: number];
+  /** The share of messages that get lost: from 0 to below 1. */
+  loss?: number;
+  /** The share of messages that overtake others: from 0 to 1. */
+  reorder?: number;
+}
+
+/** How the simulated cluster behaves. */
+export interface ClusterOptions {
+  /** The number of availability zones, each with one replica of each partition. It is always 3. */
+  zones?: number;
+  /** The simulated network. `db.cluster.setNetwork()` changes it later. */
+  network?: NetworkOptions;
+  /** Refuses requests above the capacity of a table, an index or a partition, as AWS does. */
+  throttling?: boolean;
+  /** Shows CREATING, UPDATING and the like for a while before ACTIVE, as AWS does. */
+  transientStates?: boolean;
+  /** From where on the cluster does something by itself. */
+  thresholds?: ThresholdOptions;
+}
+
+/** From where on the cluster does something by itself. */
+export interface ThresholdOptions {
+  /**
+   * The time between two heartbeats of a leader, in milliseconds: 1,500 by default. If a leader is lost, another is elected after about three of
+   * them. All other times of an election grow and shrink with it.
+   */
+  heartbeatMs?: number;
+  /** The size from which on a partition is split, in bytes: 10 GB by default, as on AWS. */
+  splitBytes?: number;
+  /**
+   * How many bytes the items of one partition key may have, on tables with local indexes: 10 GB by default, as on AWS. Writes that would add to
+   * more fail with an ItemCollectionSizeLimitExceededException.
+   */
+  collectionBytes?: number;
+}
+
+/** The secret of an access key, its session token and its owner. */
+export interface KeySecret {
+  secretAccessKey: string;
+  sessionToken?: string;
+  /**
+   * The ARN of the key's owner, by which resource policies name it: `arn:aws:iam::123456789012:user/alice`. By default it is the root of
+   * the database's account. An owner in another account may do only what a policy allows.
+   */
+  principal?: string;
+}
+
+/** Secrets by access key id. */
+export type Credentials = Record<string, string | KeySecret>;
+
+/** The place where a database is kept: IndexedDB, memory, a folder, or a {@link StorageAdapter}. */
+export type StorageOption = 'auto' | 'memory' | 'indexeddb' | { directory: string } | StorageAdapter;
+
+/** How much of a stored database has been read, in bytes. */
+export interface Progress {
+  done: number;
+  total: number;
+}
+
+/** A function that is called while a stored database is read. */
+export type ProgressHandler = (progress: Progress) => void;
+
+/** The options of {@link Snowglobe.open}. All may be left out. */
+export interface OpenOptions {
+  /** The database's name. One storage can hold several databases. */
+  name?: string;
+  /** The place where the data is kept. `'auto'`, the default, is IndexedDB in browsers and memory elsewhere. */
+  storage?: StorageOption;
+  /**
+   * When a write is answered: once it is stored (`'strict'`, the default), or at once (`'relaxed'`). With `'relaxed'`, a crash may lose the
+   * last 0.1 seconds.
+   */
+  durability?: 'strict' | 'relaxed';
+  /** The region in ARNs, `'local-1'` by default. Requests over HTTP name their own region. */
+  region?: string;
+  /**
+   * The account in ARNs, which owns all tables: twelve digits. By default it is the access key of each request if that has twelve digits,
+   * else zeros.
+   */
+  account?: string;
+  /** All generated ids and random choices follow from this number. By default it is random. */
+  seed?: number;
+  /**
+   * The clock of the database: the host's (`'real'`, the default), a virtual one, or a function that returns milliseconds since 1970. A
+   * virtual clock starts at `virtualEpochMs`, or at `start` with `{ virtual: start }`. It moves by `cluster.advance()`, and as far as requests
+   * need.
+   */
+  clock?: ClockOption;
+  /**
+   * How many days every table can be restored and looked at as it was: from 1 to 35. By default, only tables with point-in-time recovery
+   * can.
+   */
+  history?: number;
+  /**
+   * The buckets to which tables are exported and from which they are imported: by name, each a folder (`{ directory }`) or an object with
+   * `get`, `put` and `list`; or a function that returns one for a name. By default, there are none.
+   */
+  buckets?: BucketsOption;
+  /**
+   * Encrypts everything that is stored: 32 bytes, or a `CryptoKey` for AES-GCM. A database that was stored without a key is encrypted when it
+   * is opened with one. `db.changeKey()` changes the key.
+   */
+  encryptionKey?: EncryptionKey;
+  /** Access keys. If there are any, each request must be signed with one of them. */
+  credentials?: Credentials;
+  /**
+   * The largest size of the WebAssembly memory, which all databases of a process share: 64 MB to 4 GB, by default 4 GB. Near the end, writes
+   * fail with a `ServiceUnavailable`.
+   */
+  memoryLimitBytes?: number;
+  /** Is called while a stored database is read, with the bytes read so far and in all. */
+  onProgress?: ProgressHandler;
+  /** How the simulated cluster behaves. */
+  cluster?: ClusterOptions;
+}
+
+/** Options with nothing left open. */
+export interface Settings {
+  readonly name: string;
+  readonly storage: StorageOption;
+  readonly durability: 'strict' | 'relaxed';
+  readonly region: string;
+  readonly account: string | undefined;
+  readonly seed: number;
+  readonly clock: ClockOption;
+  readonly history: number | undefined;
+  readonly buckets: BucketsOption;
+  readonly encryptionKey: OwnKey | undefined;
+  readonly credentials: Credentials | undefined;
+  readonly memoryLimitBytes: number | undefined;
+  readonly onProgress: ProgressHandler | undefined;
+  readonly cluster: ClusterOptions;
+}
+
+const known = [
+  'name',
+  'storage',
+  'durability',
+  'region',
+  'account',
+  'seed',
+  'clock',
+  'history',
+  'buckets',
+  'encryptionKey',
+  'credentials',
+  'memoryLimitBytes',
+  'onProgress',
+  'cluster',
+];
+const knownCluster = ['zones', 'network', 'throttling', 'transientStates', 'thresholds'];
+
+/** The least that a database of a few tables is of use with. */
+const MEMORY_BYTES_MIN = 64 * 2 ** 20;
+const MEMORY_BYTES_MAX = 2 ** 32;
+/** AWS's own limit. */
+const HISTORY_DAYS_MAX = 35;
+
+/**
+ * Checks options and fills in what is not said.
+ *
+ * @throws TypeError that names the option, says what it is and what it could be
+ */
+export function settingsOf(options: OpenOptions = {}): Settings {
+  expect(isRecord(options), 'options', options, 'an object');
+  refuseUnknown('option', options, known);
+  const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
+  expect(typeof name === 'string' && name !== '', 'name', name, 'a text that is not empty');
+  expect(durability === 'strict' || durability === 'relaxed', 'durability', durability, "'strict' or 'relaxed'");
+  expect(typeof region === 'string' && /^[a-z0-9-]{1,64}$/.test(region), 'region', region, 'a name such as us-east-1');
+  const { account } = options;
+  const isAccount = account === undefined || (typeof account === 'string' && /^\d{12}$/.test(account));
+  expect(isAccount, 'account', account, 'a text of twelve digits');
+  const seed = options.seed ?? randomSeed();
+  expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
+  const wantedClock =
+    "'real', 'virtual', { virtual: a Date or epoch milliseconds }, or a function that returns epoch milliseconds";
+  expect(isClock(clock), 'clock', clock, wantedClock);
+  const { history, memoryLimitBytes } = options;
+  const isDays = history === undefined || (Number.isInteger(history) && history >= 1 && history <= HISTORY_DAYS_MAX);
+  expect(isDays, 'history', history, `a whole number of days from 1 to ${HISTORY_DAYS_MAX}`);
+  const isLimit =
+    memoryLimitBytes === undefined || (memoryLimitBytes >= MEMORY_BYTES_MIN && memoryLimitBytes <= MEMORY_BYTES_MAX);
+  expect(isLimit, 'memoryLimitBytes', memoryLimitBytes, `a number of bytes from ${MEMORY_BYTES_MIN} to ${MEMORY_BYTES_MAX}`);
+  const { onProgress } = options;
+  expect(onProgress === undefined || typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
+  checkCluster(cluster);
+  return {
+    name,
+    storage: storageOf(options.storage),
+    durability,
+    region,
+    account,
+    seed,
+    clock,
+    history,
+    buckets: bucketsOf(options.buckets),
+    encryptionKey: options.encryptionKey === undefined ? undefined : checkedKey(options.encryptionKey),
+    credentials: credentialsOf(options.credentials),
+    memoryLimitBytes,
+    onProgress,
+    cluster,
+  };
+}
+
+/** What the engine is told: everything but the storage, which is the host's, and how the clock starts. */
+export function engineOptions(settings: Settings): object {
+  const { name, region, account, seed, history, credentials, memoryLimitBytes, cluster } = settings;
+  return {
+    name,
+    region,
+    account,
+    seed,
+    history,
+    credentials: credentials && secrets(credentials),
+    memoryLimitBytes,
+    // A virtual clock, or a function's, may stand still: there, nothing is left for later.
+    clock: { ...clockStart(settings.clock), isPaced: settings.clock === 'real' },
+    cluster,
+  };
+}
+
+/** Each secret in its long form. */
+function secrets(credentials: Credentials): Credentials {
+  const entries = Object.entries(credentials);
+  return Object.fromEntries(
+    entries.map(([id, secret]) => [id, typeof secret === 'string' ? { secretAccessKey: secret } : secret]),
+  );
+}
+
+function storageOf(storage: StorageOption = 'auto'): StorageOption {
+  const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb';
+  const isStore = isName || isFolder(storage) || isStorageAdapter(storage);
+  expect(
+    isStore,
+    'storage',
+    storage,
+    "'auto', 'memory', 'indexeddb', { directory }, or an object with get, put, delete, list and batch",
+  );
+  return storage;
+}
+
+function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
+  if (typeof buckets === 'function') return buckets;
+  expect(isRecord(buckets), 'buckets', buckets, 'an object with a bucket for each name, or a function');
+  for (const [name, bucket] of Object.entries(buckets)) {
+    const wanted = '{ directory }, or an object with get, put and list';
+    expect(isFolder(bucket) || isBucket(bucket), `buckets.${name}`, bucket, wanted);
+  }
+  return buckets;
+}
+
+function isFolder(storage: unknown): boolean {
+  if (!isRecord(storage) || Object.keys(storage).join() !== 'directory') return false;
+  return typeof storage['directory'] === 'string' && storage['directory'] !== '';
+}
+
+/** @throws TypeError for anything but a key. It says what was given, and does not show it */
+export function checkedKey(key: EncryptionKey): OwnKey {
+  const bytes = isRecord(key) ? binaryBytes(key) : undefined;
+  const fault = bytes === undefined ? faultOf(key) : bytes.length !== 32 && `${bytes.length} bytes`;
+  if (fault) throw new TypeError(`encryptionKey is ${fault}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
+  return bytes?.slice() ?? (key as CryptoKey);
+}
+
+/** What a key is that cannot be used; false if it can. */
+function faultOf(key: unknown): string | false {
+  if (key === undefined || key === null) return String(key);
+  if (key instanceof Promise) return 'a promise';
+  const { algorithm, usages = [] } = key as Partial<CryptoKey>;
+  if (algorithm === undefined) return typeof key === 'string' ? 'a text' : `no key, but of the type ${typeof key}`;
+  if (algorithm.name !== 'AES-GCM') return `a CryptoKey for ${algorithm.name}`;
+  // What is encrypted with it could never be read.
+  const missing = (['encrypt', 'decrypt'] as const).find((usage) => !usages.includes(usage));
+  return missing !== undefined && `a CryptoKey whose usages lack '${missing}'`;
+}
+
+function credentialsOf(credentials: Credentials | undefined): Credentials | undefined {
+  if (credentials === undefined) return undefined;
+  const wanted = 'a map from access key id to secret access key, such as { AKIAEXAMPLE: secret }';
+  expect(isRecord(credentials), 'credentials', '(hidden)', wanted);
+  const ids = Object.keys(credentials);
+  // The AWS SDK's credentials are of another shape, which would pass for two keys of these names.
+  expect(ids.length > 0 && !ids.includes('secretAccessKey'), 'credentials', '(hidden)', wanted);
+  for (const secret of Object.values(credentials)) checkSecret(secret);
+  return credentials;
+}
+
+function checkSecret(secret: string | KeySecret): void {
+  const key: Partial<KeySecret> = typeof secret === 'string' ? { secretAccessKey: secret } : secret;
+  expect(isRecord(key), 'a secret in credentials', '(hidden)', 'a text or an object');
+  const { secretAccessKey, sessionToken, principal, ...others } = key;
+  refuseUnknown("member of a key's secret", others, ['secretAccessKey', 'sessionToken', 'principal']);
+  const isText = typeof secretAccessKey === 'string' && secretAccessKey !== '';
+  expect(isText, 'credentials.secretAccessKey', '(hidden)', 'a text that is not empty');
+  const isToken = sessionToken === undefined || (typeof sessionToken === 'string' && sessionToken !== '');
+  expect(isToken, 'credentials.sessionToken', '(hidden)', 'a text that is not empty');
+  const isArn =
+    principal === undefined || (typeof principal === 'string' && /^arn:[\w-]+:(?:iam|sts)::\d{12}:.+$/.test(principal));
+  expect(isArn, 'credentials.principal', principal, 'an ARN such as arn:aws:iam::123456789012:user/alice');
+}
+
+function checkCluster(cluster: ClusterOptions): void {
+  expect(isRecord(cluster), 'cluster', cluster, 'an object');
+  refuseUnknown('cluster option', cluster, knownCluster);
+  const { zones, network, throttling, transientStates, thresholds } = cluster;
+  expect(zones === undefined || zones === 3, 'cluster.zones', zones, '3: every partition has a replica in each of three zones');
+  expect(throttling === undefined || typeof throttling === 'boolean', 'cluster.throttling', throttling, 'true or false');
+  expect(
+    transientStates === undefined || typeof transientStates === 'boolean',
+    'cluster.transientStates',
+    transientStates,
+    'true or false',
+  );
+  if (thresholds !== undefined) checkThresholds(thresholds);
+  if (network !== undefined) checkNetwork(network);
+}
+
+/** A heartbeat is no shorter than a few turns of a busy event loop, and no longer than a minute. */
+const HEARTBEAT_MS_MIN = 10;
+const HEARTBEAT_MS_MAX = 60_000;
+/** A partition holds a few items at least. */
+const SPLIT_BYTES_MIN = 10_000;
+
+function checkThresholds(thresholds: ThresholdOptions): void {
+  expect(isRecord(thresholds), 'cluster.thresholds', thresholds, 'an object');
+  refuseUnknown('cluster.thresholds option', thresholds, ['heartbeatMs', 'splitBytes', 'collectionBytes']);
+  const { heartbeatMs, splitBytes, collectionBytes } = thresholds;
+  const isSpan = typeof heartbeatMs === 'number' && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX;
+  const wanted = `a number of milliseconds from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`;
+  expect(heartbeatMs === undefined || isSpan, 'cluster.thresholds.heartbeatMs', heartbeatMs, wanted);
+  for (const [name, bytes, least] of [
+    ['splitBytes', splitBytes, SPLIT_BYTES_MIN],
+    ['collectionBytes', collectionBytes, 1],
+  ] as const) {
+    const isSize = typeof bytes === 'number' && bytes >= least && bytes <= Number.MAX_SAFE_INTEGER;
+    expect(bytes === undefined || isSize, `cluster.thresholds.${name}`, bytes, `a number of bytes, at least ${least}`);
+  }
+}
+
+/** @throws TypeError as {@link settingsOf} does */
+export function checkNetwork(network: NetworkOptions): void {
+  expect(isRecord(network), 'cluster.network', network, 'an object');
+  refuseUnknown('cluster.network option', network, ['latencyMs', 'loss', 'reorder']);
+  const { latencyMs, loss, reorder } = network;
+  const isRange =
+    latencyMs === undefined ||
+    (Array.isArray(latencyMs) &&
+      latencyMs.length === 2 &&
+      latencyMs.every((ms) => typeof ms === 'number') &&
+      latencyMs[0] >= 0 &&
+      latencyMs[1] >= latencyMs[0] &&
+      latencyMs[1] <= DAY_MS);
+  expect(isRange, 'cluster.network.latencyMs', latencyMs, '[min, max] in milliseconds, a day at most');
+  expect(isShare(loss) && loss !== 1, 'cluster.network.loss', loss, 'a share from 0 to below 1');
+  expect(isShare(reorder), 'cluster.network.reorder', reorder, 'a share from 0 to 1');
+}
+
+/** The longest time that a message may take. */
+const DAY_MS = 86_400_000;
+
+function isShare(value: unknown): boolean {
+  return value === undefined || (typeof value === 'number' && value >= 0 && value <= 1);
+}
+
+/**
+ * Where no seed is given, databases differ from each other. What follows from a seed is no secret; `crypto` would cost a new Node process
+ * 4 ms, for it loads Node's streams.
+ */
+function randomSeed(): number {
+  return Math.floor(Math.random() * 2 ** 32);
+}

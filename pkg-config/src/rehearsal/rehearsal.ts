@@ -1,0 +1,123 @@
+// Rehearsals: a described load against tables, on a virtual clock. It is a file of its own, which `snowglobe/testing` and the command load when
+// somebody rehearses.
+import { Snowglobe } from 'snowglobe';
+import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import type { OperationName } from '../client/operations.js';
+import { ItemMaker } from './items.js';
+import { totalOf } from './load.js';
+import { checkPlan, completePlan, type Design, type RehearsalPlan, type TablePlan } from './plan.js';
+import { playDesign } from './player.js';
+import { type RehearsalReport, reportOf } from './report.js';
+
+export { reportPage } from './page.js';
+export { recordedPlan } from './recorded.js';
+export { reportText } from './report.js';
+
+/** Options of {@link rehearse}. */
+export interface RehearseOptions {
+  /** How many requests are played of each design at most: 1,000,000 by default. Of a larger load, every n-th second is played. */
+  requests?: number;
+  /** Is called while the load is played, with the requests that were played and those that there are. */
+  onProgress?: (progress: { done: number; total: number }) => void;
+}
+
+const REQUESTS = 1_000_000;
+const HOUR_SECONDS = 3_600;
+
+/** See `rehearse` in testing.ts. */
+export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): Promise<RehearsalReport> {
+  expect(isRecord(options), 'The second argument of rehearse()', options, 'an object');
+  refuseUnknown('option of rehearse()', options, ['requests', 'onProgress']);
+  const { requests = REQUESTS, onProgress = () => undefined } = options;
+  expect(Number.isSafeInteger(requests) && requests > 0, 'requests', requests, 'a whole number from 1 on');
+  expect(typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
+  checkPlan(plan);
+  const { hours, seed, prices, designs } = completePlan(plan, plan.template === undefined ? [] : await tablesOf(plan.template));
+  const totals = designs.map((design) => requestsOf(design, hours));
+  // All designs are played alike, so that they can be compared.
+  const memory = designs.map((design) => memoryOf(design, hours));
+  const every = everyOf(Math.max(Math.max(...totals) / requests, Math.max(...memory) / MEMORY_BYTES));
+  const scaled = designs.find(({ autoscale }) => autoscale.length > 0);
+  if (scaled !== undefined && every > 1) {
+    const count = Math.ceil(Math.max(...totals)).toLocaleString('en');
+    // Alarms go off after minutes, and a part of a load has fewer of them.
+    throw new TypeError(
+      `${scaled.name} has autoscale, which needs all ${count} requests to be played: allow so many by the option requests, or make the load smaller`,
+    );
+  }
+  const total = Math.round(totals.reduce((sum, count) => sum + count, 0) / every);
+  let done = 0;
+  const onPlayed = (count: number): void => {
+    done += count;
+    onProgress({ done, total });
+  };
+  const report: RehearsalReport = { hours, seed, every, prices, designs: [] };
+  for (const design of designs) {
+    const played = await playDesign(design, { hours, seed, every, onPlayed });
+    report.designs.push(reportOf(design, played, { hours, prices, streamReads: streamReadsOf(design, hours) }));
+  }
+  return report;
+}
+
+/**
+ * Of how many seconds one is played, if a load is so many times what can be: two seconds of each hour at least, and as many of one hour as of
+ * the next.
+ */
+function everyOf(times: number): number {
+  let every = 1;
+  while (every < HOUR_SECONDS / 2 && (every < times || HOUR_SECONDS % every !== 0)) every += 1;
+  return every;
+}
+
+function requestsOf({ load }: Design, hours: number): number {
+  const played = load.filter(({ request }) => request !== 'streamRead');
+  return played.reduce((sum, { rate }) => sum + totalOf(rate, hours), 0);
+}
+
+/** What may be written in a rehearsal: all memory of a database is 4 GB. */
+const MEMORY_BYTES = 2 ** 31;
+/** What a row takes beside its attributes. */
+const ROW_BYTES = 250;
+
+/** About how much memory the whole load would take: for new items, and for the records of streams. */
+function memoryOf({ tables, items, load }: Design, hours: number): number {
+  const needs = tables.map((table) => {
+    const maker = new ItemMaker(table, items[table.TableName]);
+    const rows = 1 + (table.GlobalSecondaryIndexes?.length ?? 0);
+    return load.reduce((sum, { request, table: name, rate, keys, bytes = maker.bytes }) => {
+      const isWrite = request === 'put' || request === 'update' || request === 'delete';
+      if (name !== table.TableName || !isWrite) return sum;
+      const stays = request === 'put' && (maker.isGrowing || keys === 'latest') ? bytes + rows * ROW_BYTES : 0;
+      const record = table.StreamSpecification?.StreamEnabled ? 2 * bytes + ROW_BYTES : 0;
+      return sum + totalOf(rate, hours) * (stays + record);
+    }, 0);
+  });
+  return needs.reduce((sum, need) => sum + need, 0);
+}
+
+/** Calls of GetRecords, by table. */
+function streamReadsOf({ load }: Design, hours: number): Map<string, number> {
+  const reads = new Map<string, number>();
+  for (const { request, table, rate } of load) {
+    if (request === 'streamRead') reads.set(table, (reads.get(table) ?? 0) + totalOf(rate, hours));
+  }
+  return reads;
+}
+
+/** The tables of a template, as inputs of CreateTable. */
+async function tablesOf(template: string | object): Promise<TablePlan[]> {
+  const { definitionAt } = await import('../template/template.js');
+  const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual' });
+  try {
+    const call = (operation: OperationName, input: object): Promise<object> => {
+      const method = `${operation.charAt(0).toLowerCase()}${operation.slice(1)}` as 'describeTable';
+      return db[method](input as never);
+    };
+    const created = await db.createFrom(template);
+    return await Promise.all(
+      created.map(async ({ TableName }) => ({ ...(await definitionAt(call, TableName))!.create, TableName })),
+    );
+  } finally {
+    await db.close();
+  }
+}

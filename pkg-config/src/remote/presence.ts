@@ -1,0 +1,73 @@
+// A web worker that is terminated sends no event, and silence could mean that it is busy. So a worker holds a Web Lock while it serves a
+// database, and the other side waits for that lock.
+
+import { onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import { type HeldLock, holdLock, hostLocks, isHeld, type LockManagerLike } from '../storage/web-lock.js';
+
+/** The worker's side. */
+export class Presence {
+  readonly #locks: LockManagerLike;
+  readonly #name: string;
+  #held: Promise<HeldLock | undefined> | undefined;
+
+  private constructor(locks: LockManagerLike, name: string) {
+    this.#locks = locks;
+    this.#name = name;
+  }
+
+  /** Undefined outside of web workers, and without Web Locks. */
+  static ofWorker(owner: number): Presence | undefined {
+    const locks = 'WorkerGlobalScope' in globalThis ? hostLocks() : undefined;
+    return locks && new Presence(locks, `snowglobe worker ${owner}-${Math.random()}`);
+  }
+
+  /** Takes the lock, or takes it again in case the browser has dropped it. Returns its name; undefined if locks are denied. */
+  async hold(): Promise<string | undefined> {
+    this.#held = holdLock(this.#locks, this.#name, { steal: true }).catch(() => undefined);
+    return (await this.#held) && this.#name;
+  }
+
+  release(): void {
+    void this.#held?.then((lock) => lock?.release());
+  }
+}
+
+/** The other side. */
+export class PresenceWatch {
+  readonly #locks = hostLocks();
+  readonly #gone: () => void;
+  readonly #listeners: (() => void)[];
+  #waiting: AbortController | undefined;
+
+  /** `ask` makes the worker announce its lock again: WebKit releases a worker's locks while its page is in the back/forward cache. */
+  constructor(ask: () => void, gone: () => void) {
+    this.#gone = gone;
+    this.#listeners = [onPageLeft(() => this.stop()), onPageRestored(ask)];
+  }
+
+  /** Waits for the lock in the background. A port may lead to another origin, whose locks look free here. */
+  async follow(name: string | undefined, isSameOrigin: boolean): Promise<void> {
+    const locks = this.#locks;
+    if (name === undefined || locks === undefined) return;
+    this.stop();
+    this.#waiting = new AbortController();
+    const { signal } = this.#waiting;
+    if (!isSameOrigin && !(await isHeld(locks, name).catch(() => false))) return;
+    holdLock(locks, name, { signal }).then(
+      (lock) => {
+        lock.release();
+        if (!signal.aborted) this.#gone();
+      },
+      () => {},
+    );
+  }
+
+  stop(): void {
+    this.#waiting?.abort();
+  }
+
+  end(): void {
+    this.stop();
+    for (const remove of this.#listeners) remove();
+  }
+}

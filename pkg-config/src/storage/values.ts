@@ -1,0 +1,49 @@
+// Whole values in storages that bound their length, and what storages of others give back.
+import { joined } from '../base/bytes.js';
+import { binaryBytes } from '../codec/binary.js';
+import type { StorageAdapter } from './adapter.js';
+import { partKey } from './keys.js';
+
+/** Values of a storage without a limit are no longer than this either: each is in memory twice while it is written. */
+export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
+
+/** Stores a value, in parts if it is long. The first part comes last: when that is there, all are. */
+export async function putWhole(storage: StorageAdapter, key: string, value: Uint8Array): Promise<void> {
+  for (const part of partsOf(storage, key, value).reverse()) await storage.put(part.key, part.value);
+}
+
+/** The parts of a value, each no longer than the storage takes. */
+export function partsOf(storage: StorageAdapter, key: string, value: Uint8Array): { key: string; value: Uint8Array }[] {
+  const bytesMax = storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES;
+  return Array.from({ length: Math.max(Math.ceil(value.length / bytesMax), 1) }, (_, part) => ({
+    key: partKey(key, part),
+    value: value.subarray(part * bytesMax, (part + 1) * bytesMax),
+  }));
+}
+
+/** A value of that length. Undefined if a part of it is missing. */
+export async function getWhole(storage: StorageAdapter, key: string, bytes: number): Promise<Uint8Array | undefined> {
+  const parts: Uint8Array[] = [];
+  for (let length = 0; length < bytes || parts.length === 0; length += parts.at(-1)!.length) {
+    const part = await getValue(storage, partKey(key, parts.length));
+    if (part === undefined || (part.length === 0 && bytes > 0)) return undefined;
+    parts.push(part);
+  }
+  return joined(parts);
+}
+
+/** A stored value. Adapters of others may say that there is none in the way of their store, or give bytes of another kind. */
+export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string): Promise<Uint8Array | undefined> {
+  const value: unknown = await storage.get(key);
+  if (value === undefined || value === null) return undefined;
+  const bytes = typeof value === 'object' ? binaryBytes(value) : undefined;
+  if (bytes === undefined) throw new TypeError(`the storage's get() gave a ${typeof value} for ${key}; it must give bytes`);
+  return bytes;
+}
+
+/** All keys that begin so. */
+export async function storedKeys(storage: StorageAdapter, prefix: string): Promise<string[]> {
+  const keys: unknown = await storage.list(prefix);
+  if (!Array.isArray(keys)) throw new TypeError(`the storage's list() gave a ${typeof keys}; it must give a list of keys`);
+  return (keys as string[]).filter((key) => key.startsWith(prefix)).sort();
+}

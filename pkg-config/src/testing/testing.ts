@@ -1,0 +1,55 @@
+// `snowglobe/testing`: what tests of applications need beside a database. It imports `snowglobe` by name, so that there is one copy of it.
+
+import type { Snowglobe } from 'snowglobe';
+import type { RehearsalPlan } from '../rehearsal/plan.js';
+import type { RehearseOptions } from '../rehearsal/rehearsal.js';
+import type { RehearsalReport } from '../rehearsal/report.js';
+
+export type {
+  DesignPlan,
+  ItemsPlan,
+  LoadLine,
+  Rate,
+  RehearsalPlan,
+  RequestKind,
+  Spread,
+  TableChange,
+} from '../rehearsal/plan.js';
+export type { SplitNote } from '../rehearsal/player.js';
+export type { Bill, Charge, Prices } from '../rehearsal/prices.js';
+export type { RehearseOptions } from '../rehearsal/rehearsal.js';
+export type { DesignReport, PlaceReport, RehearsalReport } from '../rehearsal/report.js';
+export type { BusyKey, Refusals } from '../rehearsal/tally.js';
+export { type LoadedOptions, loaded, type Seed } from './loaded.js';
+export type { ShakeOptions } from './options.js';
+export type { ShakeEvent, ShakeFault } from './plan.js';
+export { ShakeError, shake } from './shake.js';
+export { type StorageTest, storageTests } from './storage-tests.js';
+
+/**
+ * Describes what a database was asked in the last three hours as a plan for {@link rehearse}, with its tables as they are now.
+ *
+ * @throws Error if it was asked nothing
+ */
+export async function recordedPlan(db: Snowglobe): Promise<RehearsalPlan> {
+  const { recordedPlan: record } = await import('../rehearsal/rehearsal.js');
+  return record({
+    call: async (operation, input) => {
+      const method = `${operation.charAt(0).toLowerCase()}${operation.slice(1)}` as 'describeTable';
+      return { ...(await db[method](input as never)) };
+    },
+    snapshot: async () => db.metrics.snapshot(),
+    heat: async (query) => db.metrics.heat(query),
+  });
+}
+
+/**
+ * Plays a load against tables in memory, on a virtual clock, and reports what it does to them: hot keys, throttled requests, splits, and what it
+ * would cost on AWS. The same plan gives the same report.
+ *
+ * @throws TypeError for a wrong plan; it names the member
+ */
+export async function rehearse(plan: RehearsalPlan, options?: RehearseOptions): Promise<RehearsalReport> {
+  const { play } = await import('../rehearsal/rehearsal.js');
+  return play(plan, options);
+}
