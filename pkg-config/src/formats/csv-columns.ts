@@ -1,7 +1,7 @@
 // What the columns of a CSV file hold. Whether 1,234 is a thousand, and 00123 a code, can only be said of a whole column.
-import { readCell, textOfCell } from './cells.js';
+import { readCell, textOfCell } from './csv-cells.js';
 import type { CsvLayout } from './csv-layout.js';
-import type { Row } from './csv-rows.js';
+import type { Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import type { AttributeValue } from './item.js';
 import { type DecimalSign, digitsOf, isCode, isPlainNumber, narrow, signed, signsOf } from './numbers.js';

@@ -1,7 +1,7 @@
 // Items in the rows of a CSV file.
 import type { Columns } from './csv-columns.js';
 import type { CsvLayout } from './csv-layout.js';
-import type { Row } from './csv-rows.js';
+import type { Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import type { AttributeValue, Item } from './item.js';
 

@@ -1,6 +1,6 @@
 // Finds out how a file of separated values is laid out: its separator, its quotes, and the row that names the attributes.
-import { textOfCell } from './cells.js';
-import { CsvRows, type CsvStyle, type Row } from './csv-rows.js';
+import { textOfCell } from './csv-cells.js';
+import { CsvRows, type CsvStyle, type Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 
 export interface CsvLayout extends CsvStyle {

@@ -3,8 +3,8 @@
 import { FileError } from './file-error.js';
 import { type Item, isMap, isTyped, itemOf, KEPT, typeNameOf } from './item.js';
 import { formatJson, parseJson, TOKENS } from './json.js';
-import { JsonFault } from './json-fault.js';
-import { type JsonText, JsonValues } from './json-values.js';
+import { type JsonText, JsonValues } from './json-splitter.js';
+import { JsonFault } from './json-syntax.js';
 import { newlines } from './text.js';
 
 /** `'dynamodb'` or `'json'` if the user has named the format; by default, each item shows it. */

@@ -1,5 +1,5 @@
 // JSON without loss: numbers keep their digits, and a duplicate name is an error.
-import { JsonFault, jsonFault } from './json-fault.js';
+import { JsonFault, jsonFault } from './json-syntax.js';
 
 /** A number as it is written: DynamoDB's numbers have up to 38 digits, and JavaScript's only 15 for certain. */
 export class NumberText {

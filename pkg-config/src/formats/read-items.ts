@@ -2,7 +2,7 @@
 import { type CellHints, type Column, Columns } from './csv-columns.js';
 import { isItem, rowItem } from './csv-items.js';
 import { type CsvHints, layoutOf } from './csv-layout.js';
-import { CsvRows, type Row } from './csv-rows.js';
+import { CsvRows, type Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import type { Item } from './item.js';
 import { type JsonEntry, type JsonForm, JsonItems } from './json-items.js';

@@ -1,5 +1,5 @@
 // Writes items as `readItems` reads them.
-import { cellOf, textCell } from './cells.js';
+import { cellOf, textCell } from './csv-cells.js';
 import { exportedItem, type Item } from './item.js';
 
 /** `'json'` is a list, `'jsonl'` an item a line, `'dynamodb'` the lines of AWS's exports. */

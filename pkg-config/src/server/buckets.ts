@@ -1,7 +1,7 @@
 // `GET /_snowglobe/buckets` of `snowglobe serve`: which buckets there are, and `GET /_snowglobe/buckets/NAME?prefix=...`: what an import would
 // read. The console asks for both before somebody begins a job. They only read.
 import { joined } from '../base/bytes.js';
-import { unpacked } from '../transfers/compression.js';
+import { unpacked } from '../formats/compression.js';
 import { FolderBucket } from '../transfers/folder-bucket.js';
 import { piecesOf } from '../transfers/objects.js';
 import { type BodyReply, json } from './messages.js';

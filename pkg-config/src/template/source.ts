@@ -2,12 +2,12 @@
 
 import { nodeModule } from '../base/node-modules.js';
 import { FileError } from '../formats/file-error.js';
-import { JsonValues } from '../formats/json-values.js';
+import { JsonValues } from '../formats/json-splitter.js';
 import { textOf } from '../formats/text.js';
+import { readYaml } from '../formats/yaml.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, isDocument } from './definition.js';
 import { section } from './intrinsics.js';
-import { readYaml } from './yaml.js';
 
 const OF_CDK = 'Give the folder cdk.out, which cdk synth writes';
 /** What to give instead of a source, by the ending of its name. */

@@ -1,9 +1,9 @@
 // Carries out a bulk operation: puts the items of a bucket's objects into a table, and reports what could not be put.
 import { joined } from '../base/bytes.js';
 import { breather } from '../base/host-timers.js';
+import { gzipped, unpacked } from '../formats/compression.js';
 import type { BulkOperationDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
-import { gzipped, unpacked } from './compression.js';
 import type { Told, UseEngine } from './export-table.js';
 import { TransferFailure } from './failure.js';
 import { isOfObject, piecesOf } from './objects.js';

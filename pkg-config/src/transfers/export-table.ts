@@ -1,9 +1,9 @@
 // Carries out an export: packs the lines that the engine makes, and writes AWS's files.
 import { joined } from '../base/bytes.js';
 import type { Engine, ExportLines } from '../engine/engine.js';
+import { gzipped } from '../formats/compression.js';
 import type { ExportDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
-import { gzipped } from './compression.js';
 import { base64, hex, md5 } from './md5.js';
 
 /** How lines of one file are gathered before they are packed, about, in bytes. */

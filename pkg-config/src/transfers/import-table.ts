@@ -1,11 +1,11 @@
 // Carries out an import: reads the objects of a bucket, and gives the engine their lines.
 
 import type { ImportLines } from '../engine/engine.js';
+import { unpacked } from '../formats/compression.js';
+import { type CsvForm, CsvLines } from '../formats/csv-strict.js';
 import { TextReader } from '../formats/text.js';
 import type { ImportTableDescription } from '../types/api.js';
 import type { Bucket } from './bucket.js';
-import { unpacked } from './compression.js';
-import { type CsvForm, CsvLines } from './csv-lines.js';
 import type { Told, UseEngine } from './export-table.js';
 import { TransferFailure } from './failure.js';
 import { isOfObject, piecesOf } from './objects.js';

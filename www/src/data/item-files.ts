@@ -2,7 +2,7 @@
 export { Columns } from '../../../pkg-config/src/formats/csv-columns.js';
 export { isItem, rowItem } from '../../../pkg-config/src/formats/csv-items.js';
 export { type CsvLayout, layoutOf } from '../../../pkg-config/src/formats/csv-layout.js';
-export { CsvRows, type Row } from '../../../pkg-config/src/formats/csv-rows.js';
+export { CsvRows, type Row } from '../../../pkg-config/src/formats/csv-parser.js';
 export { FileError } from '../../../pkg-config/src/formats/file-error.js';
 export { exportedItem, isMap, itemOf, plainItem, plainOf } from '../../../pkg-config/src/formats/item.js';
 export { type JsonEntry, JsonItems } from '../../../pkg-config/src/formats/json-items.js';

@@ -1,5 +1,5 @@
 // Reads CSV as ImportTable does: by RFC 4180, with a header in the first line unless the names are given.
-import { FileError } from '../formats/file-error.js';
+import { FileError } from './file-error.js';
 
 /** How the rows of an import are to be read. */
 export interface CsvForm {
