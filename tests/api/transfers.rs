@@ -1,4 +1,4 @@
-//! Exports and imports: what their operations answer, and what they refuse in which order. `tests/js/transfers.test.mjs` moves data.
+//! Exports and imports: what their operations answer, and what they refuse in which order. `tests/js/transfers/transfers.test.mjs` moves data.
 
 use super::engine::Engine;
 use serde_json::{Value, json};

@@ -1,0 +1,184 @@
+// The examples of the README and of the pages under docs/, run as they stand there. What an example prints must be what its comments say:
+// `console.log(Item.rating)   // 8.1`. The pieces of code under one heading are one program. One that opens no database has those that the
+// README's program makes: `db`, `doc` and the table `Movie`.
+
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { transform } from 'esbuild';
+import { cli } from '../../support/package.mjs';
+
+const run = promisify(execFile);
+const root = fileURLToPath(new URL('../../../', import.meta.url));
+const README = 'README.md';
+
+/** Examples for other hosts, and for a test runner: how each is brought to run here, what it prints, or where it must stop. */
+const SPECIAL = {
+  'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
+  'docs/hosts.md: Browsers': { stops: /There is no IndexedDB on this host/ },
+  'docs/live-queries.md: Live queries': { prints: ["1 [ 'Rush' ]", "2 [ 'Gravity', 'Rush' ]"] },
+  'docs/live-queries.md: Over HTTP': { stops: /EventSource is not defined/ },
+  'docs/live-queries.md: From your own server': {
+    last: `await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+      const { body } = await fetch('http://127.0.0.1:' + server.address().port);
+      const { value } = await body.getReader().read();
+      console.log(new TextDecoder().decode(value).trim());
+      process.exit();`,
+    prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
+  },
+  'docs/storage.md: Deno KV': { stops: /Deno is not defined/ },
+  'docs/storage.md: A storage of your own': { prints: /^true$[\s\S]*^. pass 13\n. fail 0$/m },
+  'docs/storage.md: When a storage cannot be used': {
+    prints: ['failing disk full', 'InternalServerError', 'saved undefined'],
+  },
+  'docs/storage.md: Durable Object': {
+    last: `const kept = new Map();
+      const storage = {
+        get: async (key) => kept.get(key),
+        put: async (key, value) => void kept.set(key, value),
+        delete: async (key) => kept.delete(key),
+        list: async ({ prefix }) => new Map([...kept].filter(([key]) => key.startsWith(prefix))),
+        transaction: (work) => work(storage),
+      };
+      const shop = new Shop({ storage });
+      console.log((await shop.fetch(new Request('https://shop.example/'))).status);
+      await (await shop.db).createTable({
+        TableName: 'Orders',
+        BillingMode: 'PAY_PER_REQUEST',
+        AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+        KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+      });
+      await (await shop.db).close();
+      console.log(kept.size > 0);`,
+    prints: ['200', 'true'],
+  },
+  // The module has been loaded by then, from where the package has it.
+  'docs/hosts.md: Bundlers': { last: 'console.log((await db.listTables()).TableNames);', prints: ["[ 'Movie' ]"] },
+};
+
+/** The pieces of code of a page: `{ heading, language, code }`, those under one heading and in one language joined. */
+function examples(text) {
+  const found = new Map();
+  let heading = '';
+  for (const [, title, language, code] of text.matchAll(/^#+ (.+)$|^```(\w+)\n([\s\S]*?)^```$/gm)) {
+    if (title !== undefined) heading = title;
+    else {
+      const key = `${heading}\n${language}`;
+      found.set(key, { heading, language, code: (found.get(key)?.code ?? '') + code });
+    }
+  }
+  return [...found.values()];
+}
+
+/** What the comments behind the calls of `console.log` say that these print. */
+function announced(code) {
+  return [...code.matchAll(/console\.log\(.*\)+ {3}\/\/ (.+)$/gm)].map(([, text]) => text);
+}
+
+async function pages() {
+  const files = await readdir(join(root, 'docs'), { recursive: true });
+  const documents = files.filter((file) => file.endsWith('.md')).map((file) => `docs/${file.replaceAll('\\', '/')}`);
+  return Promise.all([README, ...documents.sort()].map(async (page) => [page, await readFile(join(root, page), 'utf8')]));
+}
+
+const all = (await pages()).flatMap(([page, text]) =>
+  examples(text).map((example) => ({ ...example, page, name: `${page}: ${example.heading}` })),
+);
+const programs = all.filter(({ language }) => language === 'js' || language === 'ts');
+const commands = all
+  .filter(({ language }) => language === 'sh')
+  .flatMap(({ page, code }) => code.split('\n').map((line) => ({ page, line })))
+  .filter(({ line }) => line.startsWith('npx snowglobe'));
+
+// Within the checkout, so that the names that the examples import are found.
+let folder;
+before(async () => {
+  folder = await mkdtemp(join(root, 'tests', 'js', '.examples-'));
+  const first = programs.find(({ page }) => page === README);
+  const globals = 'Object.assign(globalThis, { Snowglobe, db, doc });\nconsole.log("READY");\n';
+  await writeFile(join(folder, 'before.mjs'), first.code + globals);
+  const declared = `import type { DocumentClient, Snowglobe as Database } from 'snowglobe';
+    declare global { var db: Database; var doc: DocumentClient }`;
+  await writeFile(join(folder, 'globals.d.ts'), declared);
+});
+after(() => rm(folder, { recursive: true, force: true }));
+
+/** Runs a program in a folder of its own, and returns the lines that it prints. */
+async function output(name, code) {
+  const place = join(folder, name.replaceAll(/\W+/g, '-'));
+  await mkdir(place);
+  const { code: script } = await transform(code, { loader: 'ts', format: 'esm', target: 'es2022' });
+  await writeFile(join(place, 'example.mjs'), `import '../before.mjs';\n${script}`);
+  // Without the variable by which this test's runner would have the output in its own form.
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  const { stdout } = await run(process.execPath, ['example.mjs'], { cwd: place, env, timeout: 120_000 });
+  const lines = stdout.trimEnd().split('\n');
+  return lines.slice(lines.indexOf('READY') + 1);
+}
+
+describe('examples', { concurrency: 2 }, () => {
+  for (const { name, code } of programs) {
+    test(name, async () => {
+      const { last = '', prints = announced(code), stops } = SPECIAL[name] ?? {};
+      const printed = output(name, code + last);
+      if (stops !== undefined) await assert.rejects(printed, stops);
+      else if (prints instanceof RegExp) assert.match((await printed).join('\n'), prints);
+      else assert.deepEqual([await printed, prints.length > 0], [prints, true]);
+    });
+  }
+});
+
+test('examples in TypeScript have the types that they say', async () => {
+  const typed = programs.filter(({ language }) => language === 'ts');
+  assert.ok(typed.length > 0);
+  const files = await Promise.all(
+    typed.map(async ({ code }, at) => {
+      await writeFile(join(folder, `example-${at}.ts`), `${code}\nexport {};\n`);
+      return `example-${at}.ts`;
+    }),
+  );
+  const options = { strict: true, noEmit: true, target: 'ES2022', module: 'NodeNext', types: ['node'] };
+  const project = { compilerOptions: options, files: ['globals.d.ts', ...files] };
+  await writeFile(join(folder, 'tsconfig.json'), JSON.stringify(project));
+  const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const { stdout } = await run(process.execPath, [compiler, '-p', folder]).catch((error) => error);
+  assert.equal(stdout, '');
+});
+
+// `npx` runs the built command here, on a port that is free whatever the example says.
+describe('commands', () => {
+  before(async () => {
+    const npx = join(folder, 'npx');
+    const program = `const [, , , ...given] = process.argv;
+      const free = given.map((word, at) => (given[at - 1] === '--port' ? '0' : word));
+      if (given[0] === 'serve' && !given.includes('--port')) free.push('--port', '0');
+      process.argv.splice(2, process.argv.length, ...free);
+      await import(${JSON.stringify(cli)});`;
+    await writeFile(join(folder, 'npx.mjs'), program);
+    await writeFile(npx, `#!/bin/sh\nexec node '${folder}/npx.mjs' "$@"\n`);
+    await chmod(npx, 0o755);
+  });
+
+  for (const { page, line } of commands) {
+    test(`${page}: ${line}`, async () => {
+      const path = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
+      const child = spawn(`exec ${line}`, { shell: true, cwd: folder, env: { ...process.env, PATH: path } });
+      let said = '';
+      child.stderr.on('data', (text) => {
+        said += text;
+      });
+      child.stdout.on('data', (text) => {
+        said += text;
+        if (/^listening on /m.test(said)) child.kill('SIGTERM');
+      });
+      const [code] = await once(child, 'close');
+      assert.equal(code, 0, said);
+      assert.match(said, line.includes(' serve ') ? /^listening on http:/ : /\S/);
+    });
+  }
+});

@@ -1,0 +1,183 @@
+// The tables under docs/ name everything that the package has: operations with whether they work, options, events. What there is, is asked of
+// the package.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readdir, readFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { Snowglobe } from 'snowglobe';
+import { rehearse, shake } from 'snowglobe/testing';
+import { cli } from '../../support/package.mjs';
+import { load } from '../support/compiled.mjs';
+
+const page = (name) => readFile(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+
+/** The cells of a page's rows by the names that their first cells have in backquotes. */
+async function rows(name) {
+  const lines = (await page(name)).split('\n').filter((line) => line.startsWith('| `'));
+  const cells = lines.map((line) => line.split('|').map((cell) => cell.trim()));
+  return new Map(cells.flatMap(([, first, ...others]) => [...first.matchAll(/`([^`]+)`/g)].map(([, term]) => [term, others])));
+}
+
+/** The names in `; use one of a, b` of the error that an unknown name meets. */
+async function known(attempt) {
+  const { message } = await Promise.resolve()
+    .then(attempt)
+    .then(assert.fail, (error) => error);
+  const [, names] = /; (?:there are|use one of) (.+)$/.exec(message) ?? assert.fail(message);
+  return names.split(', ');
+}
+
+test('operations.md says of every operation whether it works', async () => {
+  const { operationNames } = await load('client/operations.js');
+  const documented = await rows('operations');
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const answers = await Promise.all(
+    operationNames.map(async (name) => {
+      const method = name.charAt(0).toLowerCase() + name.slice(1);
+      const error = await db[method]({}).then(
+        () => undefined,
+        (refusal) => refusal,
+      );
+      return [name, error?.name === 'UnknownOperationException' ? 'not yet' : 'yes'];
+    }),
+  );
+  await db.close();
+  assert.deepEqual(
+    answers.map(([name]) => [name, documented.get(name)?.[0]]),
+    answers,
+  );
+});
+
+test('options.md has every option of a database and of the command', async () => {
+  const documented = await rows('options');
+  const { checkNetwork } = await load('options/options.js');
+  const unknown = { unknown: 1 };
+  const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
+  const network = await known(() => checkNetwork(unknown));
+  const thresholds = await known(() => Snowglobe.open({ cluster: { thresholds: unknown } }));
+  const helps = ['serve', 'import', 'export', 'copy', 'rehearse'].map((name) =>
+    promisify(execFile)(process.execPath, [cli, name, '--help']),
+  );
+  const stdout = (await Promise.all(helps)).map((help) => help.stdout).join('');
+  const names = [
+    ...(await known(() => Snowglobe.open(unknown))),
+    ...cluster.map((name) => `cluster.${name}`),
+    ...network.map((name) => `cluster.network.${name}`),
+    ...thresholds.map((name) => `cluster.thresholds.${name}`),
+    ...[...stdout.matchAll(/^ +(?:-\w, )?(--[\w-]+(?: [A-Z][\w:=,-]*)?)/gm)].map(([, option]) => option),
+  ];
+  assert.ok(names.includes('--port N') && names.includes('seed'), names.join());
+  assert.deepEqual(
+    names.filter((name) => !documented.has(name)),
+    [],
+  );
+});
+
+test('document-client.md has every option and method of a document client', async () => {
+  const documented = await rows('document-client');
+  const db = await Snowglobe.open({ storage: 'memory' });
+  for (const group of ['marshallOptions', 'unmarshallOptions']) {
+    const names = await known(() => db.documentClient({ [group]: { unknown: true } }));
+    for (const name of names) assert.ok(documented.has(`${group}.${name}`), name);
+  }
+  const text = await page('document-client');
+  const DocumentClient = db.documentClient().constructor;
+  const own = Object.getOwnPropertyNames(DocumentClient.prototype).filter(
+    (name) => !['constructor', 'destroy', 'run'].includes(name),
+  );
+  assert.ok(own.length > 10);
+  for (const method of own) assert.ok(text.includes(`| \`${method}\` |`), method);
+  await db.close();
+});
+
+test('cluster.md has every method', async () => {
+  const text = await page('cluster');
+  const { Cluster } = await import('snowglobe');
+  const own = Object.getOwnPropertyNames(Cluster.prototype);
+  const inner = ['constructor', 'close', 'strike', 'end', 'apply'];
+  assert.deepEqual(
+    own.filter((name) => !inner.includes(name) && !text.includes(`${name}(`)),
+    [],
+  );
+});
+
+test('cluster.md has every event', async () => {
+  const { clusterEventNames } = await load('cluster/events.js');
+  const documented = await rows('cluster');
+  assert.deepEqual(
+    clusterEventNames.filter((name) => !documented.has(name)),
+    [],
+  );
+});
+
+test('testing.md has every option of a fault and every error', async () => {
+  const documented = await rows('testing');
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const options = await known(() => db.faults.next({ unknown: 1 }));
+  const errors = await known(() => db.faults.next({ error: 'unknown' }));
+  assert.deepEqual(
+    [...options, ...errors].filter((name) => !documented.has(name)),
+    [],
+  );
+  await db.close();
+});
+
+test('testing-consistency.md has every option of shake and every fault', async () => {
+  const documented = await rows('testing-consistency');
+  const scenario = () => undefined;
+  const options = await known(() => shake(scenario, { unknown: 1 }));
+  const faults = await known(() => shake(scenario, { faults: ['unknown'] }));
+  assert.deepEqual(
+    [...options, ...faults].filter((name) => !documented.has(name)),
+    [],
+  );
+});
+
+test('rehearsals.md has every member of a plan and every kind of request', async () => {
+  const documented = await rows('rehearsals');
+  const unknown = { unknown: 1 };
+  const tables = [{ TableName: 'Movie' }];
+  const members = await known(() => rehearse(unknown));
+  const items = await known(() => rehearse({ tables, load: [], items: { Movie: unknown } }));
+  const line = await known(() => rehearse({ tables, load: [unknown] }));
+  const prices = await known(() => rehearse({ tables, load: [], prices: unknown }));
+  const { REQUESTS } = await load('rehearsal/plan.js');
+  assert.deepEqual(
+    [...members, ...items, ...line, ...prices, ...REQUESTS].filter((name) => !documented.has(name)),
+    [],
+  );
+});
+
+test('streams.md has every option of a subscription', async () => {
+  const documented = await rows('streams');
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const names = await known(() => db.streams.subscribe('Movie', () => {}, { unknown: 1 }));
+  assert.deepEqual(
+    names.filter((name) => !documented.has(name)),
+    [],
+  );
+  await db.close();
+});
+
+/** The places in a page that a link can lead to, named after its headings as GitHub does. */
+function anchors(text) {
+  const headings = [...text.matchAll(/^#+ (.+)$/gm)].map(([, title]) => title.toLowerCase());
+  return new Set(headings.map((title) => title.replaceAll(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-')));
+}
+
+test('links from one page to another lead to a heading', async () => {
+  const root = new URL('../../../', import.meta.url);
+  const files = await readdir(new URL('docs', root), { recursive: true });
+  const pages = ['README.md', 'CONTRIBUTING.md', ...files.filter((file) => file.endsWith('.md')).map((file) => `docs/${file}`)];
+  const missing = [];
+  for (const from of pages) {
+    const text = await readFile(new URL(from, root), 'utf8');
+    for (const [, file, anchor] of text.matchAll(/\]\(([^)#:]*)#([^)]+)\)/g)) {
+      const to = file === '' ? text : await readFile(new URL(file, new URL(from, root)), 'utf8');
+      if (!anchors(to).has(anchor)) missing.push(`${from}: ${file}#${anchor}`);
+    }
+  }
+  assert.deepEqual(missing, []);
+});

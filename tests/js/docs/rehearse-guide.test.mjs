@@ -1,0 +1,33 @@
+// docs/rehearsals.md: its plan leads to what the page concludes from it.
+
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { rehearse } from 'snowglobe/testing';
+
+const page = await readFile(new URL('../../../docs/rehearsals.md', import.meta.url), 'utf8');
+
+/** The plan that the page has in a file of this name. */
+const planOf = (file) => JSON.parse(page.split(`\`\`\`json ${file}\n`)[1].split('```')[0]);
+
+test('the plan of the guide shows what the page says', async () => {
+  const { designs } = await rehearse(planOf('visits.json'), { requests: 1_000 });
+  const said = designs.map(({ name, refused, keys, bill }) => {
+    const throttled = refused.findIndex((count) => count > 0);
+    return [name, throttled, keys[0].key, keys[0].isHot, Math.round(bill.month / 10)];
+  });
+  assert.deepEqual(said, [
+    ['one key a day', 16, '2030-01-01', true, 97],
+    ['four keys a day', -1, said[1][2], false, 108],
+    ['four, provisioned', -1, said[2][2], false, 71],
+  ]);
+});
+
+test('the plan about capacity has one design for each way to pay', async () => {
+  // Its conclusions need a whole day.
+  const plan = planOf('capacity.json');
+  const { designs } = await rehearse({ ...plan, load: [{ ...plan.load[0], rate: 1 }], hours: 1 });
+  const writes = designs.map(({ places }) => places[0].provisioned?.writes[0]);
+  assert.deepEqual(writes.slice(0, 2), [undefined, 25]);
+  assert.ok(writes[2] < 25);
+});

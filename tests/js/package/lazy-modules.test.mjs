@@ -1,0 +1,28 @@
+// Service workers have no `import()`. So all that the entry for browsers can reach must be imported statically.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { build } from 'esbuild';
+import { packageRoot } from '../../support/package.mjs';
+
+/** The files that an entry reaches only through a dynamic import. */
+async function lazyFiles(entry) {
+  const { metafile } = await build({
+    absWorkingDir: join(packageRoot, 'dist'),
+    entryPoints: [entry],
+    bundle: true,
+    format: 'esm',
+    write: false,
+    metafile: true,
+  });
+  const eager = new Set([entry]);
+  for (const file of eager) {
+    for (const { path, kind } of metafile.inputs[file].imports) if (kind === 'import-statement') eager.add(path);
+  }
+  return Object.keys(metafile.inputs).filter((file) => !eager.has(file));
+}
+
+test('the entry for browsers leaves nothing to a dynamic import', async () => {
+  assert.deepEqual(await lazyFiles('entries/browser.js'), []);
+  assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
+});

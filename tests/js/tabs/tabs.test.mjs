@@ -1,0 +1,445 @@
+// One database in several tabs of a browser that is made of fakes. A seed says in which order messages, locks and the storage are served, and
+// when tabs are opened, frozen, cached and killed.
+
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { browserOf, install } from '../../support/fake-browser.mjs';
+
+install();
+const { Snowglobe } = await import('snowglobe');
+
+const TABLE = {
+  TableName: 'Counters',
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
+};
+
+const ABORT_RULES = ['any', 'last', 'none'];
+
+/** Opens the database in a tab. */
+async function open(tab, options) {
+  const db = await tab.run(() => Snowglobe.open({ name: 'shop', storage: 'indexeddb', seed: 1, ...options }));
+  const doc = db.documentClient();
+  const add = (id) =>
+    tab.run(() =>
+      doc
+        .update({
+          TableName: 'Counters',
+          Key: { id },
+          UpdateExpression: 'ADD n :one',
+          ExpressionAttributeValues: { ':one': 1 },
+          ReturnValues: 'UPDATED_NEW',
+        })
+        .then(({ Attributes }) => Attributes.n),
+    );
+  return { tab, db, doc, add };
+}
+
+const wake = (tab) => (tab.isCached ? tab.show() : tab.thaw());
+
+/** Tabs that come, go and freeze while they count. */
+class Crowd {
+  /** The tabs that have the database open. */
+  pages = [];
+  /** The numbers that were answered. */
+  seen = [];
+  /** How many calls may have happened. */
+  unknown = 0;
+  /** All calls, and all tabs that are being opened or closed, by what they are. */
+  under = [];
+  /** What live queries have told last. */
+  told = new Map();
+  /** The counter's values that each tab's subscription has got. */
+  streamed = new Map();
+  opened = 0;
+
+  constructor(seed) {
+    this.browser = browserOf(seed);
+    this.browser.abortRule = ABORT_RULES[seed % ABORT_RULES.length];
+  }
+
+  wait(what, page, promise) {
+    promise.catch(() => {});
+    this.under.push({ what, page, promise });
+  }
+
+  async open() {
+    this.opened += 1;
+    const tab = this.browser.tab(`tab ${this.opened}`);
+    tab.isWorker = this.browser.draw(4) === 0;
+    const page = await open(tab);
+    this.pages.push(page);
+    return page;
+  }
+
+  follow(page) {
+    page.tab.run(() => page.db.live({ TableName: 'Counters' }, ({ Items }) => this.told.set(page, Items)));
+    const values = [];
+    this.streamed.set(page, values);
+    const handler = ({ Records }) => void values.push(...Records.map(({ dynamodb }) => Number(dynamodb.NewImage.n.N)));
+    page.tab.run(() => page.db.streams.subscribe('Counters', handler, { startingPosition: 'TRIM_HORIZON' }));
+  }
+
+  async add(page) {
+    try {
+      this.seen.push(await page.add('n'));
+    } catch (error) {
+      if (error.name !== 'InternalServerError') throw error;
+      // Only a lost connection hides whether a write was stored.
+      if (!page.hasLostConnection && !page.isClosing) throw error;
+      this.unknown += 1;
+    }
+  }
+
+  /** What was answered before is seen by whoever asks later. */
+  async read(page) {
+    const least = Math.max(0, ...this.seen);
+    const { Item } = await page.tab.run(() => page.doc.get({ TableName: 'Counters', Key: { id: 'n' } }));
+    assert.ok((Item?.n ?? 0) >= least, `${page.tab.name} reads ${Item?.n} after ${least}`);
+  }
+
+  /** Does one of the things that happen to tabs. */
+  async act(round) {
+    const { browser, pages } = this;
+    const page = pages[browser.draw(pages.length)];
+    const mayGo = pages.length > 1 && !page.tab.isFrozen;
+    const deed = browser.draw(23);
+    if (deed < 3 && this.opened < 7) {
+      const opening = this.open().then((made) => this.follow(made));
+      this.wait('an opening', undefined, opening);
+    } else if (deed === 3 && mayGo && page.thawAt === undefined) {
+      // Not if it was robbed: all tabs share one module here, which would wait for ever until its storage is closed.
+      pages.splice(pages.indexOf(page), 1);
+      page.tab.kill();
+    } else if (deed === 4 && mayGo) {
+      pages.splice(pages.indexOf(page), 1);
+      page.isClosing = true;
+      const close = () => page.db.close();
+      this.wait('a close', page, page.tab.run(close));
+    } else if (deed < 8 && mayGo) {
+      page.tab.freeze();
+      page.thawAt = round + 3 + browser.draw(8);
+    } else if (deed < 11) {
+      await browser.pass(browser.draw(9_000));
+    } else if (deed === 11) {
+      const ask = () => (browser.draw(2) === 0 ? page.db.flush() : page.db.snapshot());
+      this.wait('a question', page, page.tab.run(ask));
+    } else if (deed === 12 && page.thawAt === undefined) {
+      this.wait('a read', page, this.read(page));
+    } else if ((deed === 13 || deed === 14) && !page.tab.isFrozen) {
+      await page.tab.hide();
+      page.thawAt = round + 1 + browser.draw(8);
+    } else if (deed === 15) {
+      page.hasLostConnection = true;
+      page.tab.loseConnections();
+    } else if (!page.tab.isCached) {
+      for (let n = browser.draw(4); n >= 0; n -= 1) this.wait('a write', page, this.add(page));
+    }
+    for (const { tab, thawAt } of pages) if (thawAt === round) await wake(tab);
+    for (let steps = browser.draw(30); steps > 0; steps -= 1) await browser.step(browser.now);
+  }
+
+  /** Lets everything come to its end; returns how many writes went with their tabs. */
+  async settle() {
+    for (const { tab } of this.pages) await wake(tab);
+    let lost = 0;
+    for (const { what, page, promise } of this.under) {
+      if (page?.tab.isGone) {
+        if (what === 'a write') lost += 1;
+        continue;
+      }
+      // Whoever closes the database while it asks may get an error. So does a former owner whose last writes cannot be stored.
+      const isTaken = (error) => what === 'a close' && error.reason === 'taken';
+      const settled = promise.catch((error) => {
+        if (!page?.isClosing || !(what === 'a question' || isTaken(error))) throw error;
+      });
+      await this.browser.until(settled, `${what} of ${page?.tab.name}`);
+    }
+    return lost;
+  }
+}
+
+async function shake(seed) {
+  const crowd = new Crowd(seed);
+  const { browser, pages, seen } = crowd;
+  const first = await browser.until(crowd.open());
+  await browser.until(first.tab.run(() => first.db.createTable(TABLE)));
+  crowd.follow(first);
+  for (let round = 0; round < 40; round += 1) await crowd.act(round);
+  const lost = await crowd.settle();
+
+  // Workers notice within seconds that they were away.
+  await browser.pass(10_000);
+  const [{ tab, doc }] = pages;
+  const read = () => doc.get({ TableName: 'Counters', Key: { id: 'n' } });
+  const n = (await browser.until(tab.run(read))).Item?.n ?? 0;
+  assert.equal(new Set(seen).size, seen.length, 'two writes have got the same number');
+  assert.ok(n >= seen.length, `${seen.length - n} writes are lost`);
+  assert.ok(n <= seen.length + crowd.unknown + lost, 'writes were done twice');
+
+  assert.deepEqual(browser.staleWrites, [], 'a former owner has written');
+
+  await browser.pass(1_000);
+  const counted = Array.from({ length: n }, (_, at) => at + 1);
+  for (const page of pages) {
+    assert.equal(crowd.told.get(page)?.[0]?.n.N ?? '0', String(n), `${page.tab.name} does not follow`);
+    assert.deepEqual(crowd.streamed.get(page), counted, `the subscription of ${page.tab.name}`);
+  }
+  const { messages } = browser;
+  await browser.pass(10_000);
+  assert.equal(browser.messages, messages, 'tabs that do nothing say nothing');
+  // Each tab has one for all and one of its own, and the owner has the ends of the others.
+  assert.equal(browser.channels.size, 3 * pages.length - 1, 'nothing is left of tabs that are gone');
+  for (const page of pages) {
+    const close = () => page.db.close();
+    await browser.until(page.tab.run(close), `closing ${page.tab.name}`);
+  }
+}
+
+/** Tabs of a browser, with the table. The first one is the owner, and the others wait for that in their order. */
+async function openAll(seed, count, options, behaviour) {
+  const browser = Object.assign(browserOf(seed), behaviour);
+  const pages = [];
+  for (let n = 0; n < count; n += 1) {
+    pages.push(await browser.until(open(browser.tab(`tab ${n}`), options)));
+    if (n === 0) await browser.until(pages[0].tab.run(() => pages[0].db.createTable(TABLE)));
+  }
+  return { browser, pages };
+}
+
+test('a tab that cannot open the database leaves it to the next one, and goes on as its guest', async () => {
+  const { browser, pages } = await openAll(1, 3);
+  const [first, second, third] = pages;
+  second.tab.hasNoStorage = true;
+  first.tab.kill();
+  const counted = [second, third].map((page) => page.add('n'));
+  assert.deepEqual((await browser.until(Promise.all(counted))).sort(), [1, 2]);
+  // Its storage works again. The other one is gone, too.
+  second.tab.hasNoStorage = false;
+  await browser.pass(10_000);
+  third.tab.kill();
+  assert.equal(await browser.until(second.add('n')), 3);
+});
+
+test('a tab that restores a snapshot for long is not robbed', async () => {
+  const { browser, pages } = await openAll(1, 1);
+  const [{ tab, db, add }] = pages;
+  await browser.until(add('n'));
+  const snapshot = await browser.until(tab.run(() => db.snapshot()));
+  const options = { name: 'copy', storage: 'indexeddb', seed: 1 };
+  browser.isStorageBusy = true;
+  const restoring = tab.run(() => Snowglobe.restore(snapshot, options));
+  await browser.pass(0);
+  const opening = open(browser.tab('other'), options);
+  await browser.pass(20_000);
+  browser.isStorageBusy = false;
+  await browser.until(restoring);
+  const other = await browser.until(opening);
+  assert.equal(await browser.until(other.add('n')), 2);
+});
+
+test('a tab is frozen at any moment while it opens the database: another one can open it', async () => {
+  let wasOpen = false;
+  for (let steps = 0; !wasOpen; steps += 1) {
+    const browser = browserOf(steps);
+    const first = browser.tab('first');
+    let isOpen = false;
+    const opening = open(first).then(() => {
+      isOpen = true;
+    });
+    for (let step = 0; step < steps; step += 1) await browser.step(browser.now);
+    first.freeze();
+    wasOpen = isOpen;
+    const { tab, db, add } = await browser.until(open(browser.tab('second')), `opening after ${steps} steps`);
+    await browser.until(tab.run(() => db.createTable(TABLE)));
+    first.thaw();
+    await browser.until(opening);
+    assert.equal(await browser.until(add('n')), 1);
+  }
+});
+
+test('a live query that has ended is not followed again by later owners', async () => {
+  const { browser, pages } = await openAll(1, 2);
+  const ended = pages.map(({ tab, db }) =>
+    tab.run(() => new Promise((resolve) => db.live({ TableName: 'Counters' }, () => {}, resolve))),
+  );
+  await browser.pass(1_000);
+  const [{ tab, db }] = pages;
+  await browser.until(tab.run(() => db.deleteTable({ TableName: 'Counters' })));
+  for (const error of await browser.until(Promise.all(ended))) assert.equal(error.name, 'ResourceNotFoundException');
+  for (const page of pages) assert.equal(page.db.tab.remote.followed.length, 0);
+});
+
+test('a tab is opened with the former key at any moment of its change: it is refused, or can take over', async () => {
+  const keyOf = (byte) => new Uint8Array(32).fill(byte);
+  const outcomes = new Set();
+  for (let seed = 0; seed < 12; seed += 1) {
+    const { browser, pages } = await openAll(seed, 1, { encryptionKey: keyOf(1) });
+    const [{ tab, db }] = pages;
+    const opening = open(browser.tab('second'), { encryptionKey: keyOf(1) });
+    opening.catch(() => {});
+    for (let step = 0; step < seed * 2; step += 1) await browser.step(browser.now);
+    await browser.until(tab.run(() => db.changeKey(keyOf(2))));
+    const second = await browser.until(opening).catch((error) => error.reason);
+    outcomes.add(typeof second);
+    if (second === 'key') continue;
+    tab.kill();
+    assert.equal(await browser.until(second.add('n')), 1, `seed ${seed}`);
+  }
+  assert.deepEqual([...outcomes].sort(), ['object', 'string']);
+});
+
+test('a change of the key is interrupted at any moment: the next owner can open the database', async () => {
+  const keyOf = (byte) => new Uint8Array(32).fill(byte);
+  for (let steps = 0; ; steps += 1) {
+    const { browser, pages } = await openAll(steps, 2, { encryptionKey: keyOf(1) });
+    const [first, second] = pages;
+    let isChanged = false;
+    const change = first.tab.run(() => first.db.changeKey(keyOf(2)));
+    change.then(() => {
+      isChanged = true;
+    });
+    for (let step = 0; step < steps; step += 1) await browser.step(browser.now);
+    first.tab.kill();
+    assert.equal(await browser.until(second.add('n')), 1, `after ${steps} steps`);
+    if (isChanged) break;
+  }
+});
+
+const counterOf = ({ tab, doc }) =>
+  tab.run(() => doc.get({ TableName: 'Counters', Key: { id: 'n' }, ConsistentRead: true })).then(({ Item }) => Item?.n);
+
+/** The owner is frozen, and the second tab takes over and counts to 1. */
+async function takenOver(seed, options, behaviour) {
+  const { browser, pages } = await openAll(seed, 2, options, behaviour);
+  // With 'relaxed', the table is stored a moment later.
+  await browser.pass(1_000);
+  pages[0].tab.freeze();
+  assert.equal(await browser.until(pages[1].add('n')), 1);
+  return { browser, former: pages[0], owner: pages[1] };
+}
+
+describe('a former owner', () => {
+  for (const abortRule of ABORT_RULES) {
+    for (const durability of ['strict', 'relaxed']) {
+      test(`sends its calls to the new owner in their order: ${durability}, ${abortRule} failure aborts`, async () => {
+        const { browser, former } = await takenOver(1, { durability }, { abortRule });
+        const calls = [counterOf(former), former.add('n'), former.add('n'), counterOf(former)];
+        former.tab.thaw();
+        await browser.step();
+        calls.push(former.add('n'));
+        assert.deepEqual(await browser.until(Promise.all(calls)), [1, 2, 3, 3, 4]);
+        assert.deepEqual(browser.staleWrites, []);
+      });
+    }
+  }
+
+  test('sends HTTP requests, failed conditions, snapshots and forks to the new owner', async () => {
+    const { browser, former } = await takenOver(1);
+    const { tab, db, doc } = former;
+    const headers = { 'x-amz-target': 'DynamoDB_20120810.PutItem', 'content-type': 'application/x-amz-json-1.0' };
+    const body = new TextEncoder().encode(JSON.stringify({ TableName: 'Counters', Item: { id: { S: 'http' } } }));
+    const calls = tab.run(() => [
+      db.httpEndpoint().exchange({ method: 'POST', path: '/', headers, body }),
+      doc.put({ TableName: 'Counters', Item: { id: 'n', n: 7 }, ConditionExpression: 'attribute_exists(n)' }),
+      db.snapshot(),
+      db.fork(),
+    ]);
+    tab.thaw();
+    const [response, , snapshot, fork] = await browser.until(Promise.all(calls));
+    assert.equal(response.status, 200);
+    assert.equal(await browser.until(counterOf(former)), 7);
+    assert.equal((await browser.until(tab.run(() => doc.scan({ TableName: 'Counters' })))).Count, 2);
+    const copy = await browser.until(tab.run(() => Snowglobe.restore(snapshot)));
+    // The former owner's own engine has no such item.
+    for (const database of [copy, fork]) {
+      assert.ok((await database.getItem({ TableName: 'Counters', Key: { id: { S: 'n' } } })).Item);
+    }
+  });
+
+  test('sends a call that waits for the simulated network to the new owner', async () => {
+    const { browser, former } = await takenOver(1);
+    former.tab.run(() => former.db.cluster.setNetwork({ latencyMs: [50, 50] }));
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 2);
+    assert.equal(await browser.until(counterOf(former)), 2);
+  });
+
+  test('reports relaxed writes that it had acknowledged and not stored', async () => {
+    const { browser, pages } = await openAll(1, 2, { durability: 'relaxed' });
+    const [former, owner] = pages;
+    const flush = () => former.tab.run(() => former.db.flush());
+    await browser.until(flush());
+    const events = [];
+    former.db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+    assert.equal(await former.add('lost'), 1);
+    former.tab.freeze();
+    await browser.until(owner.add('n'));
+    former.tab.thaw();
+    await assert.rejects(browser.until(flush()), { name: 'StorageError', reason: 'taken' });
+    assert.deepEqual(events, ['taken', 'saved']);
+    await browser.until(flush());
+  });
+
+  test('cannot write after any number of later owners, which leave a bounded number of marks', async () => {
+    const { browser, former, owner } = await takenOver(1, {}, { abortRule: 'last' });
+    const sizes = new Set();
+    let last = owner;
+    for (let n = 2; n <= 30; n += 1) {
+      last.tab.kill();
+      last = await browser.until(open(browser.tab(`owner ${n}`)));
+      assert.equal(await browser.until(last.add('n')), n);
+      if (n > 10) sizes.add([...browser.databases.get('snowglobe:shop').keys()].filter((key) => key < '\x01').length);
+    }
+    assert.equal(sizes.size, 1);
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 31);
+    assert.deepEqual(browser.staleWrites, []);
+  });
+
+  test('cannot write without Web Locks', async () => {
+    const { browser, former } = await takenOver(1, {}, { hasLocks: false });
+    const added = former.add('n');
+    former.tab.thaw();
+    assert.equal(await browser.until(added), 2);
+    assert.deepEqual(browser.staleWrites, []);
+  });
+});
+
+test('a connection is lost at any moment of a write: it is stored once', async () => {
+  for (const abortRule of ABORT_RULES) {
+    for (let steps = 0; steps < 4; steps += 1) {
+      const { browser, pages } = await openAll(steps, 2, {}, { abortRule });
+      pages[0].tab.kill();
+      await browser.pass(1_000);
+      // The first write begins a journal value, and the second one appends to it.
+      for (const n of [1, 2]) {
+        const added = pages[1].add('n');
+        for (let step = 0; step < steps; step += 1) await browser.step(browser.now);
+        pages[1].tab.loseConnections();
+        assert.equal(await browser.until(added), n);
+      }
+      pages[1].tab.kill();
+      assert.equal(await browser.until(counterOf(await browser.until(open(browser.tab('next'))))), 2);
+    }
+  }
+});
+
+test('a put that the browser rejects is not acknowledged, also if its transaction completes', async () => {
+  const { browser, pages } = await openAll(1, 1, {}, { abortRule: 'last' });
+  pages[0].db.on('storage', () => {});
+  browser.isRejected = (key) => key.startsWith('shop/');
+  await assert.rejects(browser.until(pages[0].add('n')), ({ cause }) => cause.reason === 'full');
+});
+
+describe('tabs in any order of events', () => {
+  const first = Number(process.env.TABS_SEED ?? 1);
+  const count = Number(process.env.TABS_SEEDS ?? 30);
+  for (let seed = first; seed < first + count; seed += 1) {
+    test(`seed ${seed}`, () => shake(seed));
+  }
+});
