@@ -24,6 +24,7 @@ export type { AbortSignalLike, CallOptions } from './client/caller.js';
 export type { DocumentClientOptions } from './client/client-options.js';
 export { DocumentClient } from './client/document-client.js';
 export type { HttpRequest, HttpResponse, SdkHttpRequest, SdkRequestHandler } from './client/http.js';
+export type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './client/live-query.js';
 export type { OperationName, Operations } from './client/operations.js';
 export {
   type PageCommand,
@@ -53,10 +54,10 @@ export type {
 export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
 export { NumberValue, type NumberValueInput } from './codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
+export { Regions } from './database/regions.js';
 export { type CreateFromOptions, Snowglobe } from './database/snowglobe.js';
 export { type ModuleAddresses, provideFiles } from './engine/module-files.js';
 export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './engine/module-source.js';
-export type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './live/live-query.js';
 export type { AutoscaleOptions, Autoscaling, CapacityTarget, KnownTarget } from './metrics/autoscale.js';
 export {
   type HeatMinute,
@@ -84,10 +85,11 @@ export type {
   ThresholdOptions,
 } from './options/options.js';
 export type { StorageEvent, StorageEventHandler } from './persistence/storage-events.js';
-export { type RegionNetworkOptions, Regions } from './regions/regions.js';
+export type { RegionNetworkOptions } from './regions/region-network.js';
 export type { ConnectOptions } from './remote/connection.js';
 export type { Port } from './remote/transport.js';
 export type { StorageAdapter, StorageOperation } from './storage/adapter.js';
+export type { Bucket, BucketOption, BucketsOption } from './storage/bucket.js';
 export { DenoKvStorage } from './storage/deno-kv.js';
 export { DirectoryStorage } from './storage/directory.js';
 export { DurableObjectStorage } from './storage/durable-object.js';
@@ -106,7 +108,6 @@ export {
 } from './streams/streams.js';
 export { StreamSubscription } from './streams/subscription.js';
 export type { TemplateTable } from './template/create.js';
-export type { Bucket, BucketOption, BucketsOption } from './transfers/bucket.js';
 export type * as Api from './types/api.js';
 export type {
   ClusterDescription,

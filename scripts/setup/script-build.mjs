@@ -67,6 +67,8 @@ function bundleLinks(name) {
   if (LAZY.includes(name)) links.set(join(compiled, SHARED), './index.js');
   return {
     name: 'bundle-links',
+    // The folder storage is part of the chunk that opens storages: a chunk of its own would cost pages a request.
+    resolveDynamicImport: (source) => (source === './folder.js' ? join(compiled, CHUNKS['open-persistent.js']) : null),
     resolveId(source, importer) {
       const id = importer !== undefined && links.get(join(dirname(importer), source));
       return id ? { id, external: true } : null;

@@ -2,14 +2,9 @@
 // SDK's shape id, so the SDK's own classes recognise these errors too. The members of version 2 errors (`code`, `statusCode`,
 // `retryable`...) are there as well.
 import type { AttributeValue, CancellationReason, ThrottlingReason } from '../types/api.js';
+import type { ErrorMetadata } from '../types/document.js';
 
-/** What came with a response. */
-export interface ErrorMetadata {
-  readonly httpStatusCode: number;
-  readonly requestId: string;
-  readonly attempts: number;
-  readonly totalRetryDelay: number;
-}
+export type { ErrorMetadata };
 
 /** What the engine says of a failed request. */
 export interface ServiceFailure {

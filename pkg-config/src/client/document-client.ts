@@ -7,11 +7,11 @@ import { DocumentEncoder } from '../codec/encoder.js';
 import { JsonEncoder } from '../codec/json-encoder.js';
 import type { MarshallOptions, UnmarshallOptions } from '../codec/options.js';
 import type { Session } from '../engine/session.js';
-import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../live/live-query.js';
 import type * as types from '../types/document.js';
 import { Caller, type CallOptions, type Operation } from './caller.js';
 import { checkClientOptions, type DocumentClientOptions } from './client-options.js';
 import { type CommandLike, parseCommand } from './commands.js';
+import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from './live-query.js';
 import { MiddlewareStack } from './middleware.js';
 import { type Callback, DynamoRequest, deferred } from './request.js';
 

@@ -1,20 +1,21 @@
 // Keeps Vue (and Alpine, which uses its reactivity) from wrapping the package's objects in proxies, as its `markRaw` does: methods that use private
 // fields throw when they are called on a proxy. Svelte, Solid and MobX leave instances of classes alone.
+
+import { ResponseMetadata } from '../base/metadata.js';
 import { Caller } from '../client/caller.js';
 import { DocumentClient } from '../client/document-client.js';
 import { HttpEndpoint } from '../client/http.js';
-import { ResponseMetadata } from '../client/metadata.js';
 import { MiddlewareStack } from '../client/middleware.js';
 import { Cluster } from '../cluster/cluster.js';
 import { Faults } from '../cluster/faults.js';
 import { Metrics } from '../metrics/metrics.js';
-import { Regions } from '../regions/regions.js';
 import { DenoKvStorage } from '../storage/deno-kv.js';
 import { DirectoryStorage } from '../storage/directory.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import { MemoryStorage } from '../storage/memory.js';
 import { Streams } from '../streams/streams.js';
 import { StreamSubscription } from '../streams/subscription.js';
+import { Regions } from './regions.js';
 import { Snowglobe } from './snowglobe.js';
 
 /** Every class with state whose instances an application can hold. */

@@ -8,6 +8,7 @@ import { Caller, type CallOptions } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
 import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from '../client/http.js';
+import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../client/live-query.js';
 import { methodName, type Operations, operationNames } from '../client/operations.js';
 import type { Callback, DynamoRequest } from '../client/request.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
@@ -19,12 +20,10 @@ import { JsonEncoder } from '../codec/json-encoder.js';
 import type { Engine } from '../engine/engine.js';
 import { Session } from '../engine/session.js';
 import { type Around, worldOf } from '../engine/test-hook.js';
-import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../live/live-query.js';
 import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../metrics/autoscale.js';
 import { Metrics } from '../metrics/metrics.js';
 import { checkedKey, type OpenOptions, type Settings, settingsOf } from '../options/options.js';
 import { type StorageEventHandler, StorageEvents } from '../persistence/storage-events.js';
-import { Regions } from '../regions/regions.js';
 import type { ConnectOptions } from '../remote/connection.js';
 import { drawOwner } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
@@ -39,6 +38,7 @@ import type { TransferHost } from '../transfers/transfers.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
 import { lazyModule } from './lazy-modules.js';
 import { changeKeyOf, type DatabaseKeeper, type Kept, openKept, type Reloadable } from './open.js';
+import { Regions } from './regions.js';
 
 type Item = Record<string, AttributeValue>;
 
@@ -162,8 +162,8 @@ export class Snowglobe {
    * @throws TypeError for wrong options
    */
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
-    const { openRegions } = await lazyModule('regions');
-    const joined = await openRegions(regions, options, (kept, settings, clock) => {
+    const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
+    const joined = await openRegions(regions, options, opener, (kept, settings, clock) => {
       const database = new Snowglobe(kept, settings, clock);
       return { name: settings.region, database, session: database.session, endpoint: database.endpoint };
     });

@@ -11,7 +11,7 @@ import {
   serviceException,
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { responseMetadata } from '../client/metadata.js';
+import { responseMetadata } from '../base/metadata.js';
 import type { Chronicle } from '../cluster/events.js';
 import { Decoder } from '../codec/decoder.js';
 import { MemoryWindow } from '../codec/memory.js';

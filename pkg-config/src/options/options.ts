@@ -3,8 +3,8 @@ import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { type ClockOption, clockStart, isClock } from '../base/clock.js';
 import { binaryBytes } from '../codec/binary.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
+import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, OwnKey } from '../storage/encryption/encrypted-storage.js';
-import { type BucketsOption, isBucket } from '../transfers/bucket.js';
 
 /** The simulated network between replicas. By default, messages take no time and none are lost. */
 export interface NetworkOptions {

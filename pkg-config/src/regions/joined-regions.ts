@@ -4,21 +4,28 @@ import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { type Clock, makeClock } from '../base/clock.js';
 import { answerFetch, type HttpEndpoint, signedRegion } from '../client/http.js';
 import type { DatabaseKeeper, Kept } from '../database/open.js';
-import { openAlone, openTogether } from '../database/open-persistent.js';
-import type { Snowglobe } from '../database/snowglobe.js';
 import type { Session } from '../engine/session.js';
 import { type OpenOptions, type Settings, type StorageOption, settingsOf } from '../options/options.js';
 import type { EncryptedStorage } from '../storage/encryption/encrypted-storage.js';
 import { JointClock } from './joint-clock.js';
-import { RegionNetwork } from './region-network.js';
-import type { RegionNetworkOptions } from './regions.js';
+import { RegionNetwork, type RegionNetworkOptions } from './region-network.js';
 import { Replication } from './replication.js';
 import { shareKey } from './shared-key.js';
 
+interface Closable {
+  close(): Promise<void>;
+}
+
+/** The functions that open stored databases. */
+interface Opener {
+  openAlone(settings: Settings): Promise<Kept>;
+  openTogether(storage: StorageOption, open: (storage: StorageOption) => Promise<void>): Promise<void>;
+}
+
 /** A region, with what reaches its engine. */
-export interface Member {
+export interface Member<Database> {
   readonly name: string;
-  readonly database: Snowglobe;
+  readonly database: Database;
   readonly session: Session;
   readonly endpoint: HttpEndpoint;
   /** Undefined in memory. */
@@ -30,17 +37,18 @@ export interface Member {
  *
  * @throws TypeError for wrong options
  */
-export async function openRegions(
+export async function openRegions<Database extends Closable>(
   regions: readonly string[],
   options: OpenOptions,
-  join: (kept: Kept, settings: Settings, clock: Clock) => Omit<Member, 'keeper'>,
-): Promise<JoinedRegions> {
+  { openAlone, openTogether }: Opener,
+  join: (kept: Kept, settings: Settings, clock: Clock) => Omit<Member<Database>, 'keeper'>,
+): Promise<JoinedRegions<Database>> {
   const isList = Array.isArray(regions) && regions.length > 0 && regions.every((name) => typeof name === 'string');
   const areDifferent = isList && new Set(regions).size === regions.length;
   expect(areDifferent, 'regions', regions, "a list of different names, such as ['eu-west-1', 'us-east-1']");
   const given = settingsOf(options);
   const clock = new JointClock(makeClock(given.clock, 0), given.clock !== 'real' && typeof given.clock !== 'function');
-  const members: Member[] = [];
+  const members: Member<Database>[] = [];
   const encrypted: EncryptedStorage[] = [];
   const openAll = async (storage: StorageOption): Promise<void> => {
     for (const [index, name] of regions.entries()) {
@@ -66,22 +74,22 @@ export async function openRegions(
   return new JoinedRegions(members, network, replication);
 }
 
-export class JoinedRegions implements Iterable<Snowglobe> {
-  readonly #members: readonly Member[];
+export class JoinedRegions<Database extends Closable> implements Iterable<Database> {
+  readonly #members: readonly Member<Database>[];
   readonly #network: RegionNetwork;
   readonly #replication: Replication;
 
-  constructor(members: readonly Member[], network: RegionNetwork, replication: Replication) {
+  constructor(members: readonly Member<Database>[], network: RegionNetwork, replication: Replication) {
     this.#members = members;
     this.#network = network;
     this.#replication = replication;
   }
 
-  [Symbol.iterator](): Iterator<Snowglobe> {
+  [Symbol.iterator](): Iterator<Database> {
     return this.#members.map(({ database }) => database)[Symbol.iterator]();
   }
 
-  get(region: string): Snowglobe {
+  get(region: string): Database {
     return this.#member(region).database;
   }
 
@@ -133,7 +141,7 @@ export class JoinedRegions implements Iterable<Snowglobe> {
   }
 
   /** The region that a signature names, or else the first. */
-  #signed(authorization: string | null | undefined): Member {
+  #signed(authorization: string | null | undefined): Member<Database> {
     const signed = signedRegion(authorization);
     return this.#members.find(({ name }) => name === signed) ?? this.#members[0]!;
   }
@@ -142,7 +150,7 @@ export class JoinedRegions implements Iterable<Snowglobe> {
     await Promise.all(this.#members.map(({ database }) => database.close()));
   }
 
-  #member(region: string): Member {
+  #member(region: string): Member<Database> {
     const member = this.#members.find(({ name }) => name === region);
     if (member !== undefined) return member;
     throw new TypeError(`There is no region ${String(region)}; there are ${this.#members.map(({ name }) => name).join(', ')}`);

@@ -2,6 +2,12 @@
 import type { JointClock } from './joint-clock.js';
 import { MessageQueue } from './message-queue.js';
 
+/** The network between regions. */
+export interface RegionNetworkOptions {
+  /** The minimum and maximum one-way latency, in milliseconds. */
+  latencyMs?: [min: number, max: number];
+}
+
 interface Way {
   readonly messages: MessageQueue;
   isCut: boolean;

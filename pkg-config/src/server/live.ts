@@ -1,7 +1,7 @@
 // `GET /_snowglobe/live?query=...` of `snowglobe serve`: a live query as server-sent events. Each one has the whole result in DynamoDB JSON.
 
+import { liveOperation } from '../client/live-query.js';
 import type { Snowglobe } from '../database/snowglobe.js';
-import { liveOperation } from '../live/live-query.js';
 import type { Authorizer, Denial } from './access.js';
 import { type EventSink, json, type Reply, type ServerRequest } from './messages.js';
 

@@ -1,4 +1,3 @@
-import { lazyModule } from '../database/lazy-modules.js';
 import type { StorageAdapter, StorageOperation } from './adapter.js';
 import type { Folder } from './folder.js';
 
@@ -25,7 +24,7 @@ export class DirectoryStorage implements StorageAdapter {
    * @throws TypeError for anything but a path; StorageError if the folder cannot be used, or somebody has it open
    */
   static async open(directory: string): Promise<DirectoryStorage> {
-    const { Folder } = await lazyModule('storing');
+    const { Folder } = await import('./folder.js');
     return new DirectoryStorage(await Folder.open(directory));
   }
 

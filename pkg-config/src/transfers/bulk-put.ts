@@ -2,8 +2,8 @@
 import { joined } from '../base/bytes.js';
 import { breather } from '../base/host-timers.js';
 import { gzipped, unpacked } from '../formats/compression.js';
+import type { Bucket } from '../storage/bucket.js';
 import type { BulkOperationDescription } from '../types/api.js';
-import type { Bucket } from './bucket.js';
 import type { Told, UseEngine } from './export-table.js';
 import { TransferFailure } from './failure.js';
 import { isOfObject, piecesOf } from './objects.js';

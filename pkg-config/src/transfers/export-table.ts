@@ -2,8 +2,8 @@
 import { joined } from '../base/bytes.js';
 import type { Engine, ExportLines } from '../engine/engine.js';
 import { gzipped } from '../formats/compression.js';
+import type { Bucket } from '../storage/bucket.js';
 import type { ExportDescription } from '../types/api.js';
-import type { Bucket } from './bucket.js';
 import { base64, hex, md5 } from './md5.js';
 
 /** How lines of one file are gathered before they are packed, about, in bytes. */

@@ -1,6 +1,6 @@
 // A bucket in a folder: each object is a file, and each part of its key but the last a folder.
 import { nodeModule } from '../base/node-modules.js';
-import type { Bucket } from './bucket.js';
+import type { Bucket } from '../storage/bucket.js';
 import { TransferFailure } from './failure.js';
 
 type Files = typeof import('node:fs/promises');

@@ -1,7 +1,7 @@
 // Exports and imports, as far as the host has to do with them. It is a file of its own, which is loaded when one is begun for the first time.
 import type { Engine } from '../engine/engine.js';
+import { type Bucket, type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { BulkOperationDescription, ExportDescription, ImportTableDescription } from '../types/api.js';
-import { type Bucket, type BucketsOption, isBucket } from './bucket.js';
 import { putObjects } from './bulk-put.js';
 import { exportTable, type Told, type UseEngine } from './export-table.js';
 import { failureOf, noSuchBucket } from './failure.js';

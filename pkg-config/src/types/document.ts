@@ -1,6 +1,5 @@
 // The inputs and outputs of the document client: those of the operations, with plain values in place of attribute values.
 
-import type { ErrorMetadata } from '../base/errors.js';
 import type * as api from './api.js';
 
 /** An item, a key, or expression values, as native values. */
@@ -161,3 +160,11 @@ export type SearchVectorsOutput<Item = Attributes> = Replace<
   { SearchResults?: { Item?: Item | undefined; Score?: number | undefined }[] | undefined }
 > &
   WithMetadata;
+
+/** The `$metadata` of a response or an error. */
+export interface ErrorMetadata {
+  readonly httpStatusCode: number;
+  readonly requestId: string;
+  readonly attempts: number;
+  readonly totalRetryDelay: number;
+}

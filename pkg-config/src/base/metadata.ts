@@ -1,7 +1,7 @@
 // The `$metadata` of each answer. The request id is computed only when somebody reads it.
 
-import type { ErrorMetadata } from '../base/errors.js';
-import { isWorkerd } from '../base/workerd.js';
+import type { ErrorMetadata } from './errors.js';
+import { isWorkerd } from './workerd.js';
 
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 

@@ -1,19 +1,14 @@
 import type { HttpEndpoint } from '../client/http.js';
-import type { Snowglobe } from '../database/snowglobe.js';
-import type { JoinedRegions } from './joined-regions.js';
-
-/** The network between regions. */
-export interface RegionNetworkOptions {
-  /** The shortest and the longest time that a message takes, in milliseconds. */
-  latencyMs?: [min: number, max: number];
-}
+import type { JoinedRegions } from '../regions/joined-regions.js';
+import type { RegionNetworkOptions } from '../regions/region-network.js';
+import type { Snowglobe } from './snowglobe.js';
 
 /** Regions that `Snowglobe.openRegions()` has opened. They are also a list: `const [europe, america] = await Snowglobe.openRegions([...])`. */
 export class Regions implements Iterable<Snowglobe> {
-  readonly #joined: JoinedRegions;
+  readonly #joined: JoinedRegions<Snowglobe>;
 
   /** @internal */
-  constructor(joined: JoinedRegions) {
+  constructor(joined: JoinedRegions<Snowglobe>) {
     this.#joined = joined;
   }
 

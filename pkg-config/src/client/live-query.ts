@@ -1,7 +1,7 @@
 // `db.live()` and `doc.live()`: the result of a query, now and whenever it changes.
 
 import { hostMicrotask } from '../base/host-timers.js';
-import type { Caller, Operation } from '../client/caller.js';
+import type { Caller, Operation } from './caller.js';
 
 /** The result of a live Query or Scan. */
 export interface LiveItems<Item> {
