@@ -1,5 +1,4 @@
-// The tables under docs/ name everything that the package has: operations with whether they work, options, events. What there is, is asked of
-// the package.
+// The tables under docs/ name everything that the package has: operations, options, events. The expected names come from the package.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -29,25 +28,17 @@ async function known(attempt) {
   return names.split(', ');
 }
 
-test('operations.md says of every operation whether it works', async () => {
+test('operations.md lists every operation, and each is implemented', async () => {
   const { operationNames } = await load('client/operations.js');
   const documented = await rows('operations');
   const db = await Snowglobe.open({ storage: 'memory' });
-  const answers = await Promise.all(
-    operationNames.map(async (name) => {
-      const method = name.charAt(0).toLowerCase() + name.slice(1);
-      const error = await db[method]({}).then(
-        () => undefined,
-        (refusal) => refusal,
-      );
-      return [name, error?.name === 'UnknownOperationException' ? 'not yet' : 'yes'];
-    }),
-  );
+  for (const name of operationNames) {
+    assert.ok(documented.has(name), `no row for ${name}`);
+    const method = name.charAt(0).toLowerCase() + name.slice(1);
+    await db[method]({}).catch((error) => assert.notEqual(error.name, 'UnknownOperationException', name));
+  }
   await db.close();
-  assert.deepEqual(
-    answers.map(([name]) => [name, documented.get(name)?.[0]]),
-    answers,
-  );
+  assert.match(await page('operations'), new RegExp(`all ${operationNames.length} operations`));
 });
 
 test('options.md has every option of a database and of the command', async () => {
