@@ -19,6 +19,7 @@
 //! | `table` | tables as data: schemas, indexes, streams, settings, and what may change about them |
 //! | `request` | bytes to typed input, checks, plans for the cluster, and answers |
 //! | `sigv4` | who signed an HTTP request |
+//! | `rows` | rows, and snapshots of a table's committed rows |
 //! | `replica` | one copy of a partition: its log and the rows that follow from it |
 //! | `store` | snapshots as checked frames, chunks and a manifest |
 //! | `metrics` | what CloudWatch tells about a region, by minutes |
@@ -44,6 +45,7 @@ pub mod partiql;
 pub mod region;
 pub mod replica;
 pub mod request;
+pub mod rows;
 pub mod sigv4;
 pub mod sim;
 pub mod sort;

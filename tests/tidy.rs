@@ -28,6 +28,7 @@ const LAYERS: &[&str] = &[
     "table",
     "request",
     "sigv4",
+    "rows",
     "replica",
     "store",
     "metrics",
@@ -79,6 +80,9 @@ const FLOATS: &[&str] = &[
     "value/vector/score.rs",
     "value/vector/tests.rs",
 ];
+
+/// Files above `replica` that may hold a tree of rows.
+const ROW_TREES: &[&str] = &["cluster/consumers/ttl/expiry_queue.rs", "cluster/snapshot.rs"];
 
 /// A source file: its path below `src`, and its lines without comments.
 struct Source<'a> {
@@ -177,6 +181,21 @@ fn sorts(source: &Source<'_>) -> Vec<String> {
         .collect()
 }
 
+/// Above `replica`, rows are held as a `TableSnapshot`. The exceptions take snapshots from replicas, index rows by TTL, or check replicas.
+fn row_trees(source: &Source<'_>) -> Vec<String> {
+    let mut up_to_replica = LAYERS.iter().take_while(|layer| **layer != "store");
+    if up_to_replica.any(|layer| *layer == source.module())
+        || source.module() == "sim"
+        || ROW_TREES.contains(&source.path)
+    {
+        return Vec::new();
+    }
+    let lines = source.says("Tree<Row>").into_iter();
+    lines
+        .map(|at| format!("{}:{at}: use TableSnapshot, not a tree of rows", source.path))
+        .collect()
+}
+
 /// A file's tests, where they are a file of their own, belong to what they test.
 fn heading(source: &Source<'_>) -> Vec<String> {
     if source.text.starts_with("//! ") || source.path.ends_with("tests.rs") {
@@ -199,7 +218,8 @@ fn leftovers(source: &Source<'_>) -> Vec<String> {
         .collect()
 }
 
-const RULES: &[fn(&Source<'_>) -> Vec<String>] = &[layering, forbidden_words, floats, sorts, heading, leftovers];
+const RULES: &[fn(&Source<'_>) -> Vec<String>] =
+    &[layering, forbidden_words, floats, sorts, row_trees, heading, leftovers];
 
 fn visit(directory: &Path, root: &Path, check: &mut impl FnMut(&Source<'_>)) {
     let mut entries: Vec<_> = fs::read_dir(directory)
@@ -393,6 +413,8 @@ fn each_rule_catches_what_it_is_for() {
     assert_eq!(wrong("value/mod.rs", "//! Values.\nfn f(x: f64) {}\n"), 1);
     assert_eq!(wrong("time.rs", "//! Time.\nfn f(x: f64) {}\n"), 0);
     assert_eq!(wrong("table/mod.rs", "//! Tables.\nnames.sort_unstable();\n"), 1);
+    assert_eq!(wrong("cluster/a.rs", "//! A.\nstruct A(Vec<Tree<Row>>);\n"), 1);
+    assert_eq!(wrong("replica/a.rs", "//! A.\nstruct A(Tree<Row>);\n"), 0);
     assert_eq!(wrong("table/tests.rs", "names.sort();\n"), 0);
     assert_eq!(wrong("js/mod.rs", "//! JS.\nuse wasm_bindgen::JsValue;\n"), 0);
     assert_eq!(wrong("value/mod.rs", "//! Values.\nuse wasm_bindgen::JsValue;\n"), 1);

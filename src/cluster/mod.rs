@@ -54,7 +54,7 @@ pub use runtime::network::{BadNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{Detail, DownReason, Happened, Note, SplitReason, TRACE_NOTES_MAX, Trace};
 pub use runtime::traffic::PassageKind;
-pub use snapshot::{Committed, ImageVersion, Misfit, Restored, Seen, Share, cut};
+pub use snapshot::{Committed, ImageVersion, Misfit, Restored, Seen};
 pub use topology::{Halves, Layout, Partition, Partitions, Route, TableOrIndex, even_shares};
 pub use transaction::Coordinator;
 pub use transaction::tokens::{restore_tokens, token_of};

@@ -13,27 +13,20 @@ use crate::cluster::consumers::stream::Lineage;
 use crate::ordered::OrderedMap;
 use crate::replica::{Ballot, Change, Entry, Prepared, Replica, Row, State};
 use crate::request::plan::Source;
+use crate::rows::TableSnapshot;
 use crate::sort;
 use crate::store::snapshot::{RegionImage, RegionRecord, RowSource, StreamImage, TableImage};
 use crate::table::{ChangeStream, History, StreamId, StreamRecord, Table, TableStatus};
 use crate::time::Time;
 use crate::value::Item;
 use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
-use std::ops::Bound;
 use std::rc::Rc;
 
-/// The rows of a table's partitions, in the order of their hashes, as they were.
-struct Rows(Vec<Tree<Row>>);
-
-impl RowSource for Rows {
+impl RowSource for TableSnapshot {
     fn read(&self, position: &mut Option<OrderedBytes>, budget_bytes: usize, row: &mut dyn FnMut(&Item)) -> bool {
         let after = position.clone();
-        let lower = match &after {
-            Some(key) => Bound::Excluded(key.as_bytes()),
-            None => Bound::Unbounded,
-        };
         let mut bytes = 0;
-        for next in self.0.iter().flat_map(|tree| tree.range((lower, Bound::Unbounded))) {
+        for next in self.after(after.as_ref()) {
             if bytes > budget_bytes {
                 return true;
             }
@@ -53,59 +46,11 @@ pub struct Committed {
     /// Identity and counters.
     pub region: RegionRecord,
     /// All tables, with the rows of their partitions in the order of their hashes.
-    pub tables: Vec<(Rc<Table>, Vec<Share>)>,
+    pub tables: Vec<(Rc<Table>, TableSnapshot)>,
     /// All streams, those of tables that are gone included, with what their lineages have seen.
     pub streams: Vec<(Rc<ChangeStream>, Vec<Seen>)>,
     /// The transaction ledger, which holds the idempotency tokens.
-    pub ledger: Tree<Row>,
-}
-
-/// The rows of one partition.
-#[derive(Clone, Debug)]
-pub struct Share {
-    /// The first hash that it owns.
-    pub first: PartitionHash,
-    /// Its rows.
-    pub rows: Tree<Row>,
-}
-
-impl Share {
-    /// The same partition without rows.
-    pub fn emptied(&self) -> Self {
-        Share {
-            first: self.first,
-            rows: Tree::new(),
-        }
-    }
-}
-
-/// The same rows in partitions that start at `firsts`. Uncut trees stay shared, so comparing them costs nothing.
-///
-/// A live table's partitions are only split. They are also joined when a journal is replayed with another `partitions` option.
-pub fn cut(shares: Vec<Share>, firsts: impl Iterator<Item = PartitionHash>) -> Vec<Share> {
-    let mut cut: Vec<Share> = Vec::new();
-    let mut old = shares.into_iter().peekable();
-    for first in firsts.map(Some).chain([None]) {
-        while let Some(joined) = old.next_if(|share| first.is_none_or(|first| share.first < first)) {
-            if let Some(last) = cut.last_mut() {
-                for row in joined.rows.iter() {
-                    last.rows.insert(row.clone());
-                }
-            }
-        }
-        let Some(first) = first else { break };
-        match old.next_if(|share| share.first == first) {
-            Some(share) => cut.push(share),
-            None => {
-                if let Some(last) = cut.last_mut() {
-                    let (below, rows) = last.rows.cut(&first.0.to_be_bytes());
-                    last.rows = below;
-                    cut.push(Share { first, rows });
-                }
-            }
-        }
-    }
-    cut
+    pub ledger: TableSnapshot,
 }
 
 /// What a lineage has seen, and what it will see.
@@ -165,12 +110,8 @@ impl Restored {
     }
 
     /// The rows of its partitions, in the order of their hashes.
-    pub fn rows(&self) -> Vec<Share> {
-        let share = |(first, state): &(PartitionHash, State)| Share {
-            first: *first,
-            rows: state.rows.clone(),
-        };
-        self.shares.iter().map(share).collect()
+    pub fn rows(&self) -> TableSnapshot {
+        TableSnapshot::new(self.shares.iter().map(|(first, state)| (*first, state.rows.clone())))
     }
 
     /// The same rows as those of another table, which has no local indexes.
@@ -250,7 +191,12 @@ impl Cluster {
         }
         Committed {
             catalog: self.admin.catalog().version(),
-            ledger: self.ledger_leader().map(Replica::rows).cloned().unwrap_or_default(),
+            ledger: self
+                .ledger_leader()
+                .map(Replica::rows)
+                .cloned()
+                .unwrap_or_default()
+                .into(),
             region: RegionRecord {
                 seed,
                 generator,
@@ -293,7 +239,7 @@ impl Cluster {
                 .into_iter()
                 .map(|(table, rows)| TableImage {
                     table,
-                    rows: Box::new(Rows(rows.into_iter().map(|share| share.rows).collect())),
+                    rows: Box::new(rows),
                 })
                 .collect(),
             streams: streams
@@ -337,12 +283,12 @@ impl Cluster {
     }
 
     /// The committed rows of a table, by partition.
-    pub(super) fn rows(&self, table: &Table) -> Vec<Share> {
+    pub(super) fn rows(&self, table: &Table) -> TableSnapshot {
         self.shares(TableOrIndex::table(table.id), |leader| self.settled(leader))
     }
 
     /// The committed rows of what a read walks, by partition: those of a table, or the entries of an index as far as it has followed.
-    pub fn walked(&self, table: &Table, source: Source) -> Vec<Share> {
+    pub fn walked(&self, table: &Table, source: Source) -> TableSnapshot {
         match source {
             Source::Table => self.rows(table),
             Source::Local(position) => self.shares(TableOrIndex::table(table.id), |leader| {
@@ -354,16 +300,11 @@ impl Cluster {
         }
     }
 
-    fn shares(&self, of: TableOrIndex, rows: impl Fn(&Replica) -> Tree<Row>) -> Vec<Share> {
+    fn shares(&self, of: TableOrIndex, rows: impl Fn(&Replica) -> Tree<Row>) -> TableSnapshot {
         let partitions = self.admin.layout().get(of);
         let partitions = partitions.map(|partitions| partitions.all()).unwrap_or_default();
-        let share = |partition: &Partition| {
-            Some(Share {
-                first: partition.first,
-                rows: rows(self.fullest(partition)?),
-            })
-        };
-        partitions.iter().filter_map(share).collect()
+        let snapshot = |partition: &Partition| Some((partition.first, rows(self.fullest(partition)?)));
+        TableSnapshot::new(partitions.iter().filter_map(snapshot))
     }
 
     /// The rows of a partition, with every transaction that it has prepared at its end: an image is taken between two messages,

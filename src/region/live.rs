@@ -5,13 +5,14 @@
 
 use super::Region;
 use super::reading::Reading;
-use crate::cluster::{ImageVersion, Share, cut};
+use crate::cluster::ImageVersion;
 use crate::error::{Error, Unavailable};
 use crate::region::Need;
 use crate::replica::{Row, shown_item};
 use crate::request::Operation;
 use crate::request::plan::{Source, Walk};
 use crate::request::respond::LiveChange;
+use crate::rows::TableSnapshot;
 use crate::table::{Table, TableId};
 use crate::value::key::OrderedBytes;
 use std::cmp::Ordering;
@@ -61,7 +62,7 @@ impl LiveQueries {
 struct Place {
     table: Rc<Table>,
     source: Source,
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     queries: Vec<LiveQuery>,
 }
 
@@ -220,18 +221,11 @@ impl Place {
     }
 
     /// Takes in the rows as they are, and returns those that have changed, in the order of their keys.
-    fn follow(&mut self, now: Vec<Share>) -> Vec<RowChange> {
-        let first = |share: &Share| share.first;
-        if !self.rows.iter().map(first).eq(now.iter().map(first)) {
-            self.rows = cut(std::mem::take(&mut self.rows), now.iter().map(first));
-        }
-        let pairs = self.rows.iter().zip(&now);
-        let changes = pairs.flat_map(|(before, after)| before.rows.diff(&after.rows));
-        let changes = changes
-            .filter_map(|change| {
-                let key = OrderedBytes::new(change.after.or(change.before)?.key());
-                let after = change.after.cloned();
-                Some(RowChange { key, after })
+    fn follow(&mut self, now: TableSnapshot) -> Vec<RowChange> {
+        let changes = (now.changes_since(&self.rows).iter())
+            .map(|change| RowChange {
+                key: OrderedBytes::new(change.row.key()),
+                after: change.after.cloned(),
             })
             .collect();
         self.rows = now;
@@ -241,7 +235,7 @@ impl Place {
 
 impl LiveQuery {
     /// Takes in what has changed, and returns what of that it shows.
-    fn follow(&mut self, changes: &[RowChange], shares: &[Share]) -> Vec<LiveChange> {
+    fn follow(&mut self, changes: &[RowChange], shares: &TableSnapshot) -> Vec<LiveChange> {
         let is_own = |change: &&RowChange| self.reading.range.contains(change.key.as_bytes());
         let own: Vec<&RowChange> = changes.iter().filter(is_own).collect();
         if own.is_empty() {

@@ -1,12 +1,12 @@
 //! What a GetItem, a Query or a Scan reads, for those who read it in another way: live queries and exports.
 
-use crate::btree;
-use crate::cluster::Share;
 use crate::error::Error;
 use crate::replica::{Row, shown_item};
 use crate::request::plan::{Plan, Walk, Work};
 use crate::request::respond::LiveView;
+use crate::rows::TableSnapshot;
 use crate::value::key::KeyRange;
+use std::ops::Bound;
 use std::rc::Rc;
 
 /// What a query reads, and what it shows of that.
@@ -53,26 +53,22 @@ impl Reading {
     }
 
     /// Every row that the query shows.
-    pub fn read(&self, shares: &[Share]) -> Vec<Row> {
+    pub fn read(&self, rows: &TableSnapshot) -> Vec<Row> {
         if self.range.is_empty() {
             return Vec::new();
         }
         let limit = self.walk.limit.unwrap_or(usize::MAX);
         let passes = |row: &&Row| self.passes(row);
+        let upper = self
+            .range
+            .to
+            .as_ref()
+            .map_or(Bound::Unbounded, |to| Bound::Excluded(to.as_bytes()));
+        let rows = rows.range(Bound::Included(self.range.from.as_bytes()), upper);
         if self.walk.forward {
-            let rows = shares.iter().flat_map(|share| self.within(share));
             rows.take(limit).filter(passes).cloned().collect()
         } else {
-            let rows = shares.iter().rev().flat_map(|share| self.within(share).rev());
-            rows.take(limit).filter(passes).cloned().collect()
-        }
-    }
-
-    fn within<'s>(&self, share: &'s Share) -> btree::Range<'s, Row> {
-        let from = self.range.from.as_bytes();
-        match &self.range.to {
-            Some(to) => share.rows.range(from..to.as_bytes()),
-            None => share.rows.range(from..),
+            rows.rev().take(limit).filter(passes).cloned().collect()
         }
     }
 

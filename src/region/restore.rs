@@ -4,7 +4,8 @@
 //! to come is as far ahead as it was.
 
 use super::{Region, RegionOptions};
-use crate::cluster::{Misfit, Network, Past, Restored, Share};
+use crate::cluster::{Misfit, Network, Past, Restored};
+use crate::rows::TableSnapshot;
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::table::{
     Backup, ChangeStream, History, Recovery, Scaling, StreamRecord, StreamStatus, Table, TableId, Transfer,
@@ -148,7 +149,7 @@ impl Restore {
     }
 
     /// Takes in a backup, after all tables.
-    pub(super) fn backup(&mut self, backup: Rc<Backup>, rows: Vec<Share>) {
+    pub(super) fn backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
         self.close_table();
         self.region.cluster.restore_backup(backup, rows);
     }

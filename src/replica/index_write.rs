@@ -1,7 +1,7 @@
 //! The changes that a propagator sends to a partition of a global index, and the positions by which both count.
 
 use super::id::{PartitionId, SequenceNumber};
-use super::row::Row;
+use crate::rows::Row;
 use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
 
 /// How far an index partition has taken in the changes of one base partition: the log entry, or the step of the initial copy

@@ -10,9 +10,9 @@
 use super::id::{Ballot, Origin, SequenceNumber, TransactionId};
 use super::index_write::IndexWrite;
 use super::members::Member;
-use super::row::Row;
 use super::transaction::Collections;
 use crate::btree::RowHint;
+use crate::rows::Row;
 use crate::table::Author;
 use crate::value::key::{OrderedBytes, PartitionHash};
 use std::collections::VecDeque;

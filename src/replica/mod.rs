@@ -28,7 +28,6 @@ mod members;
 mod message;
 mod mirror;
 mod outbox;
-mod row;
 mod sessions;
 mod split;
 mod state;
@@ -37,6 +36,7 @@ mod transaction;
 mod walk;
 mod watch;
 
+pub use crate::rows::Row;
 pub use canary::Canary;
 #[cfg(not(target_arch = "wasm32"))]
 pub use canary::put_in;
@@ -53,7 +53,6 @@ pub use members::{Member, Members};
 pub use message::{Feed, Got, Message, Progress, Reply, Subscribed, ToAdmin, ToLeader};
 pub use mirror::{Likeness, Reach};
 pub use outbox::{Event, Outbox};
-pub use row::Row;
 pub use sessions::{Known, Sessions};
 pub use split::split_hash;
 pub use state::{Measure, State};

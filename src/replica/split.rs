@@ -4,9 +4,9 @@
 //! leader hands the admin actor both halves of its state: cuts of trees, which copy no row. The halves begin as partitions of their own.
 
 use super::log::{Hold, Prepared, RowChange};
-use super::row::Row;
 use super::state::State;
 use crate::btree::Tree;
+use crate::rows::Row;
 use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
 use std::rc::Rc;
 

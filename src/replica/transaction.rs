@@ -1,9 +1,9 @@
 //! A transaction's questions to a partition, and their answers.
 
 use super::id::{Part, PartitionId, SequenceNumber, TransactionId};
-use super::row::Row;
 use crate::error::CancellationReason;
 use crate::request::plan::{Write, Written};
+use crate::rows::Row;
 use crate::value::key::{KeyRange, OrderedBytes};
 
 /// Item collections, and the writes in whose answers their sizes belong.

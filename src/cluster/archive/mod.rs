@@ -11,10 +11,11 @@ pub use transfers::ExportRows;
 
 use super::admin::{BackUp, Output};
 use super::message::RequestId;
-use super::{Cluster, Misfit, Restored, Share};
+use super::{Cluster, Misfit, Restored};
 use crate::ordered::OrderedMap;
-use crate::replica::{Row, State};
+use crate::replica::State;
 use crate::request::plan::{Restore, RestoreSource};
+use crate::rows::TableSnapshot;
 use crate::table::{Backup, Counts, Recovery, Table, TableId, TransferId};
 use crate::time::Time;
 use crate::value::key::PartitionHash;
@@ -24,13 +25,13 @@ use std::rc::Rc;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Archive {
     /// By the number under which they are stored.
-    backups: OrderedMap<TableId, Vec<Share>>,
+    backups: OrderedMap<TableId, TableSnapshot>,
     /// By table.
     pasts: OrderedMap<TableId, Past>,
     /// Counts the histories that were started.
     epoch: u64,
     /// By table: its rows at the end of the second in which PITR was enabled, for exports. They are not stored.
-    first_seconds: OrderedMap<TableId, Vec<Share>>,
+    first_seconds: OrderedMap<TableId, TableSnapshot>,
     /// The second that the pasts are in, counted from the epoch; `None` without any.
     second: Option<u64>,
     /// What the host has yet to export.
@@ -49,10 +50,10 @@ impl Cluster {
     /// Takes the rows of a table as they are.
     pub(super) fn take_backup(&mut self, asked: BackUp) {
         let rows = self.rows(&asked.table);
-        let counts = rows.iter().fold(Counts::default(), |sum, share| Counts {
-            items: sum.items + share.rows.len() as u64,
-            bytes: sum.bytes + share.rows.weight(),
-        });
+        let counts = Counts {
+            items: rows.count() as u64,
+            bytes: rows.size_bytes(),
+        };
         let id = self.with_admin(|admin, out| admin.enter_backup(asked, counts, out));
         self.archive.backups.insert(id, rows);
     }
@@ -127,19 +128,15 @@ impl Cluster {
         let rows = rows.unwrap_or_default();
         self.with_admin(|admin, out| {
             let table = admin.restored_table(restore, out);
-            let shares: Vec<(PartitionHash, State)> = rows
-                .into_iter()
-                .map(|share| (share.first, state(&table, share)))
-                .collect();
+            let shares = states(&table, rows);
             admin.make_restored(request, table, &shares, out);
         });
     }
 
     /// All backups, with their rows by partition.
-    pub fn backups(&self) -> impl Iterator<Item = (&Rc<Backup>, &[Share])> {
-        let rows = |backup: &Backup| self.archive.backups.get(&backup.rows).map_or(&[][..], Vec::as_slice);
+    pub fn backups(&self) -> impl Iterator<Item = (&Rc<Backup>, &TableSnapshot)> {
         let backups = self.admin.catalog().backups().iter();
-        backups.map(move |backup| (backup, rows(backup)))
+        backups.filter_map(|backup| Some((backup, self.archive.backups.get(&backup.rows)?)))
     }
     /// The tables with point-in-time recovery.
     pub fn recoveries(&self) -> &OrderedMap<TableId, Recovery> {
@@ -151,7 +148,7 @@ impl Cluster {
     }
 
     /// Puts a backup back.
-    pub fn restore_backup(&mut self, backup: Rc<Backup>, rows: Vec<Share>) {
+    pub fn restore_backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
         self.archive.backups.insert(backup.rows, rows);
         self.with_admin(|admin, out| admin.list_backup(backup, out));
     }
@@ -198,9 +195,8 @@ impl Cluster {
     ///
     /// # Errors
     /// As [`Cluster::restore`].
-    pub fn restore_rows(&mut self, table: &Table, rows: Vec<Share>) -> Result<(), Misfit> {
-        let shares = rows.into_iter().map(|share| (share.first, state(table, share)));
-        self.restore(Restored::new(table.clone(), shares.collect()))
+    pub fn restore_rows(&mut self, table: &Table, rows: TableSnapshot) -> Result<(), Misfit> {
+        self.restore(Restored::new(table.clone(), states(table, rows)))
     }
 
     /// Has the admin actor do something, and does what follows from it.
@@ -216,15 +212,16 @@ impl Cluster {
     }
 }
 
-/// The state of a partition that has these rows. Only entries of local indexes are made one by one.
-fn state(table: &Table, share: Share) -> State {
-    let mut state = State::new(table.local_indexes.len());
-    if table.local_indexes.is_empty() {
-        state.rows = share.rows;
-    } else {
-        for row in share.rows.iter() {
-            state.load(table, Row::clone(row));
+/// The initial state of each partition. The rows stay shared; only LSI entries are derived one by one.
+fn states(table: &Table, rows: TableSnapshot) -> Vec<(PartitionHash, State)> {
+    let states = rows.into_partitions().map(|(first, rows)| {
+        let mut state = State::new(table.local_indexes.len());
+        if table.local_indexes.is_empty() {
+            state.rows = rows;
+        } else {
+            rows.iter().for_each(|row| state.load(table, row.clone()));
         }
-    }
-    state
+        (first, state)
+    });
+    states.collect()
 }

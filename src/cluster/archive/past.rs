@@ -1,11 +1,10 @@
 //! What a table was at each second: its rows, and what the changes of each second have replaced.
 
-use crate::cluster::{Share, cut};
-use crate::replica::Row;
+use crate::rows::{Row, TableSnapshot};
 use crate::sort;
 use crate::table::Table;
 use crate::value::Item;
-use crate::value::key::{OrderedBytes, hash_of};
+use crate::value::key::OrderedBytes;
 use std::collections::VecDeque;
 
 /// The past of a table. It holds the rows as they are, shared with the table, and the rows that are no more.
@@ -13,7 +12,7 @@ use std::collections::VecDeque;
 pub struct Past {
     epoch: u64,
     /// The rows at the end of the last second that was noted.
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     /// The second that has not been noted, counted from the epoch.
     current: u64,
     /// What was replaced, in the order of the seconds. Seconds without changes are not among them.
@@ -54,7 +53,7 @@ pub struct Changed {
 impl Past {
     /// Begins in the middle of a second with these rows. What follows in that second counts as the next one's: so the rows of this moment
     /// can be had.
-    pub fn begin(epoch: u64, second: u64, rows: Vec<Share>) -> Self {
+    pub fn begin(epoch: u64, second: u64, rows: TableSnapshot) -> Self {
         Past {
             epoch,
             rows,
@@ -65,7 +64,7 @@ impl Past {
     }
 
     /// Takes in the rows as they are at the beginning of a second.
-    pub fn note(&mut self, second: u64, table: &Table, rows: Vec<Share>) {
+    pub fn note(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
         if second > self.current {
             self.change(self.current, table, rows);
             self.current = second;
@@ -73,24 +72,18 @@ impl Past {
     }
 
     /// Takes in the rows as the changes of a second have left them.
-    pub fn change(&mut self, second: u64, table: &Table, rows: Vec<Share>) {
+    pub fn change(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
         self.current = self.current.max(second);
         self.seconds.extend(self.pending(table, &rows));
         self.rows = rows;
     }
 
     /// What the second that has not ended has replaced so far.
-    pub fn pending(&self, table: &Table, rows: &[Share]) -> Option<Second> {
-        let before = cut(self.rows.clone(), rows.iter().map(|share| share.first));
-        let changes = before
-            .iter()
-            .zip(rows)
-            .flat_map(|(before, after)| before.rows.diff(&after.rows));
-        let replaced: Vec<Replaced> = changes
-            .filter_map(|change| match (change.before, change.after) {
-                (Some(row), _) => Some(Replaced::Row(row.clone())),
-                (None, Some(row)) => Some(Replaced::Nothing(table.key_of(row.item().attributes()))),
-                (None, None) => None,
+    pub fn pending(&self, table: &Table, rows: &TableSnapshot) -> Option<Second> {
+        let replaced: Vec<Replaced> = (rows.changes_since(&self.rows).iter())
+            .map(|change| match change.before {
+                Some(row) => Replaced::Row(row.clone()),
+                None => Replaced::Nothing(table.key_of(change.row.item().attributes())),
             })
             .collect();
         let at = self.current;
@@ -109,7 +102,7 @@ impl Past {
     }
 
     /// The rows and the time with which it goes on, once everything that was stored is read.
-    pub fn go_on(&mut self, second: u64, rows: Vec<Share>) {
+    pub fn go_on(&mut self, second: u64, rows: TableSnapshot) {
         self.rows = rows;
         self.current = self.current.max(second);
     }
@@ -162,7 +155,7 @@ impl Past {
     }
 
     /// The rows at the end of a second.
-    pub fn at(&self, second: u64, table: &Table) -> Vec<Share> {
+    pub fn at(&self, second: u64, table: &Table) -> TableSnapshot {
         let mut shares = self.rows.clone();
         let later = self.seconds.iter().rev().take_while(|noted| noted.at > second);
         for noted in later {
@@ -172,7 +165,7 @@ impl Past {
     }
 
     /// The rows at the end of second `first` and of each later one with changes, oldest first, as far as these seconds have ended.
-    pub fn states_from(&self, first: u64, table: &Table) -> Vec<(u64, Vec<Share>)> {
+    pub fn states_from(&self, first: u64, table: &Table) -> Vec<(u64, TableSnapshot)> {
         if !self.is_over(first) {
             return Vec::new();
         }
@@ -204,10 +197,7 @@ impl Past {
     /// The rows that have changed from the beginning of one second to that of another, each with its last state.
     pub fn between(&self, from: u64, to: u64, table: &Table) -> Vec<Changed> {
         let after = self.at(to.saturating_sub(1), table);
-        let before = cut(
-            self.at(from.saturating_sub(1), table),
-            after.iter().map(|share| share.first),
-        );
+        let before = self.at(from.saturating_sub(1), table);
         let within = self.seconds.iter().filter(|noted| (from..to).contains(&noted.at));
         let mut written: Vec<(OrderedBytes, u64)> = within
             .flat_map(|noted| noted.replaced.iter().map(|replaced| (replaced.key(table), noted.at)))
@@ -217,34 +207,23 @@ impl Past {
             let behind = written.partition_point(|(known, _)| known.as_bytes() <= key);
             written.get(behind.saturating_sub(1)).map_or(from, |(_, at)| *at)
         };
-        let pairs = before.iter().zip(&after);
-        pairs
-            .flat_map(|(before, after)| before.rows.diff(&after.rows))
-            .filter_map(|change| {
-                let key = change.after.or(change.before)?.key();
-                Some(Changed {
-                    at: last_written(key),
-                    before: change.before.cloned(),
-                    after: change.after.cloned(),
-                })
-            })
-            .collect()
+        let changes = after.changes_since(&before);
+        let changed = changes.iter().map(|change| Changed {
+            at: last_written(change.row.key()),
+            before: change.before.cloned(),
+            after: change.after.cloned(),
+        });
+        changed.collect()
     }
 }
 
 impl Second {
     /// Reverts its changes, the last first: a second may have been stored in parts.
-    fn undo(&self, shares: &mut [Share], table: &Table) {
+    fn undo(&self, shares: &mut TableSnapshot, table: &Table) {
         for replaced in self.replaced.iter().rev() {
-            let key = replaced.key(table);
-            let hash = hash_of(key.as_bytes());
-            let behind = shares.partition_point(|share| Some(share.first) <= hash);
-            let Some(share) = shares.get_mut(behind.saturating_sub(1)) else {
-                unreachable!("shares cover every hash");
-            };
             match replaced {
-                Replaced::Row(row) => drop(share.rows.insert(row.clone())),
-                Replaced::Nothing(_) => drop(share.rows.remove(key.as_bytes())),
+                Replaced::Row(row) => shares.set(row.key(), Some(row)),
+                Replaced::Nothing(_) => shares.set(replaced.key(table).as_bytes(), None),
             }
         }
     }

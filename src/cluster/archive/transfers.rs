@@ -2,8 +2,9 @@
 
 use super::Changed;
 use crate::cluster::admin::Exported;
-use crate::cluster::{Cluster, Restored, Share};
+use crate::cluster::{Cluster, Restored};
 use crate::request::plan::imported_table;
+use crate::rows::TableSnapshot;
 use crate::table::{Ending, Failure, Progress, Table, TableSpec, Transfer, TransferId};
 use std::rc::Rc;
 
@@ -11,7 +12,7 @@ use std::rc::Rc;
 #[derive(Clone, Debug)]
 pub enum ExportRows {
     /// All that the table had.
-    Whole(Vec<Share>),
+    Whole(TableSnapshot),
     /// What has changed.
     Changed(Vec<Changed>),
 }

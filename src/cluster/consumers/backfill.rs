@@ -1,10 +1,8 @@
 //! The rows that were there when an actor subscribed to a log, a few at a time.
 
-use crate::btree::{self, Tree};
 use crate::cluster::runtime::budget::{Pace, ROWS_AT_ONCE};
-use crate::replica::Row;
+use crate::rows::{Row, TableSnapshot};
 use crate::value::key::OrderedBytes;
-use std::ops::Bound;
 
 /// Rows that one step takes.
 const COPY_ROWS: usize = 128;
@@ -12,7 +10,7 @@ const COPY_ROWS: usize = 128;
 /// What was there at the beginning, and how much of it has been taken.
 #[derive(Clone, Debug)]
 pub struct Copying {
-    rows: Tree<Row>,
+    rows: TableSnapshot,
     /// The last row copied.
     after: Option<OrderedBytes>,
     step: u32,
@@ -22,9 +20,9 @@ pub struct Copying {
 
 impl Copying {
     /// Nothing is taken yet.
-    pub fn of(rows: Tree<Row>) -> Self {
+    pub fn of(rows: impl Into<TableSnapshot>) -> Self {
         Copying {
-            rows,
+            rows: rows.into(),
             after: None,
             step: 0,
             at_once: ROWS_AT_ONCE,
@@ -46,18 +44,9 @@ impl Copying {
 
     /// The rows that the next step takes; none once all are copied.
     pub fn next_rows(&mut self) -> Vec<Row> {
-        let lower = match &self.after {
-            Some(key) => Bound::Excluded(key.as_bytes()),
-            None => Bound::Unbounded,
-        };
-        let rows: Vec<Row> = self
-            .rows
-            .range((lower, Bound::Unbounded))
-            .take(COPY_ROWS)
-            .cloned()
-            .collect();
+        let rows: Vec<Row> = self.rows.after(self.after.as_ref()).take(COPY_ROWS).cloned().collect();
         if let Some(last) = rows.last() {
-            self.after = Some(OrderedBytes::new(btree::Row::key(last)));
+            self.after = Some(OrderedBytes::new(last.key()));
         }
         rows
     }

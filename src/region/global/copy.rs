@@ -18,11 +18,9 @@ pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
     let mut restored = target
         .cluster
         .begin_filled(spec_of(table, &overrides.unwrap_or_default()));
-    for share in source.cluster.walked(table, Source::Table) {
-        for row in share.rows.iter() {
-            let added = restored.add(row.item().clone());
-            debug_assert!(added.is_ok(), "a replica has the keys of its source");
-        }
+    for row in source.cluster.walked(table, Source::Table).iter() {
+        let added = restored.add(row.item().clone());
+        debug_assert!(added.is_ok(), "a replica has the keys of its source");
     }
     let others = known.replicas.into_iter();
     let others: Vec<RegionReplica> = others

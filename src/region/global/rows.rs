@@ -3,12 +3,12 @@
 use super::arrivals::{Arrivals, WriteOutcome};
 use super::outbox::Outbox;
 use crate::btree::{self, Tree};
-use crate::cluster::{Share, cut};
 use crate::ordered::OrderedMap;
+use crate::rows::TableSnapshot;
 use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table};
 use crate::time::Time;
 use crate::value::Item;
-use crate::value::key::{OrderedBytes, hash_of};
+use crate::value::key::OrderedBytes;
 use std::rc::Rc;
 
 /// A row that has been written lately.
@@ -86,11 +86,8 @@ fn recipients(table: &Table) -> Vec<Rc<str>> {
 }
 
 /// The item of a key among the rows of a table.
-pub fn item_of<'r>(rows: &'r [Share], key: &[u8]) -> Option<&'r Item> {
-    let hash = hash_of(key);
-    let behind = rows.partition_point(|share| Some(share.first) <= hash);
-    let row = rows.get(behind.checked_sub(1)?)?.rows.get(key)?;
-    Some(row.item())
+pub fn item_of<'r>(rows: &'r TableSnapshot, key: &[u8]) -> Option<&'r Item> {
+    rows.get(key).map(|row| row.item())
 }
 
 /// A row to send, with its [`Doubt::until`].
@@ -100,7 +97,7 @@ type OutgoingRow = (WrittenRow, Option<Time>);
 #[derive(Debug, Default)]
 pub struct Followed {
     /// The rows, as they were seen last.
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     /// The versions of exactly those rows, so that both are stored together. A version is kept until all regions have stored it.
     versions: Tree<WrittenRow>,
     /// For each other region with a replica.
@@ -124,7 +121,7 @@ pub struct Followed {
 }
 
 impl Followed {
-    pub fn new(rows: Vec<Share>, since: u64) -> Self {
+    pub fn new(rows: TableSnapshot, since: u64) -> Self {
         Followed {
             rows,
             since,
@@ -133,7 +130,7 @@ impl Followed {
     }
 
     /// For a new replica, whose rows are a copy of this one's. Writes in flight may be older than those rows.
-    pub fn copy(&self, rows: Vec<Share>, since: u64) -> Self {
+    pub fn copy(&self, rows: TableSnapshot, since: u64) -> Self {
         Followed {
             versions: self.versions.clone(),
             doubts: self.doubts.clone(),
@@ -183,17 +180,17 @@ impl Followed {
     }
 
     /// Compares the rows with those seen last, and gives local writes the new `version`.
-    pub fn follow(&mut self, table: &Table, rows: Vec<Share>, version: &RowVersion, judge: impl Fn(&[u8]) -> Verdict) {
+    pub fn follow(
+        &mut self,
+        table: &Table,
+        rows: TableSnapshot,
+        version: &RowVersion,
+        judge: impl Fn(&[u8]) -> Verdict,
+    ) {
         self.meet(&recipients(table), version.count);
-        let mut before = std::mem::replace(&mut self.rows, rows.clone());
-        if before.len() != rows.len() {
-            before = cut(before, rows.iter().map(|share| share.first));
-        }
-        let pairs = before.iter().zip(&rows);
-        for change in pairs.flat_map(|(before, after)| before.rows.diff(&after.rows)) {
-            let Some(row) = change.after.or(change.before) else {
-                continue;
-            };
+        let before = std::mem::replace(&mut self.rows, rows.clone());
+        for change in rows.changes_since(&before).iter() {
+            let row = change.row;
             let item = change.after.map(|row| row.item());
             if let Some(received) = self.arrivals.explain(row.key(), item) {
                 let count = received.version.count;

@@ -101,7 +101,7 @@ fn check(region: &Region, table: &Table, ask: &TableAsk) -> Result<(), Error> {
     match ask {
         TableAsk::Replicas(change) if matches!(**change, ReplicaChange::Unite(..)) => {
             let rows = region.cluster.walked(table, Source::Table);
-            match rows.iter().all(|share| share.rows.is_empty()) {
+            match rows.count() == 0 {
                 true => Ok(()),
                 false => Err(Error::invalid(ReplicaFault::StrongWithItems)),
             }

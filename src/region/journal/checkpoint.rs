@@ -3,8 +3,9 @@
 
 use super::pages::{PAGE_BYTES, Pages, RowPage, Stretch};
 use super::{Journal, StoredPast, StoredStream, StoredTable, write_shares};
-use crate::cluster::{Past, RETENTION, Replaced, Second, Seen, Share, cut, token_of};
+use crate::cluster::{Past, RETENTION, Replaced, Second, Seen, token_of};
 use crate::region::Region;
+use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
 use crate::store::page::{self, PageEntry, PageOf, PagePlace};
 use crate::store::records::{RecordWriter, Was};
@@ -35,7 +36,7 @@ pub struct Checkpoint {
 struct TableWork {
     table: Rc<Table>,
     backup: Option<Rc<Backup>>,
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     stretches: VecDeque<Stretch>,
     pages: Pages,
     recovery: Option<Recovery>,
@@ -111,15 +112,8 @@ impl Journal {
                     stored.past.pages = done.past.pages;
                     stored.past.noted = done.past.noted;
                 }
-                let then = cut(done.rows, stored.rows.iter().map(|share| share.first));
-                let changes = then
-                    .iter()
-                    .zip(&stored.rows)
-                    .flat_map(|(then, now)| then.rows.diff(&now.rows));
-                for change in changes {
-                    if let Some(row) = change.after.or(change.before) {
-                        stored.pages.mark(row.key());
-                    }
+                for change in stored.rows.changes_since(&done.rows).iter() {
+                    stored.pages.mark(change.row.key());
                 }
             }
         }
@@ -344,7 +338,7 @@ impl TableWork {
         let upper = to.map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
         let mut records = RecordWriter::new();
         let mut first = None;
-        for row in self.rows.iter().flat_map(|share| share.rows.range((lower, upper))) {
+        for row in self.rows.range(lower, upper) {
             if records.len() >= PAGE_BYTES {
                 return (first.map(|first| (first, records)), Some(OrderedBytes::new(row.key())));
             }

@@ -4,7 +4,8 @@
 //! at which PITR was enabled, has its changes in that order, with a record at each boundary.
 
 use super::StoredTable;
-use crate::cluster::{Past, Share, cut};
+use crate::cluster::Past;
+use crate::rows::TableSnapshot;
 use crate::store::page::PageEntry;
 use crate::store::records::RecordWriter;
 use crate::table::Recovery;
@@ -37,7 +38,7 @@ impl StoredTable {
     /// Writes the changes that lead to `rows`, and those of the table's PITR setting.
     pub(super) fn write_history(
         &mut self,
-        rows: Vec<Share>,
+        rows: TableSnapshot,
         history: Option<(Recovery, &Past)>,
         now: Time,
         out: &mut RecordWriter,
@@ -52,7 +53,7 @@ impl StoredTable {
             self.write_rows(rows, out);
             return;
         };
-        let aligned = |state| cut(state, rows.iter().map(|share| share.first));
+        let aligned = |state: TableSnapshot| state.partitioned_like(&rows);
         let earliest = recovery.earliest(now.whole_ms());
         if self.recovery.is_none() {
             self.write_rows(aligned(past.at(earliest, &self.table)), out);

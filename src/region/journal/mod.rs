@@ -22,10 +22,9 @@ pub use subscriptions::{SubscriptionKey, Subscriptions};
 
 use super::Region;
 use super::global::StoredVersions;
-use crate::btree::Tree;
-use crate::cluster::{Committed, Seen, Share, cut, even_shares, token_of};
+use crate::cluster::{Committed, Seen, even_shares, token_of};
 use crate::ordered::OrderedMap;
-use crate::replica::Row;
+use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
 use crate::store::page::PageEntry;
 use crate::store::records::RecordWriter;
@@ -49,7 +48,7 @@ pub struct Journal {
     /// Exports and imports.
     transfers: Vec<Rc<Transfer>>,
     /// The transaction ledger, for its idempotency tokens.
-    ledger: Tree<Row>,
+    ledger: TableSnapshot,
     /// Answers to calls of other tabs.
     pub answers: KeptAnswers,
     /// The positions of named stream subscriptions.
@@ -67,7 +66,7 @@ struct StoredTable {
     /// The backup, if it is one.
     backup: Option<Rc<Backup>>,
     /// The rows of its partitions, in the order of their hashes.
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     pages: Pages,
     recovery: Option<Recovery>,
     past: StoredPast,
@@ -118,8 +117,11 @@ impl Journal {
             self.write_stream(stream, seen, out)?;
         }
         // The ledger has a transaction's commit decision from the moment that its rows are among the committed ones.
-        let decided = self.ledger.diff(&committed.ledger).filter_map(|change| change.after);
-        for token in decided.filter_map(|row| token_of(row, region.now())) {
+        let decided = committed.ledger.changes_since(&self.ledger);
+        for token in decided
+            .iter()
+            .filter_map(|change| token_of(change.after?, region.now()))
+        {
             out.token(&token)?;
         }
         self.ledger = committed.ledger;
@@ -158,7 +160,7 @@ impl Journal {
         for (backup, rows) in region.cluster.backups() {
             let mut stored = StoredTable::new(Rc::new(backup.rows_table()));
             stored.backup = Some(Rc::clone(backup));
-            stored.rows = rows.to_vec();
+            stored.rows = rows.clone();
             self.tables.insert(backup.rows, stored);
         }
         self.transfers = region.cluster.transfers().to_vec();
@@ -210,7 +212,7 @@ impl Journal {
             let origin = self
                 .tables
                 .get(&backup.table.id)
-                .filter(|origin| !origin.rows.is_empty());
+                .filter(|origin| origin.rows.has_partitions());
             out.backup(backup, origin.map(|origin| origin.table.id))?;
             let mut stored = StoredTable::new(Rc::new(backup.rows_table()));
             stored.backup = Some(Rc::clone(backup));
@@ -221,10 +223,10 @@ impl Journal {
                 }
                 None => {
                     write_shares(backup.rows, rows, out);
-                    stored.rows = rows.iter().map(Share::emptied).collect();
+                    stored.rows = TableSnapshot::default().partitioned_like(rows);
                 }
             }
-            stored.write_rows(rows.to_vec(), out);
+            stored.write_rows(rows.clone(), out);
             self.tables.insert(backup.rows, stored);
         }
         Ok(())
@@ -255,17 +257,17 @@ impl Journal {
         &mut self,
         region: &Region,
         table: Rc<Table>,
-        rows: Vec<Share>,
+        rows: TableSnapshot,
         out: &mut RecordWriter,
     ) -> Result<(), Corrupt> {
         let id = table.id;
         let stored = self
             .tables
             .get_or_insert_with(id, || StoredTable::new(Rc::clone(&table)));
-        if stored.rows.is_empty() {
+        if !stored.rows.has_partitions() {
             out.table(&table)?;
             write_shares(id, &rows, out);
-            stored.rows = rows.iter().map(Share::emptied).collect();
+            stored.rows = TableSnapshot::default().partitioned_like(&rows);
         } else if !Rc::ptr_eq(&stored.table, &table) && stored.table != table {
             out.table(&table)?;
         }
@@ -316,10 +318,9 @@ impl Journal {
 }
 
 /// Says where the partitions of a table begin, if it has been split: otherwise the options say it.
-pub(super) fn write_shares(table: TableId, rows: &[Share], out: &mut RecordWriter) {
-    let firsts = || rows.iter().map(|share| share.first);
-    if !firsts().eq(even_shares(rows.len() as u32)) {
-        out.shares(table, firsts());
+pub(super) fn write_shares(table: TableId, rows: &TableSnapshot, out: &mut RecordWriter) {
+    if !rows.boundaries().eq(even_shares(rows.boundaries().len() as u32)) {
+        out.shares(table, rows.boundaries());
     }
 }
 
@@ -328,7 +329,7 @@ impl StoredTable {
         StoredTable {
             table,
             backup: None,
-            rows: Vec::new(),
+            rows: TableSnapshot::default(),
             pages: Pages::default(),
             recovery: None,
             past: StoredPast::default(),
@@ -336,26 +337,17 @@ impl StoredTable {
     }
 
     /// Writes how these rows differ from those that are stored. Returns whether any does.
-    fn write_rows(&mut self, rows: Vec<Share>, out: &mut RecordWriter) -> bool {
+    fn write_rows(&mut self, rows: TableSnapshot, out: &mut RecordWriter) -> bool {
         let id = self.table.id;
-        if self.rows.len() != rows.len() {
+        if !self.rows.is_partitioned_like(&rows) {
             write_shares(id, &rows, out);
-            self.rows = cut(std::mem::take(&mut self.rows), rows.iter().map(|share| share.first));
         }
         let written = out.len();
-        for (before, after) in self.rows.iter().zip(&rows) {
-            for change in before.rows.diff(&after.rows) {
-                match (change.before, change.after) {
-                    (_, Some(row)) => {
-                        self.pages.mark(row.key());
-                        out.put(id, row.item());
-                    }
-                    (Some(row), None) => {
-                        self.pages.mark(row.key());
-                        out.delete(id, &self.table.key_of(row.item().attributes()));
-                    }
-                    (None, None) => {}
-                }
+        for change in rows.changes_since(&self.rows).iter() {
+            self.pages.mark(change.row.key());
+            match change.after {
+                Some(row) => out.put(id, row.item()),
+                None => out.delete(id, &self.table.key_of(change.row.item().attributes())),
             }
         }
         self.rows = rows;

@@ -1,9 +1,10 @@
 //! The state of a region as of one group, and the read-only region that can be built from it.
 
 use super::Journal;
-use crate::cluster::{Past, Share};
+use crate::cluster::Past;
 use crate::error::{Error, Unavailable};
 use crate::region::{Need, Region, RegionOptions};
+use crate::rows::TableSnapshot;
 use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
@@ -28,7 +29,7 @@ struct TableState {
     table: Rc<Table>,
     /// The backup, if these are the rows of one.
     backup: Option<Rc<Backup>>,
-    rows: Vec<Share>,
+    rows: TableSnapshot,
     recovery: Option<Recovery>,
     /// [`Past::epoch`] and [`Past::current`] of its PITR history.
     history: (u64, u64),
@@ -107,7 +108,7 @@ impl StoredState {
     fn memory_bytes(&self, live: &Region) -> usize {
         let entries = self.tables.iter().map(|TableState { table, rows, .. }| {
             let indexes = table.local_indexes.len() + table.fed_indexes().count();
-            indexes.saturating_mul(rows.iter().map(|share| share.rows.len()).sum())
+            indexes.saturating_mul(rows.count())
         });
         let records = live.cluster.lineages().map(|lineage| lineage.history().records.len());
         let count = entries.chain(records).fold(0, usize::saturating_add);

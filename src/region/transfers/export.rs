@@ -1,16 +1,16 @@
 //! Items as lines of an export's files.
 
 use super::ion;
-use crate::cluster::{Changed, ExportRows, Share};
+use crate::cluster::{Changed, ExportRows};
 use crate::region::reading::Reading;
 use crate::replica::Row;
 use crate::request::inputs::{ExportFormat, ExportTableToPointInTime, ExportViewType};
 use crate::request::respond::manifest;
 use crate::request::{tree, wire};
+use crate::rows::TableSnapshot;
 use crate::table::{Table, Transfer};
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
-use std::ops::Bound;
 use std::rc::Rc;
 
 /// The lines of an export, in the order of the rows.
@@ -29,7 +29,7 @@ pub struct ExportLines {
 #[derive(Debug)]
 enum Content {
     /// Rows, after the last that was written.
-    Whole(Vec<Share>, Option<OrderedBytes>),
+    Whole(TableSnapshot, Option<OrderedBytes>),
     /// Changes, the next one last.
     Changed(Vec<Changed>, ExportViewType),
 }
@@ -73,13 +73,7 @@ impl ExportLines {
         match &mut self.content {
             Content::Whole(rows, last) => {
                 let after = last.clone();
-                let lower = after
-                    .as_ref()
-                    .map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
-                let rest = rows
-                    .iter()
-                    .flat_map(|share| share.rows.range((lower, Bound::Unbounded)));
-                for row in rest {
+                for row in rows.after(after.as_ref()) {
                     if filter.is_some_and(|filter| !filter.has(row)) {
                         continue;
                     }
@@ -90,7 +84,7 @@ impl ExportLines {
                         return lines;
                     }
                 }
-                rows.clear();
+                *rows = TableSnapshot::default();
             }
             Content::Changed(changes, view) => {
                 while lines.len() < bytes
