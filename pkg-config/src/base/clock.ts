@@ -7,15 +7,15 @@
 import { hostIdle } from './host-timers.js';
 import { WeakTimer } from './weak-timer.js';
 
-/** A virtual clock, and where it starts: a Date, or epoch milliseconds. */
+/** A virtual clock with its start time: a Date or epoch milliseconds. */
 export interface VirtualClockOption {
   virtual: Date | number;
 }
 
-/** The clock of a database: the host's, a virtual one, or a function that returns milliseconds since 1970. */
+/** A database's clock: the host's, a virtual clock, or a function that returns epoch milliseconds. */
 export type ClockOption = 'real' | 'virtual' | VirtualClockOption | (() => number);
 
-/** Where a virtual clock starts unless it is told: 2030-01-01T00:00:00Z. */
+/** The default start time of a virtual clock: 2030-01-01T00:00:00Z. */
 export const virtualEpochMs = 1_893_456_000_000;
 
 /** Longest wait of one timer; hosts take waits of 2^31 ms and more for none at all. */

@@ -6,13 +6,13 @@ import type { ErrorMetadata } from '../types/document.js';
 
 export type { ErrorMetadata };
 
-/** What the engine says of a failed request. */
+/** The engine's description of a failed request. */
 export interface ServiceFailure {
   readonly name: string;
   readonly message?: string;
   readonly status: number;
   readonly metadata: ErrorMetadata;
-  /** Members of the exception: Item, CancellationReasons... */
+  /** Additional fields of the exception, such as `Item` or `CancellationReasons`. */
   readonly members?: Record<string, unknown>;
 }
 
@@ -23,17 +23,17 @@ const throttling = new Set([
   'TransactionInProgressException',
 ]);
 
-/** Any error that the service answered with. */
+/** Base class of all errors that DynamoDB returns. */
 export class DynamoDBServiceException extends Error {
   static readonly shapeId: string = 'smithy.ts.sdk.synthetic.com.amazonaws.dynamodb#DynamoDBServiceException';
   readonly $fault: 'client' | 'server';
   readonly $metadata: ErrorMetadata;
   readonly $retryable: { throttling: boolean } | undefined;
-  /** The HTTP exchange behind the error; there is none in the process, so only its status is known. */
+  /** The HTTP response. In-process calls have none, so only the status code is meaningful. */
   declare readonly $response: { statusCode: number; headers: Record<string, string> };
-  /** The error's name as the service qualifies it. */
+  /** The fully qualified error name. */
   readonly __type: string;
-  /** The error's name, as the version 2 SDK calls it. */
+  /** The error name, under the property that AWS SDK v2 uses. */
   readonly code: string;
   readonly statusCode: number;
   readonly requestId: string;
@@ -64,20 +64,20 @@ export class DynamoDBServiceException extends Error {
   }
 }
 
-/** A backup is being made or restored. */
+/** The backup is being created or restored. */
 export class BackupInUseException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#BackupInUseException';
 }
 
-/** There is no such backup. */
+/** The backup does not exist. */
 export class BackupNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#BackupNotFoundException';
 }
 
-/** A write whose condition did not hold, so that nothing was written. */
+/** A write's condition failed, so nothing was written. */
 export class ConditionalCheckFailedException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ConditionalCheckFailedException';
-  /** The item that failed the condition, where the request asked for it; in DynamoDB JSON. */
+  /** The item that failed the condition, in DynamoDB JSON, if the request asked for it. */
   declare Item?: Record<string, AttributeValue>;
 }
 
@@ -86,72 +86,72 @@ export class ContinuousBackupsUnavailableException extends DynamoDBServiceExcept
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ContinuousBackupsUnavailableException';
 }
 
-/** A PartiQL INSERT of an item whose key is taken. */
+/** A PartiQL INSERT used the key of an existing item. */
 export class DuplicateItemException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#DuplicateItemException';
 }
 
-/** An export with other settings has the same client token. */
+/** An export with different parameters has the same client token. */
 export class ExportConflictException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExportConflictException';
 }
 
-/** There is no such export. */
+/** The export does not exist. */
 export class ExportNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExportNotFoundException';
 }
 
-/** The global table is there already. */
+/** The global table already exists. */
 export class GlobalTableAlreadyExistsException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#GlobalTableAlreadyExistsException';
 }
 
-/** There is no such global table. */
+/** The global table does not exist. */
 export class GlobalTableNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#GlobalTableNotFoundException';
 }
 
-/** A client request token that was sent before, with other parameters. */
+/** An idempotency token was reused with different parameters. */
 export class IdempotentParameterMismatchException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#IdempotentParameterMismatchException';
 }
 
-/** An import with other settings has the same client token. */
+/** An import with different parameters has the same client token. */
 export class ImportConflictException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ImportConflictException';
 }
 
-/** There is no such import. */
+/** The import does not exist. */
 export class ImportNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ImportNotFoundException';
 }
 
-/** The table has no such index. */
+/** The index does not exist. */
 export class IndexNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#IndexNotFoundException';
 }
 
-/** An endpoint that must be discovered anew. */
+/** The endpoint is stale and must be rediscovered. */
 export class InvalidEndpointException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidEndpointException';
 }
 
-/** A time from which the table cannot be exported. */
+/** The export time is outside the point-in-time recovery window. */
 export class InvalidExportTimeException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidExportTimeException';
 }
 
-/** A time to which the table cannot be restored. */
+/** The restore time is outside the point-in-time recovery window. */
 export class InvalidRestoreTimeException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidRestoreTimeException';
 }
 
-/** A write that would make an item collection larger than 10 GB. */
+/** The write would make an item collection larger than 10 GB. */
 export class ItemCollectionSizeLimitExceededException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ItemCollectionSizeLimitExceededException';
 }
 
-/** Too many control plane operations at once, or a quota of the account. */
+/** Too many concurrent control plane operations, or an account quota is exceeded. */
 export class LimitExceededException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#LimitExceededException';
 }
@@ -161,101 +161,101 @@ export class PointInTimeRecoveryUnavailableException extends DynamoDBServiceExce
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#PointInTimeRecoveryUnavailableException';
 }
 
-/** The resource has no policy, or not the revision that was expected. */
+/** The resource has no policy, or its revision is not the expected one. */
 export class PolicyNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#PolicyNotFoundException';
 }
 
-/** Throttled: more was asked for than a table, an index or a partition has capacity for. Try again later. */
+/** Throttled: the request exceeds the capacity of a table, an index or a partition. Retry with backoff. */
 export class ProvisionedThroughputExceededException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ProvisionedThroughputExceededException';
-  /** What was throttled, and why. */
+  /** The throttled resources and the reasons. */
   declare ThrottlingReasons?: ThrottlingReason[];
 }
 
-/** The global table has that replica already. */
+/** The replica already exists. */
 export class ReplicaAlreadyExistsException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicaAlreadyExistsException';
 }
 
-/** The global table has no such replica. */
+/** The replica does not exist. */
 export class ReplicaNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicaNotFoundException';
 }
 
-/** A write that met one of another region. */
+/** The write conflicts with a concurrent write in another region. */
 export class ReplicatedWriteConflictException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicatedWriteConflictException';
 }
 
-/** A table that is there already, or is in a state that does not allow the operation. */
+/** The table already exists, or its state does not allow the operation. */
 export class ResourceInUseException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ResourceInUseException';
 }
 
-/** There is no such table, index or stream, or it is not ACTIVE yet. */
+/** The table, index or stream does not exist, or is not ACTIVE yet. */
 export class ResourceNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ResourceNotFoundException';
 }
 
-/** The table that a backup or an import should become is there already. */
+/** The target table of a restore or an import already exists. */
 export class TableAlreadyExistsException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableAlreadyExistsException';
 }
 
-/** The table is being created, changed or deleted. */
+/** The table is being created, updated or deleted. */
 export class TableInUseException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableInUseException';
 }
 
-/** The table of a backup, an export or an import is not there. */
+/** The table of a backup, an export or an import does not exist. */
 export class TableNotFoundException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableNotFoundException';
 }
 
-/** Throttled: the requests come too fast. */
+/** Throttled: the request rate is too high. */
 export class ThrottlingException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ThrottlingException';
-  /** What was throttled, and why. */
+  /** The throttled resources and the reasons. */
   declare throttlingReasons?: ThrottlingReason[];
 }
 
-/** A transaction that was not carried out; its reasons say which action stood in the way. */
+/** The transaction was cancelled. `CancellationReasons` shows which action caused it. */
 export class TransactionCanceledException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionCanceledException';
   /** One reason for each action, in order. */
   declare CancellationReasons?: CancellationReason[];
 }
 
-/** A request that met a transaction under way on the same item. Try again. */
+/** The request conflicts with a transaction in progress on the same item. Retry it. */
 export class TransactionConflictException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionConflictException';
 }
 
-/** A transaction with the same client request token is under way. */
+/** A transaction with the same client request token is in progress. */
 export class TransactionInProgressException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionInProgressException';
 }
 
-/** A shard iterator older than fifteen minutes. */
+/** The shard iterator is more than 15 minutes old. */
 export class ExpiredIteratorException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExpiredIteratorException';
 }
 
-/** Stream records that are no longer kept. */
+/** The stream records are past their retention period. */
 export class TrimmedDataAccessException extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#TrimmedDataAccessException';
 }
 
-/** The service has failed. Here it is a bug. */
+/** A server-side failure. Unless a fault was injected or the storage has failed, it indicates a bug. */
 export class InternalServerError extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#InternalServerError';
 }
 
-/** Throttled: the account has asked for more than its quota. */
+/** Throttled: the request exceeds the account's throughput quota. */
 export class RequestLimitExceeded extends DynamoDBServiceException {
   static override readonly shapeId: string = 'com.amazonaws.dynamodb#RequestLimitExceeded';
-  /** What was throttled, and why. */
+  /** The throttled resources and the reasons. */
   declare ThrottlingReasons?: ThrottlingReason[];
 }
 
@@ -299,7 +299,10 @@ const classes: Record<string, typeof DynamoDBServiceException> = {
   RequestLimitExceeded,
 };
 
-/** An error of the class that its name asks for; names outside the API's model are plain {@link DynamoDBServiceException}s. */
+/**
+ * Creates an error of the class with the failure's name, or a plain {@link DynamoDBServiceException} if the API has no such
+ * class.
+ */
 export function serviceException(failure: ServiceFailure): DynamoDBServiceException {
   const Exception = Object.hasOwn(classes, failure.name) ? classes[failure.name]! : DynamoDBServiceException;
   return new Exception(failure);
@@ -325,7 +328,7 @@ function typeName(name: string): string {
   return `${coralServiceNames.has(name) ? 'com.amazon.coral.service' : 'com.amazonaws.dynamodb.v20120810'}#${name}`;
 }
 
-/** A call on a database that has been closed. */
+/** The database is closed. */
 export class DatabaseClosedError extends Error {
   override readonly name = 'DatabaseClosedError';
   readonly code = 'DatabaseClosedError';
@@ -335,7 +338,7 @@ export class DatabaseClosedError extends Error {
   }
 }
 
-/** A call on an engine that met a broken invariant. It answers nothing more, because its answers could be wrong. */
+/** The engine detected a broken invariant. It rejects all further calls, because its responses could be wrong. */
 export class EngineFailedError extends Error {
   override readonly name = 'EngineFailedError';
   readonly code = 'EngineFailedError';
@@ -348,7 +351,7 @@ export class EngineFailedError extends Error {
   }
 }
 
-/** The wasm module could not be found, downloaded or compiled. The next attempt to open a database loads it again. */
+/** The wasm module could not be found, downloaded or compiled. The next attempt to open a database retries loading it. */
 export class ModuleLoadError extends Error {
   override readonly name = 'ModuleLoadError';
   readonly code = 'ModuleLoadError';
@@ -358,11 +361,11 @@ export class ModuleLoadError extends Error {
   }
 }
 
-/** Bytes that {@link Snowglobe.restore} cannot open. */
+/** {@link Snowglobe.restore} cannot read the snapshot. */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError';
   readonly code = 'SnapshotError';
-  /** True if a later release of Snowglobe has written them. */
+  /** True if a newer release of Snowglobe wrote the snapshot. */
   readonly isNewer: boolean;
 
   constructor(message: string, isNewer: boolean, cause?: unknown) {
@@ -371,7 +374,7 @@ export class SnapshotError extends Error {
   }
 }
 
-/** A request that its caller has aborted. */
+/** The caller aborted the request. */
 export class AbortError extends Error {
   override readonly name = 'AbortError';
   readonly code = 'AbortError';

@@ -1,20 +1,20 @@
 // The error of a storage that cannot be opened or used.
 
 /**
- * What kept a store from being opened or used:
+ * Why a storage could not be opened or used:
  * - `busy`: another tab, worker or process has the database open
- * - `denied`: this page or program may not store anything there
- * - `damaged`: what is stored cannot be read as a whole
- * - `newer`: a later release has written it
- * - `key`: it is encrypted, and the option `encryptionKey` is missing or another one
- * - `full`: there is no room left
- * - `failed`: the store has refused for another reason
- * - `taken`: another process has saved the database since it was opened here
- * - `emptied`: the stored data were deleted from outside
+ * - `denied`: the page or program has no permission to write there
+ * - `damaged`: the stored data is corrupt or incomplete
+ * - `newer`: a newer release wrote the data
+ * - `key`: the data is encrypted, and `encryptionKey` is missing or wrong
+ * - `full`: the storage is out of space
+ * - `failed`: the storage failed for another reason
+ * - `taken`: another process has written to the database since this one opened it (fencing)
+ * - `emptied`: the stored data was deleted externally
  */
 export type StorageErrorReason = 'busy' | 'denied' | 'damaged' | 'newer' | 'key' | 'full' | 'failed' | 'taken' | 'emptied';
 
-/** A database's store that cannot be opened or used. `reason` is for programs, the message for people. */
+/** A database's storage cannot be opened or used. Branch on `reason`, not on the message. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code = 'StorageError';

@@ -21,7 +21,7 @@ export interface Operation {
   readonly shape: Shape;
 }
 
-/** A signal of either kind: the standard one, or the AWS SDK's older one. */
+/** A standard `AbortSignal`, or the AWS SDK's legacy equivalent. */
 export interface AbortSignalLike {
   readonly aborted: boolean;
   readonly reason?: unknown;
@@ -30,7 +30,7 @@ export interface AbortSignalLike {
   onabort?: unknown;
 }
 
-/** Per-call options, as both SDK's methods take them. */
+/** Per-call options, as in AWS SDK v2 and v3. */
 export interface CallOptions {
   readonly abortSignal?: AbortSignalLike | undefined;
 }

@@ -1,21 +1,21 @@
 // The options of a document client: their types, and clear errors for options that would have no effect.
 import type { MarshallOptions, UnmarshallOptions } from '../codec/options.js';
 
-/** The options of a document client: the two objects of version 3, and the options of version 2 beside them. */
+/** Options of a document client. Both the AWS SDK v3 and v2 forms are accepted. */
 export interface DocumentClientOptions {
-  /** Options for values on their way into the database. */
+  /** Options for converting JavaScript values to attribute values. */
   marshallOptions?: MarshallOptions;
-  /** Options for values on their way out of the database. */
+  /** Options for converting attribute values to JavaScript values. */
   unmarshallOptions?: UnmarshallOptions;
-  /** The same as in `marshallOptions`. Version 2 has it here. */
+  /** The SDK v2 form of `marshallOptions.convertEmptyValues`. */
   convertEmptyValues?: boolean;
-  /** The same as in `unmarshallOptions`. Version 2 has it here. */
+  /** The SDK v2 form of `unmarshallOptions.wrapNumbers`. */
   wrapNumbers?: UnmarshallOptions['wrapNumbers'];
-  /** Members for each request that does not have them, such as a TableName. */
+  /** Default parameters for every request, such as `TableName`. */
   params?: Readonly<Record<string, unknown>>;
   /**
-   * A class of which the client shall be an `instanceof`. The paginators of lib-dynamodb need `DynamoDBDocumentClient`. The class is neither
-   * called nor changed.
+   * A class for which `client instanceof` must be true. The paginators of lib-dynamodb require `DynamoDBDocumentClient`. The
+   * class is neither called nor modified.
    */
   instanceOf?: { readonly prototype: object };
 }

@@ -59,11 +59,11 @@ const operationNames: Record<Names | Statements, string> = {
 };
 
 export class DocumentClient {
-  /** The client's settings, as the AWS client has them. Libraries read them. */
+  /** The client's configuration, in the shape of the AWS client's, for libraries that read it. */
   readonly config: ClientConfig & {
     translateConfig: { marshallOptions: MarshallOptions; unmarshallOptions: UnmarshallOptions };
   };
-  /** Functions that run around each call, added with `client.middlewareStack.add(...)` as for the AWS client. */
+  /** Middleware that runs around each call. Add it with `client.middlewareStack.add(...)`, as on the AWS client. */
   readonly middlewareStack = new MiddlewareStack();
   /** Members of requests that do not have them. */
   private readonly params: Readonly<Record<string, unknown>> | undefined;
@@ -101,7 +101,7 @@ export class DocumentClient {
     return this.run(this.operations.get, input, rest);
   }
 
-  /** Writes an item. It replaces an item with the same key. */
+  /** Writes an item, replacing any item with the same key. */
   put<Item = types.Attributes>(
     input: types.PutInput,
     ...rest: Rest<types.PutOutput<Item>>
@@ -109,7 +109,7 @@ export class DocumentClient {
     return this.run(this.operations.put, input, rest);
   }
 
-  /** Changes attributes of an item, or creates the item. */
+  /** Updates an item's attributes, creating the item if it does not exist. */
   update<Item = types.Attributes>(
     input: types.UpdateInput,
     ...rest: Rest<types.UpdateOutput<Item>>
@@ -117,7 +117,7 @@ export class DocumentClient {
     return this.run(this.operations.update, input, rest);
   }
 
-  /** Deletes an item by its key. It is no error if there is none. */
+  /** Deletes an item by its key. A missing item is not an error. */
   delete<Item = types.Attributes>(
     input: types.DeleteInput,
     ...rest: Rest<types.DeleteOutput<Item>>
@@ -147,7 +147,7 @@ export class DocumentClient {
     return made;
   }
 
-  /** Reads up to 100 items by their keys. Those that were not read come back in `UnprocessedKeys`. */
+  /** Reads up to 100 items by key. Keys that were not read are returned in `UnprocessedKeys`. */
   batchGet<Item = types.Attributes>(
     input: types.BatchGetInput,
     ...rest: Rest<types.BatchGetOutput<Item>>
@@ -158,12 +158,12 @@ export class DocumentClient {
     return made;
   }
 
-  /** Puts and deletes up to 25 items, each on its own. Those that were not written come back in `UnprocessedItems`. */
+  /** Puts and deletes up to 25 items, not atomically. Writes that were not applied are returned in `UnprocessedItems`. */
   batchWrite(input: types.BatchWriteInput, ...rest: Rest<types.BatchWriteOutput>): DynamoRequest<types.BatchWriteOutput> {
     return this.run(this.operations.batchWrite, input, rest);
   }
 
-  /** Reads up to 100 items as they are at the same moment. */
+  /** Reads a consistent snapshot of up to 100 items. */
   transactGet<Item = types.Attributes>(
     input: types.TransactGetInput,
     ...rest: Rest<types.TransactGetOutput<Item>>
@@ -171,7 +171,7 @@ export class DocumentClient {
     return this.run(this.operations.transactGet, input, rest);
   }
 
-  /** Does up to 100 writes: all of them or none. */
+  /** Applies up to 100 writes atomically. */
   transactWrite(
     input: types.TransactWriteInput,
     ...rest: Rest<types.TransactWriteOutput>
@@ -187,7 +187,7 @@ export class DocumentClient {
     return this.run(this.operations.executeStatement, input, rest);
   }
 
-  /** Runs up to 25 PartiQL statements, each on its own. The answer has an error for each that fails. */
+  /** Runs up to 25 PartiQL statements, not atomically. The response has an error for each one that fails. */
   batchExecuteStatement<Item = types.Attributes>(
     input: types.BatchExecuteStatementInput,
     ...rest: Rest<types.BatchExecuteStatementOutput<Item>>
@@ -195,7 +195,7 @@ export class DocumentClient {
     return this.run(this.operations.batchExecuteStatement, input, rest);
   }
 
-  /** Runs up to 100 PartiQL statements: all of them or none. */
+  /** Runs up to 100 PartiQL statements atomically. */
   executeTransaction<Item = types.Attributes>(
     input: types.ExecuteTransactionInput,
     ...rest: Rest<types.ExecuteTransactionOutput<Item>>
@@ -203,7 +203,7 @@ export class DocumentClient {
     return this.run(this.operations.executeTransaction, input, rest);
   }
 
-  /** Finds the items in a vector index whose vectors are nearest to the given one. */
+  /** Finds the nearest neighbours of a vector in a vector index. */
   searchVectors<Item = types.Attributes>(
     input: types.SearchVectorsInput,
     ...rest: Rest<types.SearchVectorsOutput<Item>>
@@ -212,15 +212,15 @@ export class DocumentClient {
   }
 
   /**
-   * Calls `handler` with the item of a key: now, and whenever it changes. Returns a function that ends this. An error ends it, too, and goes to
-   * `failed`, or is reported as uncaught.
+   * Live query: calls `handler` with an item, initially and whenever it changes. Returns a function that unsubscribes. An error
+   * also ends the query, and is passed to `failed` or reported as uncaught.
    */
   live<Item = types.Attributes>(
     query: types.GetInput,
     handler: LiveHandler<LiveItem<Item>>,
     failed?: LiveErrorHandler,
   ): () => void;
-  /** The same with all items of a Query or a Scan. */
+  /** Live query: calls `handler` with all items of a Query or a Scan, initially and whenever they change. */
   live<Item = types.Attributes>(
     query: types.QueryInput | types.ScanInput,
     handler: LiveHandler<LiveItems<Item>>,
@@ -231,7 +231,7 @@ export class DocumentClient {
     return openLive(this.native, input, handler, failed);
   }
 
-  /** Makes a set as version 2 does. A native `Set` works too. */
+  /** Creates a set, as in AWS SDK v2. A native `Set` also works. */
   createSet<Member>(members: Member | Member[], options?: { validate?: boolean }): DocumentSet<Member> {
     return new DocumentSet(Array.isArray(members) ? members : [members], options);
   }

@@ -11,13 +11,13 @@ import { Status } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
 
-/** An HTTP request, taken apart. Header names are in lower case. */
+/** A parsed HTTP request. Header names are lowercase. */
 export interface HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
-  /** If true, most answers come without `x-amz-crc32`: whoever sends them adds it. */
+  /** If true, most responses omit `x-amz-crc32`, and the host adds it. */
   readonly isSummedByHost?: boolean;
   /** The client's IP address, for the condition key `aws:SourceIp`. */
   readonly sourceIp?: string | undefined;
@@ -39,7 +39,7 @@ export interface AccessCheck {
   readonly action?: string;
 }
 
-/** An answer to an {@link HttpRequest}. */
+/** The response to an {@link HttpRequest}. */
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Record<string, string>;
@@ -202,7 +202,7 @@ export class HttpEndpoint {
   }
 }
 
-/** What the AWS SDK's clients hand to a request handler. */
+/** The request that an AWS SDK client passes to its request handler. */
 export interface SdkHttpRequest {
   readonly method: string;
   readonly path: string;
@@ -211,7 +211,7 @@ export interface SdkHttpRequest {
   readonly body?: unknown;
 }
 
-/** A request handler for the AWS SDK's version 3 clients. */
+/** A request handler for AWS SDK v3 clients. */
 export interface SdkRequestHandler {
   readonly metadata: { readonly handlerProtocol: 'http/1.1' };
   handle(

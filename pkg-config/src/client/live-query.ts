@@ -5,20 +5,20 @@ import type { Caller, Operation } from './caller.js';
 
 /** The result of a live Query or Scan. */
 export interface LiveItems<Item> {
-  /** All items, not only a page. An item that has not changed is the same object as before. Absent with `Select: 'COUNT'`. */
+  /** All items, without pagination. Unchanged items keep their object identity. Absent with `Select: 'COUNT'`. */
   readonly Items: readonly Item[];
   readonly Count: number;
 }
 
-/** The result of a live GetItem: without `Item` if there is none. */
+/** The result of a live GetItem. `Item` is absent if the item does not exist. */
 export interface LiveItem<Item> {
   readonly Item?: Item;
 }
 
-/** A function that is called with each result. */
+/** Receives each result of a live query. */
 export type LiveHandler<Result> = (result: Result) => void;
 
-/** A function that is called with the error that has ended a live query. */
+/** Receives the error that ended a live query. */
 export type LiveErrorHandler = (error: Error) => void;
 
 interface News {

@@ -9,7 +9,7 @@ import type { Callback, DynamoRequest } from './request.js';
 /** Both APIs' operations. */
 interface AllOperations extends ApiOperations, StreamsOperations {}
 
-/** The name of an operation, as the API writes it. */
+/** The name of a DynamoDB operation, such as `'PutItem'`. */
 export type OperationName = keyof AllOperations;
 
 /** Names of the APIs' operations; the type says that the list is whole. */

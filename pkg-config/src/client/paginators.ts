@@ -14,15 +14,15 @@ import type {
 /** The settings of a paginator. */
 // biome-ignore lint/suspicious/noExplicitAny: a configuration that is written apart from its call fits all of them.
 export interface PaginationConfiguration<Client, Input = any> {
-  /** The document client. For tables, the database. */
+  /** The document client, or the database for `paginateListTables`. */
   client: Client;
   /** The `Limit` for inputs that have none. */
   pageSize?: number;
-  /** The place to start: the last key of an earlier page. */
+  /** Where to start: the `LastEvaluatedKey` of an earlier page. */
   startingToken?: unknown;
-  /** Stops if a page ends where the one before it ended, instead of going on for ever. */
+  /** Stops if two consecutive pages end at the same key, instead of looping forever. */
   stopOnSameToken?: boolean;
-  /** Is called with the command of each page, and may change or replace it. Here, a command has only its input. */
+  /** Called with each page's command, which it may modify or replace. The command has only an `input`. */
   withCommand?: (command: PageCommand<Input>) => PageCommand<Input> | undefined;
 }
 
@@ -81,7 +81,7 @@ interface BatchGets {
   batchGet<Item>(input: BatchGetInput): PromiseLike<BatchGetOutput<Item>>;
 }
 
-/** Returns the answer to a batch, then the answers to the keys that were left unprocessed. */
+/** Yields the response to a BatchGetItem, then the responses to retries of its unprocessed keys. */
 export async function* paginatedBatchGet<Item = Attributes>(
   config: { client: BatchGets },
   input: BatchGetInput,

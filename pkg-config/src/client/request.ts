@@ -10,13 +10,13 @@ export type Callback<Output> = (error: Error | null, data?: Output) => void;
 /** What asks for the page after one; undefined where paging has ended. */
 export type NextPage<Output> = (page: Output) => (() => DynamoRequest<Output>) | undefined;
 
-/** An answer with the version 2 SDK's response object on it. */
+/** A response with the `$response` object of AWS SDK v2. */
 export type WithResponse<Output> = Output & { readonly $response: RequestResponse<Output> };
 
-/** A call that was sent: a promise of its answer, with the methods of a version 2 request. */
+/** A request that has been sent: a promise of its response, with the methods of an AWS SDK v2 request. */
 export class DynamoRequest<Output> extends Promise<Output> {
   // Declared, so that a call that needs neither does not make them.
-  /** Set by the caller for operations that page. */
+  /** Set by the caller for paginated operations. */
   declare nextPage?: NextPage<Output>;
   /** Set while the call is pending. */
   declare cancel?: ((reason: unknown) => void) | undefined;
@@ -27,17 +27,17 @@ export class DynamoRequest<Output> extends Promise<Output> {
     Object.defineProperty(DynamoRequest.prototype, 'constructor', { value: Promise, writable: true, configurable: true });
   }
 
-  /** A call answered with `output`. */
+  /** A request that succeeded with `output`. */
   static done<Output>(output: Output): DynamoRequest<Output> {
     return new DynamoRequest<Output>((resolve) => resolve(output));
   }
 
-  /** A call that failed. */
+  /** A request that failed with `error`. */
   static failed<Output>(error: unknown): DynamoRequest<Output> {
     return new DynamoRequest<Output>((_, reject) => reject(error));
   }
 
-  /** Returns the answer, with the version 2 SDK's response object as `$response`, which is not enumerable. */
+  /** Resolves to the response, with the AWS SDK v2 response object as the non-enumerable `$response`. */
   promise(): Promise<WithResponse<Output>> {
     return this.then((data) => {
       if (typeof data === 'object' && data !== null) {
@@ -47,7 +47,7 @@ export class DynamoRequest<Output> extends Promise<Output> {
     });
   }
 
-  /** Calls `callback` with the answer. */
+  /** Calls `callback` with the response or the error. */
   send(callback?: Callback<Output>): this {
     // Without a callback nobody hears of a failure, as in version 2; with one, what it throws is its own.
     this.then(
@@ -57,7 +57,7 @@ export class DynamoRequest<Output> extends Promise<Output> {
     return this;
   }
 
-  /** Calls `handler` when the call has succeeded (`success`), failed (`error`), or ended in either way (`complete`). */
+  /** Calls `handler` when the request succeeds (`success`), fails (`error`), or in either case (`complete`). */
   on(event: 'success' | 'error' | 'complete' | (string & {}), handler: (response: never, again: never) => void): this {
     const call = handler as unknown as (response: unknown, again?: unknown) => void;
     this.then(
@@ -73,15 +73,15 @@ export class DynamoRequest<Output> extends Promise<Output> {
     return this;
   }
 
-  /** Rejects a call that has no answer yet. The request may take place all the same. */
+  /** Rejects a pending request. The operation may still be executed. */
   abort(reason?: unknown): this {
     this.cancel?.(new AbortError(reason));
     return this;
   }
 
   /**
-   * Calls `callback` with each page until it returns false or there are no more, then once with null. If `callback` has three parameters,
-   * the third is a function that it must call to get the next page.
+   * Calls `callback` with each page until it returns false or no pages remain, and then once with null. If `callback` declares a
+   * third parameter, it must call that function to get the next page.
    */
   eachPage(callback: (error: Error | null, page: Output | null, done?: (goOn?: boolean) => void) => unknown): void {
     const waits = callback.length > 2;

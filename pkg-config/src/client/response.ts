@@ -2,7 +2,7 @@
 import type { ErrorMetadata } from '../base/errors.js';
 import type { Callback, DynamoRequest } from './request.js';
 
-/** A call's answer with what is known about it. */
+/** A response with its metadata, as in AWS SDK v2. */
 export class RequestResponse<Output> {
   readonly retryCount = 0;
   readonly redirectCount = 0;
@@ -21,17 +21,17 @@ export class RequestResponse<Output> {
     return this.metadata?.requestId;
   }
 
-  /** There is no HTTP exchange in the process: of one, only the status is known. */
+  /** In-process calls have no HTTP response, so only the status code is meaningful. */
   get httpResponse(): { statusCode: number | undefined; headers: Record<string, string> } {
     return { statusCode: this.metadata?.httpStatusCode, headers: {} };
   }
 
-  /** Whether paging goes on behind this answer. */
+  /** Whether another page follows. */
   hasNextPage(): boolean {
     return this.following() !== undefined;
   }
 
-  /** Asks for the page behind this one; null where there is none. */
+  /** Requests the next page, or returns null if there is none. */
   nextPage(callback?: Callback<Output>): DynamoRequest<Output> | null {
     const next = this.following()?.();
     if (next === undefined || callback === undefined) return next ?? null;

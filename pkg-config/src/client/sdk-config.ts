@@ -3,14 +3,14 @@
 import type { Credentials } from '../options/options.js';
 import type { SdkRequestHandler } from './http.js';
 
-/** The options with which an AWS SDK client uses a database in the same process. */
+/** Configuration that connects an AWS SDK client to an in-process database. */
 export interface SdkClientConfig {
   region: string;
   credentials: { accessKeyId: string; secretAccessKey: string };
   requestHandler: SdkRequestHandler;
-  /** Says who sends a request. The SDK's own takes a twentieth of a request's time, and nobody reads it here. */
+  /** Replaces the SDK's user agent provider, which takes 5 % of a request's time for a header that is unused here. */
   defaultUserAgentProvider?(): Promise<[name: string, version?: string][]>;
-  /** Leaves requests unsigned. It is absent if the database checks signatures. */
+  /** Skips signing. Absent if the database checks signatures. */
   signer?: { sign<Request>(request: Request): Promise<Request> };
 }
 

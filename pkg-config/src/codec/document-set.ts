@@ -1,15 +1,18 @@
 // The version 2 SDK's sets: an object with the members in an array, made by `createSet`.
 import { binaryBytes } from './binary.js';
 
-/** What the members of a {@link DocumentSet} are. */
+/** The element type of a {@link DocumentSet}. */
 export type DocumentSetType = 'String' | 'Number' | 'Binary';
 
-/** A set as the version 2 document client knows it. */
+/** A set, as in the AWS SDK v2 document client. */
 export class DocumentSet<Member = unknown> {
   readonly wrapperName = 'Set';
   readonly type: DocumentSetType;
 
-  /** @throws Error named `InvalidSetType` for an empty list or members that no set can hold, `InvalidType` for members of different kinds. */
+  /**
+   * @throws Error named `InvalidSetType` for an empty list or an unsupported element type, or `InvalidType` for mixed element
+   * types
+   */
   constructor(
     readonly values: Member[],
     options: { validate?: boolean } = {},

@@ -1,17 +1,17 @@
 // Numbers as decimal text, for values that a JavaScript number cannot hold.
 
-/** What a {@link NumberValue} is made from. */
+/** A value from which a {@link NumberValue} can be created. */
 export type NumberValueInput = number | bigint | string | { readonly N: string };
 
 /**
- * A number kept as text, exact to DynamoDB's 38 digits. Takes the place of `NumberValue` of `@aws-sdk/lib-dynamodb`, whose
- * instances are taken as well.
+ * A number held as a string, with DynamoDB's full 38-digit precision. Replaces `NumberValue` of `@aws-sdk/lib-dynamodb`, whose
+ * instances are also accepted.
  */
 export class NumberValue {
   /** The number, as it was given. */
   readonly value: string;
 
-  /** @throws Error for a number that JavaScript has rounded already. */
+  /** @throws Error for a JavaScript number that has already lost precision */
   constructor(value: NumberValueInput) {
     this.value = typeof value === 'object' && 'N' in value ? String(value.N) : String(value);
     const number: unknown = value.valueOf();
@@ -31,12 +31,12 @@ export class NumberValue {
     return { N: this.value };
   }
 
-  /** The number as an integer. @throws SyntaxError if it is none */
+  /** The number as a bigint. @throws SyntaxError if it is not an integer */
   toBigInt(): bigint {
     return BigInt(this.value);
   }
 
-  /** The nearest JavaScript number, as the version 2 SDK's wrapper offers it. */
+  /** The nearest JavaScript number, as in the AWS SDK v2 wrapper. */
   toNumber(): number {
     return Number(this.value);
   }

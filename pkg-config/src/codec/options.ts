@@ -1,26 +1,26 @@
 // Options that say how JavaScript values become attribute values and back: those of the AWS document clients.
 import type { NumberValue } from './number-value.js';
 
-/** Options for values on their way into the database: `marshallOptions` of `@aws-sdk/lib-dynamodb`. */
+/** Options for converting JavaScript values to attribute values: `marshallOptions` of `@aws-sdk/lib-dynamodb`. */
 export interface MarshallOptions {
   /** Stores empty strings, binaries and sets as NULL. */
   convertEmptyValues?: boolean;
-  /** Leaves undefined members out of maps, lists and sets. Otherwise they are an error. Undefined attributes are always left out. */
+  /** Omits undefined values from maps, lists and sets instead of throwing. Undefined top-level attributes are always omitted. */
   removeUndefinedValues?: boolean;
-  /** Stores an instance of a class as a map of its enumerable members. Otherwise it is an error. */
+  /** Stores a class instance as a map of its enumerable properties instead of throwing. */
   convertClassInstanceToMap?: boolean;
-  /** Accepted, because the AWS client has it. It has no effect. */
+  /** Accepted for compatibility with the AWS client; has no effect. */
   convertTopLevelContainer?: boolean;
-  /** Stores numbers that JavaScript has rounded. Otherwise they are an error. */
+  /** Stores numbers that have lost precision instead of throwing. */
   allowImpreciseNumbers?: boolean;
 }
 
-/** Options for values on their way out of the database: `unmarshallOptions` of `@aws-sdk/lib-dynamodb`. */
+/** Options for converting attribute values to JavaScript values: `unmarshallOptions` of `@aws-sdk/lib-dynamodb`. */
 export interface UnmarshallOptions {
-  /** Returns numbers as {@link NumberValue}, or as the result of a function that gets their text. */
+  /** Returns numbers as {@link NumberValue}, or converts them with a function that receives the decimal string. */
   wrapNumbers?: boolean | ((text: string) => unknown);
-  /** Returns sets as version 2's set objects, not as `Set`. */
+  /** Returns sets as AWS SDK v2 set objects instead of `Set`. */
   wrapSets?: boolean;
-  /** Accepted, because the AWS client has it. It has no effect. */
+  /** Accepted for compatibility with the AWS client; has no effect. */
   convertWithoutMapWrapper?: boolean;
 }

@@ -6,53 +6,53 @@ import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, OwnKey } from '../storage/encryption/encrypted-storage.js';
 
-/** The simulated network between replicas. By default, messages take no time and none are lost. */
+/** The simulated network between replicas. By default it has no latency and no loss. */
 export interface NetworkOptions {
-  /** The shortest and the longest time that a message takes, in milliseconds. */
+  /** Minimum and maximum latency of a message, in milliseconds. */
   latencyMs?: [min: number, max: number];
-  /** The share of messages that get lost: from 0 to below 1. */
+  /** Fraction of messages that are dropped: at least 0 and below 1. */
   loss?: number;
-  /** The share of messages that overtake others: from 0 to 1. */
+  /** Fraction of messages that are reordered, from 0 to 1. */
   reorder?: number;
 }
 
-/** How the simulated cluster behaves. */
+/** Options of the simulated cluster. */
 export interface ClusterOptions {
   /** The number of availability zones, each with one replica of each partition. It is always 3. */
   zones?: number;
   /** The simulated network. `db.cluster.setNetwork()` changes it later. */
   network?: NetworkOptions;
-  /** Refuses requests above the capacity of a table, an index or a partition, as AWS does. */
+  /** Throttles requests that exceed the capacity of a table, an index or a partition, as AWS does. Off by default. */
   throttling?: boolean;
-  /** Shows CREATING, UPDATING and the like for a while before ACTIVE, as AWS does. */
+  /** Passes through CREATING, UPDATING and similar states before ACTIVE, as AWS does. Off by default. */
   transientStates?: boolean;
-  /** From where on the cluster does something by itself. */
+  /** Intervals and sizes that trigger elections, splits and size limits. */
   thresholds?: ThresholdOptions;
 }
 
-/** From where on the cluster does something by itself. */
+/** Intervals and sizes that trigger elections, splits and size limits. */
 export interface ThresholdOptions {
   /**
-   * The time between two heartbeats of a leader, in milliseconds: 1,500 by default. If a leader is lost, another is elected after about three of
-   * them. All other times of an election grow and shrink with it.
+   * The leader's heartbeat interval in milliseconds; default 1,500. Failover takes about three intervals, and all other election
+   * timeouts scale with it.
    */
   heartbeatMs?: number;
-  /** The size from which on a partition is split, in bytes: 10 GB by default, as on AWS. */
+  /** The size at which a partition is split, in bytes; default 10 GB, as on AWS. */
   splitBytes?: number;
   /**
-   * How many bytes the items of one partition key may have, on tables with local indexes: 10 GB by default, as on AWS. Writes that would add to
-   * more fail with an ItemCollectionSizeLimitExceededException.
+   * Maximum size of an item collection in a table with local secondary indexes, in bytes; default 10 GB, as on AWS. Writes beyond
+   * it fail with ItemCollectionSizeLimitExceededException.
    */
   collectionBytes?: number;
 }
 
-/** The secret of an access key, its session token and its owner. */
+/** The secret, session token and principal of an access key. */
 export interface KeySecret {
   secretAccessKey: string;
   sessionToken?: string;
   /**
-   * The ARN of the key's owner, by which resource policies name it: `arn:aws:iam::123456789012:user/alice`. By default it is the root of
-   * the database's account. An owner in another account may do only what a policy allows.
+   * The ARN by which resource policies identify the key's owner, such as `arn:aws:iam::123456789012:user/alice`. Defaults to the
+   * root user of the database's account. A principal in another account may do only what a policy allows.
    */
   principal?: string;
 }
@@ -60,69 +60,69 @@ export interface KeySecret {
 /** Secrets by access key id. */
 export type Credentials = Record<string, string | KeySecret>;
 
-/** The place where a database is kept: IndexedDB, memory, a folder, or a {@link StorageAdapter}. */
+/** Where a database is stored: IndexedDB, memory, a directory or a {@link StorageAdapter}. */
 export type StorageOption = 'auto' | 'memory' | 'indexeddb' | { directory: string } | StorageAdapter;
 
-/** How much of a stored database has been read, in bytes. */
+/** Progress of loading a persistent database, in bytes. */
 export interface Progress {
   done: number;
   total: number;
 }
 
-/** A function that is called while a stored database is read. */
+/** Receives progress updates while a persistent database loads. */
 export type ProgressHandler = (progress: Progress) => void;
 
-/** The options of {@link Snowglobe.open}. All may be left out. */
+/** Options of {@link Snowglobe.open}. All are optional. */
 export interface OpenOptions {
   /** The database's name. One storage can hold several databases. */
   name?: string;
-  /** The place where the data is kept. `'auto'`, the default, is IndexedDB in browsers and memory elsewhere. */
+  /** Where the data is stored. The default, `'auto'`, is IndexedDB in browsers and memory elsewhere. */
   storage?: StorageOption;
   /**
-   * When a write is answered: once it is stored (`'strict'`, the default), or at once (`'relaxed'`). With `'relaxed'`, a crash may lose the
-   * last 0.1 seconds.
+   * When a write is acknowledged: after it is persisted (`'strict'`, the default) or immediately (`'relaxed'`). With `'relaxed'`,
+   * a crash may lose the last 0.1 seconds of writes.
    */
   durability?: 'strict' | 'relaxed';
-  /** The region in ARNs, `'local-1'` by default. Requests over HTTP name their own region. */
+  /** The region in ARNs; default `'local-1'`. HTTP requests use the region in their signature. */
   region?: string;
   /**
-   * The account in ARNs, which owns all tables: twelve digits. By default it is the access key of each request if that has twelve digits,
-   * else zeros.
+   * The 12-digit id of the account that owns all tables, as used in ARNs. Defaults to the request's access key id if that has 12
+   * digits, otherwise to zeros.
    */
   account?: string;
-  /** All generated ids and random choices follow from this number. By default it is random. */
+  /** Seed for all generated ids and random choices. Random by default. */
   seed?: number;
   /**
-   * The clock of the database: the host's (`'real'`, the default), a virtual one, or a function that returns milliseconds since 1970. A
-   * virtual clock starts at `virtualEpochMs`, or at `start` with `{ virtual: start }`. It moves by `cluster.advance()`, and as far as requests
-   * need.
+   * The database's clock: the host's (`'real'`, the default), a virtual clock, or a function that returns epoch milliseconds. A
+   * virtual clock starts at `virtualEpochMs`, or at `start` with `{ virtual: start }`. It advances with `cluster.advance()`, and
+   * as far as pending requests need.
    */
   clock?: ClockOption;
   /**
-   * How many days every table can be restored and looked at as it was: from 1 to 35. By default, only tables with point-in-time recovery
-   * can.
+   * Days of history to retain for every table, from 1 to 35, for restores and time-travel reads. By default, only tables with
+   * point-in-time recovery (PITR) have history.
    */
   history?: number;
   /**
-   * The buckets to which tables are exported and from which they are imported: by name, each a folder (`{ directory }`) or an object with
-   * `get`, `put` and `list`; or a function that returns one for a name. By default, there are none.
+   * Stand-ins for S3 buckets in exports and imports: a map from bucket name to a directory (`{ directory }`) or an object with
+   * `get`, `put` and `list`, or a function from name to bucket. There are none by default.
    */
   buckets?: BucketsOption;
   /**
-   * Encrypts everything that is stored: 32 bytes, or a `CryptoKey` for AES-GCM. A database that was stored without a key is encrypted when it
-   * is opened with one. `db.changeKey()` changes the key.
+   * Enables encryption at rest: 32 bytes, or a `CryptoKey` for AES-GCM. An unencrypted database is encrypted when it is first
+   * opened with a key. `db.changeKey()` rotates the key.
    */
   encryptionKey?: EncryptionKey;
-  /** Access keys. If there are any, each request must be signed with one of them. */
+  /** Access keys. If any are given, every request must be signed with one of them. */
   credentials?: Credentials;
   /**
-   * The largest size of the WebAssembly memory, which all databases of a process share: 64 MB to 4 GB, by default 4 GB. Near the end, writes
-   * fail with a `ServiceUnavailable`.
+   * Limit of the WebAssembly memory that all databases in a process share: 64 MB to 4 GB (the default). Near the limit, writes
+   * fail with `ServiceUnavailable`.
    */
   memoryLimitBytes?: number;
-  /** Is called while a stored database is read, with the bytes read so far and in all. */
+  /** Called while a persistent database loads, with the bytes read so far and the total. */
   onProgress?: ProgressHandler;
-  /** How the simulated cluster behaves. */
+  /** Options of the simulated cluster. */
   cluster?: ClusterOptions;
 }
 

@@ -2,20 +2,20 @@
 import { hostMicrotask } from '../base/host-timers.js';
 import type { StorageErrorReason } from '../base/storage-error.js';
 
-/** What has become of the storage of a database. */
+/** A change in the health of a database's storage. */
 export interface StorageEvent {
   /**
-   * `'failing'` when a change could not be stored: from then on writes are refused. `'saved'` when everything is stored again. `'growing'` when
-   * changes are stored, but what they replace cannot be deleted, so the storage takes more and more room.
+   * `'failing'`: a change could not be persisted, and writes are rejected from now on. `'saved'`: everything is persisted again.
+   * `'growing'`: changes are persisted, but obsolete data cannot be deleted, so the storage keeps growing.
    */
   state: 'saved' | 'failing' | 'growing';
-  /** Why it could not be stored. */
+  /** Why the storage failed. */
   reason?: StorageErrorReason;
-  /** The error of the storage. */
+  /** The storage's error. */
   error?: Error;
 }
 
-/** A function that is called with each event. */
+/** Receives storage events. */
 export type StorageEventHandler = (event: StorageEvent) => void;
 
 export class StorageEvents {

@@ -2,34 +2,34 @@
 import { useEffect, useMemo, useRef, useSyncExternalStore } from 'react';
 import type { Attributes, DocumentClient, GetInput, LiveErrorHandler, QueryInput, ScanInput } from 'snowglobe';
 
-/** What the hooks need of a document client. */
+/** The part of a document client that the hooks use. */
 export type LiveClient = Pick<DocumentClient, 'live'>;
 
 /** The result of {@link useQuery}. */
 export interface QueryState<Item> {
-  /** All items; undefined until the first answer. */
+  /** All items; undefined until the first result. */
   readonly Items: readonly Item[] | undefined;
   readonly Count: number | undefined;
-  /** What has ended the query. */
+  /** The error that ended the query. */
   readonly error: Error | undefined;
 }
 
 /** Options of {@link useQuery} and {@link useItem}. */
 export interface LiveOptions {
-  /** When the query has changed, the last result stays until the new one is there: a list does not vanish while somebody types what to find. */
+  /** Keeps the previous result while a changed query loads, so that a list does not disappear as the user types a search. */
   readonly keepLast?: boolean;
 }
 
 /** The result of {@link useItem}. */
 export interface ItemState<Item> {
-  /** The item; undefined until the first answer, and if there is none. */
+  /** The item; undefined until the first result, and if it does not exist. */
   readonly Item: Item | undefined;
   readonly error: Error | undefined;
 }
 
 /**
- * Shows the items of a Query or a Scan. Components with equal queries share one subscription. Without a client or a query, nothing is asked:
- * give `undefined` while the database is being opened, or something else is missing.
+ * Subscribes a component to the items of a Query or a Scan. Components with equal queries share one subscription. Pass
+ * `undefined` as the client or the query to skip it, for example while the database is opening.
  */
 export function useQuery<Item = Attributes>(
   client: LiveClient | undefined,
@@ -39,7 +39,7 @@ export function useQuery<Item = Attributes>(
   return useLive(client, query, NO_ITEMS, options) as QueryState<Item>;
 }
 
-/** Shows the item of a key. */
+/** Subscribes a component to a single item. */
 export function useItem<Item = Attributes>(
   client: LiveClient | undefined,
   query: GetInput | undefined,

@@ -6,79 +6,79 @@ import { checkTemplate } from './items.js';
 import { type Prices, pricesOf } from './prices.js';
 
 /**
- * How many requests come in a second: a number, or numbers by hour of the day, such as `{ 0: 20, 12: 300, 20: 900 }`. Between two hours the
- * rate changes evenly, also over midnight.
+ * Requests per second: a number, or numbers by hour of the day, such as `{ 0: 20, 12: 300, 20: 900 }`. Rates are interpolated
+ * linearly, also across midnight.
  */
 export type Rate = number | Record<string, number>;
 
-/** Which keys are asked for: all alike, few of them mostly, the newest mostly, or one key by this share of the requests. */
+/** The key distribution: uniform, Zipfian, skewed towards the newest keys, or the fraction of requests that go to one hot key. */
 export type Spread = 'uniform' | 'zipf' | 'latest' | number;
 
-/** What a request does. `streamRead` is a call of GetRecords: it is not played, but is on the bill. */
+/** The request type. `streamRead` is a GetRecords call, which is billed but not executed. */
 export type RequestKind = 'put' | 'update' | 'delete' | 'get' | 'query' | 'scan' | 'streamRead';
 
-/** One kind of requests that comes all day long. */
+/** One type of request and its rate over the day. */
 export interface LoadLine {
   request: RequestKind;
   table: string;
   rate: Rate;
   /** `'uniform'` by default. */
   keys?: Spread;
-  /** The size of an item that is put, if it is not that of the table's other items. */
+  /** The size of the items that are put, if it differs from the table's item size. */
   bytes?: number;
-  /** The index that is queried or scanned. */
+  /** The index to query or scan. */
   index?: string;
-  /** How many items a query or a scan reads at most: 10 by default. */
+  /** Maximum number of items that a query or scan reads; default 10. */
   limit?: number;
   /** Whether reads are strongly consistent. */
   consistent?: boolean;
 }
 
-/** What the items of a table are like. */
+/** Describes the items of a table. */
 export interface ItemsPlan {
-  /** The size of an item: 400 by default. */
+  /** Item size in bytes; default 400. */
   bytes?: number;
-  /** How many different numbers `{key}` stands for: 1,000 by default. */
+  /** Number of distinct values of `{key}`; default 1,000. */
   keys?: number;
-  /** How many items the table has when the day begins: by default one for each key. */
+  /** Initial number of items; by default one per key. */
   stored?: number;
-  /** What attributes have, by their names: texts with `{key}`, `{n}`, `{day}`, `{hour}`, `{minute}` and `{time}` in them. */
+  /** Attribute values by name: strings with the placeholders `{key}`, `{n}`, `{day}`, `{hour}`, `{minute}` and `{time}`. */
   attributes?: Record<string, string>;
 }
 
 /** The input of CreateTable. */
 export type TablePlan = CreateTableInput & { TableName: string };
 
-/** Members of a table that take the place of others. `null` takes a member away. */
+/** Overrides for the fields of a table definition. `null` removes a field. */
 export type TableChange = { [Member in keyof CreateTableInput]?: CreateTableInput[Member] | null } & { TableName: string };
 
-/** What a design has otherwise than the plan. */
+/** A design's overrides of the plan. */
 export interface DesignPlan {
   tables?: TableChange[];
   items?: Record<string, ItemsPlan>;
-  /** Takes the place of the plan's load. */
+  /** Replaces the plan's load. */
   load?: LoadLine[];
-  /** What `db.autoscale()` is called with: a table or an index each. */
+  /** Arguments of `db.autoscale()`, one per table or index. */
   autoscale?: AutoscaleOptions[];
 }
 
-/** A load, and tables that are to stand it. */
+/** A load, and the tables to run it against. */
 export interface RehearsalPlan {
-  /** New tables, or changes of those in the template. */
+  /** New tables, or overrides for those in the template. */
   tables?: TableChange[];
-  /** A template whose tables are played, too, as `db.createFrom()` takes it. */
+  /** A template with further tables, as accepted by `db.createFrom()`. */
   template?: string | object;
   items?: Record<string, ItemsPlan>;
   load: LoadLine[];
-  /** What `db.autoscale()` is called with, in each design that has none of its own. */
+  /** Arguments of `db.autoscale()`, for each design that does not override them. */
   autoscale?: AutoscaleOptions[];
-  /** How long the load lasts: 24 by default. */
+  /** Duration of the load; default 24. */
   hours?: number;
-  /** All random choices follow from it: 1 by default. */
+  /** Seed for all random choices; default 1. */
   seed?: number;
-  /** Variants by their names, which are played one after another. */
+  /** Named variants, which run in sequence. */
   designs?: Record<string, DesignPlan>;
-  /** Prices that take the place of the known ones. */
+  /** Overrides for the built-in prices. */
   prices?: Partial<Prices>;
 }
 

@@ -11,12 +11,12 @@ import { Arrivals } from './load.js';
 import type { Design, LoadLine, TablePlan } from './plan.js';
 import { type Access, type BusyKey, PlaceTally, type Refusals, RefusalTally } from './tally.js';
 
-/** A partition that became two. */
+/** A partition split. */
 export interface SplitNote {
   place: string;
-  /** When it happened, in hours since the beginning. */
+  /** When it happened, in hours since the start. */
   hour: number;
-  /** `reads` or `writes` if it was busy, `size` if it was large, `warmThroughput` if the table asked for more. */
+  /** `reads` or `writes` for a hot partition, `size` for a large one, `warmThroughput` if that was raised. */
   reason: string;
 }
 

@@ -3,7 +3,7 @@ import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 
 /** Prices in US dollars. */
 export interface Prices {
-  /** Where they hold, and since when they are known to. */
+  /** The region and the date for which the prices apply. */
   region: string;
   date: string;
   /** On demand: a million write request units. */
@@ -57,23 +57,23 @@ export interface Usage {
   readonly streamReads: number;
 }
 
-/** A line of the bill for a month. */
+/** A line item of the monthly bill. */
 export interface Charge {
   place: string;
   /** What is charged, such as `write units`. */
   what: string;
-  /** How much of it there is in a month. */
+  /** The quantity per month. */
   quantity: number;
-  /** What it costs, in US dollars. */
+  /** The cost in US dollars. */
   cost: number;
 }
 
-/** What a load costs, in US dollars. */
+/** The cost of a load, in US dollars. */
 export interface Bill {
   day: number;
-  /** 30 days like this one. */
+  /** The cost of 30 such days. */
   month: number;
-  /** What the month is made of. */
+  /** The line items of the month. */
   charges: Charge[];
 }
 

@@ -15,9 +15,9 @@ export { reportText } from './report.js';
 
 /** Options of {@link rehearse}. */
 export interface RehearseOptions {
-  /** How many requests are played of each design at most: 1,000,000 by default. Of a larger load, every n-th second is played. */
+  /** Maximum number of requests to execute per design; default 1,000,000. A larger load is sampled: one second in every n. */
   requests?: number;
-  /** Is called while the load is played, with the requests that were played and those that there are. */
+  /** Called during the run with the number of requests executed and the total. */
   onProgress?: (progress: { done: number; total: number }) => void;
 }
 

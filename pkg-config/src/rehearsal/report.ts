@@ -5,42 +5,42 @@ import type { Played, SplitNote } from './player.js';
 import { type Bill, billOf, type Prices } from './prices.js';
 import type { BusyKey, Refusals } from './tally.js';
 
-/** What a table or a global index has to do. */
+/** The consumption of a table or a global secondary index. */
 export interface PlaceReport {
   /** The table, or `table/index`. */
   place: string;
-  /** The capacity that is set, by hour; absent on demand. */
+  /** Provisioned capacity by hour; absent in on-demand mode. */
   provisioned?: { reads: number[]; writes: number[] };
-  /** Read units that were consumed, by hour. */
+  /** Consumed read units by hour. */
   reads: number[];
-  /** Write units. */
+  /** Consumed write units by hour. */
   writes: number[];
-  /** What is stored at the end, with what AWS adds to each item. */
+  /** Stored size at the end, including AWS's per-item overhead. */
   bytes: number;
 }
 
-/** What a load does to one design. */
+/** The results for one design. */
 export interface DesignReport {
   name: string;
   /** Requests by hour. */
   requests: number[];
-  /** Those of them that were throttled. */
+  /** Throttled requests by hour. */
   refused: number[];
   places: PlaceReport[];
   /** Why requests were throttled. One request may have several reasons. */
   reasons: Refusals[];
   /** The busiest partition keys, the hottest first. */
   keys: BusyKey[];
-  /** Partitions that became two. */
+  /** Partition splits. */
   splits: SplitNote[];
   bill: Bill;
 }
 
-/** What a rehearsal has shown. */
+/** The results of a rehearsal. */
 export interface RehearsalReport {
   hours: number;
   seed: number;
-  /** Of so many seconds, one was played. All counts are for the whole load. */
+  /** The sampling ratio: one second in this many was executed. All counts are extrapolated to the whole load. */
   every: number;
   prices: Prices;
   designs: DesignReport[];

@@ -12,31 +12,31 @@ const BUSIEST = 10;
 
 export type Access = 'reads' | 'writes';
 
-/** A key that was asked for more than others. */
+/** One of the most accessed partition keys. */
 export interface BusyKey {
   /** The table, or `table/index`. */
   place: string;
   /** The partition key's value. */
   key: string;
-  /** What was asked of it most, as a part of what a partition serves. */
+  /** Whether reads or writes came closer to the partition limit. */
   access: Access;
-  /** The units that were asked of it in a second, on average in its busiest hour. */
+  /** Average units requested per second in its busiest hour. */
   perSecond: number;
-  /** Its part of what a partition serves: from 0.8 on it is hot. */
+  /** That rate as a fraction of the partition limit. At 0.8 or above, the key is hot. */
   share: number;
   isHot: boolean;
-  /** Its busiest hour, from 0 on. */
+  /** Its busiest hour, counted from 0. */
   hour: number;
   /** The hours in which it was hot. */
   hotHours: number[];
 }
 
-/** Requests that were refused for one reason. */
+/** Requests that were throttled for one reason. */
 export interface Refusals {
   place: string;
-  /** As AWS names it, such as `TableWriteKeyRangeThroughputExceeded`. */
+  /** AWS's throttling reason, such as `TableWriteKeyRangeThroughputExceeded`. */
   reason: string;
-  /** How many of them there were in each hour. */
+  /** The count by hour. */
   hours: number[];
 }
 

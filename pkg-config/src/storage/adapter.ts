@@ -1,44 +1,47 @@
-/** One change of a batch. With a `value` it is a put, without one a delete. */
+/** One operation of a batch: a put if it has a `value`, otherwise a delete. */
 export interface StorageOperation {
   readonly key: string;
   readonly value?: Uint8Array;
 }
 
 /**
- * A storage: it keeps bytes under string keys. Any object with these methods works. The package has `MemoryStorage`, `DirectoryStorage`,
- * `DurableObjectStorage` and `DenoKvStorage`; for IndexedDB, the option `storage` is `'indexeddb'`.
+ * A key-value store for a database, with string keys and binary values. Any object with these methods works. The package provides
+ * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage` and `DenoKvStorage`; for IndexedDB, pass `storage: 'indexeddb'`.
  *
- * When a promise resolves, the data must be stored. An error reaches the caller of `flush()`, `close()` or `open()` unchanged, and the data
- * that was stored before stays valid. The package's own storages throw a `StorageError`.
+ * A write must be durable when its promise resolves. Errors reach the caller of `flush()`, `close()` or `open()` unchanged, and
+ * previously stored data stays valid. The built-in adapters throw `StorageError`.
  */
 export interface StorageAdapter {
-  /** The largest value that `put` takes, in bytes. If absent, there is no limit. */
+  /** The largest value that `put` accepts, in bytes. Unlimited if absent. */
   readonly maxValueBytes?: number;
   /** Returns the value of a key, or undefined. */
   get(key: string): Promise<Uint8Array | undefined>;
-  /** Replaces the value of a key. A reader sees the old bytes or the new ones, never a mixture. */
+  /** Sets the value of a key atomically: a reader sees either the old value or the new one. */
   put(key: string, value: Uint8Array): Promise<void>;
-  /** Removes a key. It is no error if the key is missing. */
+  /** Deletes a key. A missing key is not an error. */
   delete(key: string): Promise<void>;
   /** Returns all keys that begin with `prefix`, in ascending order. */
   list(prefix: string): Promise<string[]>;
-  /** Does all operations or none. */
+  /** Applies all operations atomically. */
   batch(operations: readonly StorageOperation[]): Promise<void>;
-  /** Gives up locks and connections. */
+  /** Releases locks and connections. */
   close?(): Promise<void>;
 
-  /** True if nobody else can write here while this is open. If it is not, the database looks after each write whether somebody has. */
+  /**
+   * True if no other writer can access the storage while it is open. Otherwise the database checks for another writer after each
+   * write (fencing).
+   */
   readonly isExclusive?: boolean;
   /**
-   * Adds bytes to the end of a value, or makes a value of them. It may only be there if `isExclusive` is true. If absent, each group of
-   * changes is a `put` of its own.
+   * Appends bytes to a value, creating it if needed. Allowed only if `isExclusive` is true. If absent, each commit is a separate
+   * `put`.
    */
   append?(key: string, bytes: Uint8Array): Promise<void>;
-  /** The length up to which a value grows by `append`. If absent, it is `maxValueBytes`. */
+  /** The maximum length to which `append` grows a value. Defaults to `maxValueBytes`. */
   readonly maxAppendedBytes?: number;
   /**
-   * Resolves when all that was stored is on the disk. It is for hosts that resolve a `put` earlier, but let nobody outside learn of it until
-   * then. `flush()` and `close()` of the database wait for it. It may only be there if `isExclusive` is true.
+   * Resolves when all writes are on disk. Implement it for hosts that resolve `put` early but hold back outgoing messages until
+   * the write is durable. The database's `flush()` and `close()` wait for it. Allowed only if `isExclusive` is true.
    */
   sync?(): Promise<void>;
 }

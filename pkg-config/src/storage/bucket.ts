@@ -1,19 +1,19 @@
 // Buckets: where exports are written and imports are read. They stand for those of S3.
 
-/** A bucket: it keeps objects under keys. Any object with these methods works, each storage of the package among them. */
+/** A stand-in for an S3 bucket. Any object with these methods works, including the package's storage adapters. */
 export interface Bucket {
-  /** Returns the bytes of an object, whole or piece by piece; undefined if there is none. */
+  /** Returns an object's bytes, whole or in chunks, or undefined if it does not exist. */
   get(key: string): Promise<Uint8Array | AsyncIterable<Uint8Array> | undefined>;
-  /** Makes an object, or replaces it. */
+  /** Creates or replaces an object. */
   put(key: string, value: Uint8Array): Promise<unknown>;
   /** Returns all keys that begin with `prefix`. */
   list(prefix: string): Promise<readonly string[]>;
 }
 
-/** A bucket, or the folder with its objects. */
+/** A bucket, or a directory that holds its objects. */
 export type BucketOption = { directory: string } | Bucket;
 
-/** Buckets by name, or a function that knows them. A bucket that is not there is undefined. */
+/** Buckets by name, or a function from name to bucket that returns undefined for an unknown name. */
 export type BucketsOption =
   | Record<string, BucketOption>
   | ((name: string) => BucketOption | undefined | Promise<BucketOption | undefined>);

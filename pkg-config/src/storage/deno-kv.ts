@@ -35,12 +35,12 @@ function kvKey(key: string): KvKey {
   throw new StorageError('failed', sentence);
 }
 
-/** A storage in Deno KV: `new DenoKvStorage(await Deno.openKv())`. */
+/** Storage adapter for Deno KV: `new DenoKvStorage(await Deno.openKv())`. */
 export class DenoKvStorage implements StorageAdapter {
   readonly maxValueBytes = MAX_VALUE_BYTES;
   readonly #kv: DenoKvLike;
 
-  /** @throws TypeError for anything but an open database */
+  /** @throws TypeError if `kv` is not an open Deno KV database */
   constructor(kv: DenoKvLike) {
     if (typeof (kv as DenoKvLike | undefined)?.list !== 'function') {
       throw new TypeError('DenoKvStorage takes the result of `await Deno.openKv()`');

@@ -2,9 +2,9 @@ import type { StorageAdapter, StorageOperation } from './adapter.js';
 import type { Folder } from './folder.js';
 
 /**
- * A storage in a folder, for Node, Bun and Deno. Each value is a file. It is written and flushed under another name, then renamed, so a crash
- * leaves the old bytes or the new ones. A journal makes a batch atomic: it is replayed when the folder is opened again. A lock file keeps other
- * processes out.
+ * Storage adapter for a directory, in Node, Bun and Deno. Each value is a file that is written under a temporary name, flushed
+ * and renamed, so a crash leaves either the old or the new value. Batches are made atomic by a journal that is replayed on the
+ * next open. A lock file excludes other processes.
  */
 export class DirectoryStorage implements StorageAdapter {
   readonly maxValueBytes = 8 * 1024 * 1024;
@@ -19,9 +19,9 @@ export class DirectoryStorage implements StorageAdapter {
   }
 
   /**
-   * Opens a folder, and creates it if it is missing.
+   * Opens a directory, creating it if needed.
    *
-   * @throws TypeError for anything but a path; StorageError if the folder cannot be used, or somebody has it open
+   * @throws TypeError if `directory` is not a path; StorageError if the directory is unusable or already open
    */
   static async open(directory: string): Promise<DirectoryStorage> {
     const { Folder } = await import('./folder.js');

@@ -52,7 +52,10 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   }
 }
 
-/** A storage in a Durable Object: `new DurableObjectStorage(ctx.storage)`. There is only one such object, so there is only one writer. */
+/**
+ * Storage adapter for a Durable Object: `new DurableObjectStorage(ctx.storage)`. The object is a singleton, so there is a single
+ * writer.
+ */
 export class DurableObjectStorage implements StorageAdapter {
   readonly maxValueBytes = MAX_VALUE_BYTES;
   readonly maxAppendedBytes = GROWING_BYTES_MAX;
@@ -60,7 +63,7 @@ export class DurableObjectStorage implements StorageAdapter {
   readonly #growing = new GrowingValue();
   readonly #storage: DurableObjectStorageLike;
 
-  /** @throws TypeError for anything but such a storage */
+  /** @throws TypeError if `storage` is not a Durable Object's storage */
   constructor(storage: DurableObjectStorageLike) {
     if (typeof (storage as DurableObjectStorageLike | undefined)?.list !== 'function') {
       throw new TypeError("DurableObjectStorage takes a Durable Object's `ctx.storage`");
@@ -116,7 +119,7 @@ export class DurableObjectStorage implements StorageAdapter {
     await fromStore(STORE, work);
   }
 
-  /** A `put` resolves before the disk has it. Until then, the host holds back all that the object sends. */
+  /** A `put` resolves before it is on disk. Until then, the host's output gate holds back everything that the object sends. */
   async sync(): Promise<void> {
     if (this.#storage.sync !== undefined) await fromStore(STORE, this.#storage.sync());
   }

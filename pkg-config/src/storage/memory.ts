@@ -1,6 +1,6 @@
 import type { StorageAdapter, StorageOperation } from './adapter.js';
 
-/** A storage in this process: for tests, and to pass a database from one instance to the next. */
+/** In-memory storage adapter, for tests and for handing a database from one instance to the next. */
 export class MemoryStorage implements StorageAdapter {
   readonly #entries = new Map<string, Uint8Array>();
 

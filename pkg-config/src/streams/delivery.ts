@@ -2,11 +2,11 @@
 // mappings do.
 import { DatabaseClosedError } from '../base/errors.js';
 
-/** A batch that was given up, as Lambda tells a destination for failures. */
+/** A batch that was discarded after its retries, in the format that Lambda sends to an on-failure destination. */
 export interface FailedBatch<Item> {
   requestContext: {
     requestId: string;
-    /** Made of the function's name: functions in the process have no ARN of their own. */
+    /** Derived from the handler's name, because in-process handlers have no ARN. */
     functionArn: string;
     condition: 'RetryAttemptsExhausted';
     approximateInvokeCount: number;
@@ -14,11 +14,11 @@ export interface FailedBatch<Item> {
   responseContext: {
     statusCode: 200;
     executedVersion: '$LATEST';
-    /** `'Unhandled'` if the function threw, null if it reported the records that it failed on. */
+    /** `'Unhandled'` if the handler threw; null if it reported failed records. */
     functionError: 'Unhandled' | null;
   };
   version: '1.0';
-  /** When the batch was given up. */
+  /** When the batch was discarded. */
   timestamp: string;
   DDBStreamBatchInfo: {
     shardId: string;
@@ -29,13 +29,13 @@ export interface FailedBatch<Item> {
     batchSize: number;
     streamArn: string;
   };
-  /** What was not handled. */
+  /** The unprocessed records. */
   records: Item[];
-  /** What the function threw last, or an error that says which records it reported. */
+  /** The handler's last exception, or an error that lists the records that it reported. */
   error: unknown;
 }
 
-/** What a function may answer when it reports the records it failed on. */
+/** A partial batch response, with which a handler reports failed records. */
 export interface BatchResponse {
   batchItemFailures?: readonly { itemIdentifier?: string | null }[] | null;
 }

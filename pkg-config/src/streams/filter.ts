@@ -2,7 +2,7 @@
 // values. All members of a pattern must match, and one entry of each list. If the event has a list, as items do, its entries
 // count as standing in its place, and all members of a pattern must match within one entry.
 
-/** What a leaf of a pattern may accept. */
+/** A matching rule at a leaf of a filter pattern. */
 export type FilterRule =
   | string
   | number
@@ -23,7 +23,7 @@ export type FilterRule =
         | { 'equals-ignore-case': string | readonly string[] };
     };
 
-/** A pattern: objects of the event's shape, lists of rules at the leaves, `$or` for alternatives of which one must match. */
+/** An event filter pattern: objects in the shape of the event, arrays of rules at the leaves, and `$or` for alternatives. */
 export type FilterPattern = { readonly [member: string]: FilterPattern | readonly FilterRule[] | readonly FilterPattern[] };
 
 /** Whether a leaf's value is accepted, among all that stand at its path; undefined stands for one that is not there. */

@@ -17,47 +17,47 @@ import { type Plan, StreamSubscription } from './subscription.js';
 // biome-ignore lint/suspicious/noConfusingVoidType: functions that return nothing are the usual ones.
 export type HandlerAnswer = BatchResponse | void;
 
-/** A function that is called with each batch of changes. */
+/** Handles a batch of stream records. */
 export type StreamHandler = (event: StreamEvent) => HandlerAnswer | Promise<HandlerAnswer>;
 
-/** A function that is called with the changes that DynamoDB would send to a Kinesis data stream. */
+/** Handles the records that DynamoDB would send to a Kinesis data stream. */
 export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
 
-/** How batches are made, and what happens if one fails. The options are those of AWS Lambda's event source mappings. */
+/** Batching and retry options, as in AWS Lambda's event source mappings. */
 export interface DeliverySettings<Item> {
   /**
-   * With a name, the subscription's position is stored with the database. A later subscription of that name continues there, and
-   * `startingPosition` applies only to the first one.
+   * A named subscription persists its position in the database. A later subscription with that name resumes there;
+   * `startingPosition` applies only to the first.
    */
   name?: string;
-  /** The most changes in a batch: 1 to 10,000, by default 100. */
+  /** Maximum number of records per batch: 1 to 10,000; default 100. */
   batchSize?: number;
   /**
-   * How often a failed batch is tried again. -1, the default, means until it succeeds. The first failure of a batch is in the host's log, unless
-   * `onFailure` will be called.
+   * How often a failed batch is retried. The default, -1, retries until it succeeds. A batch's first failure is logged to the
+   * console, unless `onFailure` will be called.
    */
   maximumRetryAttempts?: number;
-  /** Cuts a failed batch in two, and tries each half alone. */
+  /** Splits a failed batch in two and retries each half separately. */
   bisectBatchOnFunctionError?: boolean;
-  /** Is called with each batch that was given up. This needs a `maximumRetryAttempts` from 0 on. */
+  /** Called with each discarded batch. Requires a `maximumRetryAttempts` of 0 or more. */
   onFailure?: (failure: FailedBatch<Item>) => unknown;
 }
 
 /** The options of {@link Streams.subscribe}. */
 export interface SubscribeOptions extends DeliverySettings<StreamEventRecord> {
-  /** Where to start: after the newest change (`'LATEST'`, the default), or at the oldest that is kept. */
+  /** Where to start: after the newest record (`'LATEST'`, the default), or at the oldest retained one. */
   startingPosition?: 'LATEST' | 'TRIM_HORIZON';
-  /** Patterns. The function gets a change if one of them matches. */
+  /** Event filter patterns. A record is delivered if any of them matches. */
   filters?: readonly FilterPattern[];
-  /** The same patterns as Lambda takes them: as JSON texts. */
+  /** The same patterns in Lambda's form, as JSON strings. */
   filterCriteria?: { Filters?: readonly { Pattern?: string }[] };
-  /** The function returns the records on which it failed: `{ batchItemFailures: [{ itemIdentifier }] }`. */
+  /** Enables partial batch responses: the handler returns `{ batchItemFailures: [{ itemIdentifier }] }`. */
   reportBatchItemFailures?: boolean;
 }
 
 /** The options of {@link Streams.kinesis}. */
 export type KinesisOptions = DeliverySettings<KinesisChange> & {
-  /** Where to start: at the oldest change of the last day (`'TRIM_HORIZON'`, the default), or after the newest. */
+  /** Where to start: at the oldest record of the last 24 hours (`'TRIM_HORIZON'`, the default), or after the newest. */
   startingPosition?: 'LATEST' | 'TRIM_HORIZON';
 };
 
@@ -73,7 +73,7 @@ const deliveryNames = [
 ];
 const subscribeNames = [...deliveryNames, 'filters', 'filterCriteria', 'reportBatchItemFailures'];
 
-/** `db.streams`: calls functions with the changes of tables. */
+/** `db.streams`: delivers stream records to handlers. */
 export class Streams {
   /** The open subscriptions, with the source and name of those that have one. */
   private readonly subscriptions = new Map<StreamSubscription, string | undefined>();
@@ -87,9 +87,9 @@ export class Streams {
   ) {}
 
   /**
-   * Calls a function with a table's changes, in batches of AWS Lambda's form.
+   * Delivers a table's stream records to a handler, in batches of AWS Lambda's event format.
    *
-   * @throws TypeError for wrong options; Error if there is no such table, if it has no stream, or if the name is in use
+   * @throws TypeError for invalid options; Error if the table does not exist or has no stream, or if the name is in use
    */
   subscribe(table: string, handler: StreamHandler, options: SubscribeOptions = {}): StreamSubscription {
     if (typeof handler !== 'function')
@@ -126,10 +126,10 @@ export class Streams {
   }
 
   /**
-   * Calls a function with the changes that DynamoDB would send to a Kinesis data stream: those of all tables for which
-   * EnableKinesisStreamingDestination names the stream, now or later.
+   * Delivers the records that DynamoDB would send to a Kinesis data stream, from every table that has or later enables it as a
+   * destination with EnableKinesisStreamingDestination.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   kinesis(streamArn: string, handler: KinesisHandler, options: KinesisOptions = {}): StreamSubscription {
     if (typeof streamArn !== 'string') throw new TypeError("streams.kinesis() takes a data stream's ARN");
@@ -150,9 +150,9 @@ export class Streams {
   }
 
   /**
-   * Returns the names that have a stored position, for a table or for the ARN of a Kinesis data stream.
+   * Returns the names of the subscriptions with a persisted position, for a table name or the ARN of a Kinesis data stream.
    *
-   * @throws TypeError if that is no string
+   * @throws TypeError if `source` is not a string
    */
   async listSubscriptions(source: string): Promise<string[]> {
     if (typeof source !== 'string')
@@ -161,9 +161,9 @@ export class Streams {
   }
 
   /**
-   * Ends a named subscription, and deletes its stored position. Resolves once that is stored: with false if there was none.
+   * Closes a named subscription and deletes its persisted position. Resolves once that is durable, with false if there was none.
    *
-   * @throws TypeError for arguments that are no strings
+   * @throws TypeError if an argument is not a string
    */
   async removeSubscription(source: string, name: string): Promise<boolean> {
     if (typeof source !== 'string' || typeof name !== 'string') {
@@ -180,7 +180,7 @@ export class Streams {
     for (const subscription of this.subscriptions.keys()) subscription.rewind();
   }
 
-  /** Ends all subscriptions. Stored positions stay. */
+  /** Closes all subscriptions. Persisted positions are kept. */
   close(): void {
     for (const subscription of [...this.subscriptions.keys()]) subscription.close();
   }

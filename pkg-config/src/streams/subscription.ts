@@ -60,7 +60,7 @@ interface Reading {
   readTo: number;
 }
 
-/** A subscription: it calls a function with changes until it is closed. */
+/** Delivers stream records to a handler until it is closed. */
 export class StreamSubscription {
   private readonly readings: Reading[] = [];
   /** The shards that are being read, or were. */
@@ -108,7 +108,7 @@ export class StreamSubscription {
     return this.stopped;
   }
 
-  /** Ends the subscription. A batch that the function is working on is not interrupted. */
+  /** Closes the subscription. A batch in progress is not interrupted. */
   close(): void {
     if (this.stopped) return;
     this.stopped = true;
@@ -122,10 +122,10 @@ export class StreamSubscription {
   }
 
   /**
-   * Resolves when all changes so far have been handled or given up. On a network with latency, it waits until they are in the stream, and a
-   * virtual clock moves as far as that takes.
+   * Resolves when all changes so far have been handled or discarded. With network latency, it first waits for them to reach the
+   * stream; a virtual clock advances as needed.
    *
-   * @throws the error with which the subscription has ended, if reading the stream has failed
+   * @throws the error that ended the subscription, if reading the stream failed
    */
   async drained(): Promise<void> {
     for (;;) {

@@ -8,12 +8,15 @@ import { describedTable } from './saved.js';
 /** Sends a request in DynamoDB JSON. Errors have the service's name for them. */
 export type Call = (operation: OperationName, input: object) => Promise<object>;
 
-/** What became of a table of a template. */
+/** The outcome for one table of a template. */
 export interface TemplateTable {
   readonly TableName: string;
-  /** `'created'`; `'same'` if it was there as the template has it; `'different'` if it was there otherwise, and was left so. */
+  /**
+   * `'created'`; `'same'` if it already existed and matches the template; `'different'` if it already existed with other
+   * settings, which were left unchanged.
+   */
   readonly state: 'created' | 'same' | 'different';
-  /** What differs, in words. */
+  /** Human-readable descriptions of the differences. */
   readonly differences: readonly string[];
 }
 

@@ -13,20 +13,20 @@ import { findRunner, type IsOver, type Runner } from './runner.js';
 /** The options of {@link loaded}: those of `Snowglobe.open()`, and one more. */
 export interface LoadedOptions extends OpenOptions {
   /**
-   * The endpoint that the application's own AWS SDK clients are configured with. Their requests go to the database of the test. Endpoints in the
-   * variables `AWS_ENDPOINT_URL_DYNAMODB` and `AWS_ENDPOINT_URL` are known without it.
+   * The endpoint of the application's own AWS SDK clients, whose requests are routed to the test's database. Not needed for the
+   * endpoints in `AWS_ENDPOINT_URL_DYNAMODB` and `AWS_ENDPOINT_URL`.
    */
   endpoint?: string;
 }
 
-/** Makes tables and items. */
+/** Creates the tables and fixtures. */
 export type Seed = (db: Snowglobe) => unknown;
 
 /**
- * Returns a database that is new in each test of this file, with the tables and items that `seed` has made in it once. It may be used, and
- * clients may be made of it, before there are tests.
+ * Runs `seed` once, and returns a database that refers to a fresh copy of the result in each test of this file. It can be used,
+ * and clients can be created from it, before any test runs.
  *
- * @throws TypeError if `seed` is no function, or for a wrong `endpoint`; Error if no test runner is found
+ * @throws TypeError if `seed` is not a function or `endpoint` is invalid; Error if no test runner is found
  */
 export function loaded(seed: Seed, options: LoadedOptions = {}): Snowglobe {
   if (typeof seed !== 'function') throw new TypeError('loaded() takes a function: loaded(async (db) => { ... })');

@@ -4,19 +4,19 @@ import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { worldOf } from '../engine/test-hook.js';
 import { FAULTS, isPlan, type ShakeEvent, type ShakeFault } from './plan.js';
 
-/** The options of {@link shake}. All may be left out. */
+/** Options of {@link shake}. All are optional. */
 export interface ShakeOptions {
-  /** The database that each run gets a copy of. By default it is the test's own, if `loaded()` has made it, else an empty one. */
+  /** The database to fork for each run. Defaults to the test's copy with `loaded()`, otherwise to an empty database. */
   from?: Snowglobe;
-  /** How many runs there are at most, beside those that cut a failure down: 100 by default. */
+  /** Maximum number of runs, not counting those that shrink a failure; default 100. */
   seeds?: number;
-  /** A number that all ids and random choices follow from, 1 by default. */
+  /** Seed for all ids and random choices; default 1. */
   seed?: number;
-  /** What may happen, by default everything. */
+  /** The faults to inject; all by default. */
   faults?: readonly ShakeFault[];
-  /** What happens in a single run, as the message of a failure has it. */
+  /** The exact faults for a single run, as printed in a failure message. */
   plan?: readonly ShakeEvent[];
-  /** How long one run may take, 3,000 milliseconds by default. */
+  /** Timeout for one run, in milliseconds; default 3,000. */
   timeoutMs?: number;
 }
 

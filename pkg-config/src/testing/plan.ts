@@ -1,16 +1,16 @@
 // A plan: what is to happen to single requests, by their numbers. It names no times, so that a part of it means the same without the rest.
 
-/** A kind of thing that AWS may do to a request. */
+/** A kind of fault that a request can encounter on AWS. */
 export type ShakeFault = 'staleRead' | 'sentTwice' | 'late' | 'unprocessed' | 'redelivered' | 'conflict';
 
 /** Faults that need no more than their name. */
 type Bare = 'sentTwice' | 'unprocessed' | 'redelivered' | 'conflict';
 
 /**
- * What happens to one request. Requests are counted from 1 in the order of their arrival.
+ * A fault on one request. Requests are numbered from 1 in order of arrival.
  *
- * `olderThan`: a read that is not strongly consistent sees neither that request nor later ones. `after`: the request is so late that it is
- * carried out after that one. `redelivered`: the function that gets changes after that request gets them twice.
+ * `olderThan`: an eventually consistent read misses that request and all later ones. `after`: the request is delayed until that
+ * one has executed. `redelivered`: the stream handler that runs after that request receives its records twice.
  */
 export type ShakeEvent =
   | { request: number; olderThan: number }

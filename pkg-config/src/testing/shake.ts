@@ -13,12 +13,12 @@ import { kindsOf, programOf, type ShakeEvent } from './plan.js';
 import { Plans, planOf, racesOf, slightest, smallest } from './search.js';
 import { type Ground, type Run, run, type Scenario, type Weather } from './world.js';
 
-/** A scenario that fails. Its own error is the `cause`. */
+/** A scenario failed. `cause` is its original error. */
 export class ShakeError extends Error {
   override readonly name = 'ShakeError';
   /** The seed of the run. */
   readonly seed: number;
-  /** What happened to the requests: nothing, if the scenario fails by itself. */
+  /** The faults that caused the failure; empty if the scenario fails without any. */
   readonly plan: readonly ShakeEvent[];
 
   constructor(message: string, about: { seed: number; plan?: readonly ShakeEvent[]; cause?: unknown }) {
@@ -27,7 +27,7 @@ export class ShakeError extends Error {
     this.plan = about.plan ?? [];
   }
 
-  /** What test runners print. Vitest prints all that a cause holds, and an error of the AWS SDK holds the whole connection. */
+  /** Limits what test runners print. Vitest prints the whole cause, and an AWS SDK error references its connection. */
   toJSON(): object {
     const { name, message, stack, seed, plan, cause } = this;
     return { name, message, stack, seed, plan, ...('cause' in this && { cause: printable(cause) }) };
@@ -41,10 +41,10 @@ const ALWAYS = 1_000_000;
 const REQUESTS_MAX = 10_000;
 
 /**
- * Runs a scenario again and again, each time in a database of its own in which something else goes wrong that may go wrong on AWS. Rejects
- * with the smallest failure: what has to happen for it, and where in the source.
+ * Runs a scenario repeatedly, each time on a fresh database and with different faults that can occur on AWS. Rejects with a
+ * minimal failure: the faults that cause it, and their source locations.
  *
- * @throws ShakeError if the scenario fails; TypeError for wrong options
+ * @throws ShakeError if the scenario fails; TypeError for invalid options
  */
 export async function shake(scenario: Scenario, options: ShakeOptions = {}): Promise<void> {
   const settings = settingsOf(scenario, options);

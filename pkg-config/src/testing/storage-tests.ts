@@ -3,7 +3,7 @@ import { joined } from '../base/bytes.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { getValue } from '../storage/values.js';
 
-/** A test of a storage. `run` rejects with an error that says what is wrong. */
+/** A conformance test for a storage adapter. `run` rejects with a description of the violation. */
 export interface StorageTest {
   readonly name: string;
   run(): Promise<void>;
@@ -29,9 +29,10 @@ const LISTED = 5_000;
 const AT_ONCE = 50;
 
 /**
- * The tests of a storage, for any test runner: `for (const { name, run } of storageTests(() => open())) test(name, run)`.
+ * Conformance tests for a storage adapter, for any test runner: `for (const { name, run } of storageTests(() => open()))
+ * test(name, run)`.
  *
- * Run them one after another. `open` is called by each, and has to open the same storage each time. What the tests store, they delete.
+ * Run them sequentially. Each calls `open`, which must open the same storage every time. The tests delete what they write.
  */
 export function storageTests(open: Open): StorageTest[] {
   return Object.entries(TESTS).map(([name, check]) => ({ name, run: () => runOn(open, check) }));

@@ -27,9 +27,9 @@ export { ShakeError, shake } from './shake.js';
 export { type StorageTest, storageTests } from './storage-tests.js';
 
 /**
- * Describes what a database was asked in the last three hours as a plan for {@link rehearse}, with its tables as they are now.
+ * Records a database's current tables and its requests of the last three hours as a plan for {@link rehearse}.
  *
- * @throws Error if it was asked nothing
+ * @throws Error if there were no requests
  */
 export async function recordedPlan(db: Snowglobe): Promise<RehearsalPlan> {
   const { recordedPlan: record } = await import('../rehearsal/rehearsal.js');
@@ -44,10 +44,10 @@ export async function recordedPlan(db: Snowglobe): Promise<RehearsalPlan> {
 }
 
 /**
- * Plays a load against tables in memory, on a virtual clock, and reports what it does to them: hot keys, throttled requests, splits, and what it
- * would cost on AWS. The same plan gives the same report.
+ * Simulates a load on in-memory tables in virtual time, and reports hot keys, throttled requests, splits and the estimated AWS
+ * bill. The same plan produces the same report.
  *
- * @throws TypeError for a wrong plan; it names the member
+ * @throws TypeError for an invalid plan, naming the field
  */
 export async function rehearse(plan: RehearsalPlan, options?: RehearseOptions): Promise<RehearsalReport> {
   const { play } = await import('../rehearsal/rehearsal.js');

@@ -3,53 +3,53 @@
 /** One of the three replicas of a partition. */
 export interface ReplicaDescription {
   id: number;
-  /** The availability zone it is in. */
+  /** Its availability zone. */
   zone: string;
-  /** What it does for the partition. `'log'`: it holds the log, but no rows. `'down'`: it was killed or paused. */
+  /** Its role in the partition. `'log'`: it holds the log but no rows. `'down'`: it was killed or paused. */
   role: 'leader' | 'follower' | 'log' | 'down';
-  /** Whether it asks the others for their votes. */
+  /** Whether it is standing for election. */
   isCandidate: boolean;
-  /** Three positions in the partition's log: what the replica has, what a majority has, and what reads see. */
+  /** The three log positions: stored on this replica, stored on a quorum, and visible to reads. */
   appended: number;
   committed: number;
   applied: number;
 }
 
-/** A partition of a table, or of a global or vector index. */
+/** A partition of a table, a global secondary index or a vector index. */
 export interface PartitionDescription {
   id: number;
   table: string;
-  /** The index, if it is a partition of an index. */
+  /** The index name; absent for the base table. */
   index?: string;
-  /** The first and the last hash of the partition keys that belong to it, in hexadecimal. */
+  /** The first and last partition key hash that it covers, in hexadecimal. */
   hashRange: [from: string, to: string];
-  /** The id of the replica that leads. It is null while nobody does. */
+  /** The id of the leader, or null if there is none. */
   leader: number | null;
-  /** The number of its present leadership, or of the last one. Each election has a greater one. */
+  /** The current or most recent leadership term. It increases with each election. */
   ballot: number;
-  /** How many requests wait for a leader. */
+  /** The number of requests waiting for a leader. */
   waiting: number;
   replicas: ReplicaDescription[];
 }
 
-/** The cluster at one moment. */
+/** A snapshot of the cluster's state. */
 export interface ClusterDescription {
-  /** The database's time, in milliseconds since 1970. */
+  /** Database time, in epoch milliseconds. */
   now: number;
   partitions: PartitionDescription[];
 }
 
-/** A key, and how often it was asked for or throttled. */
+/** A key and how often it was accessed or throttled. */
 export interface Contributor {
-  /** Attributes of the key by name, as the API shows values. */
+  /** The key attributes, in DynamoDB JSON. */
   key: Record<string, { S: string } | { N: string } | { B: Uint8Array }>;
-  /** How often it was counted. The number is never too low. */
+  /** The count. It may overestimate, but never underestimates. */
   count: number;
-  /** The part of `count` that may belong to other keys: 0 unless more keys were asked for than are kept. */
+  /** The most by which `count` may overestimate: 0 unless more keys were accessed than are tracked. */
   excess: number;
 }
 
-/** The most frequent keys: at most 100 in each list, the most frequent first. Without a sort key, the lists of items are empty. */
+/** The most frequent keys, in descending order and at most 100 per list. The item lists are empty if there is no sort key. */
 export interface Contributors {
   accessedPartitions: Contributor[];
   accessedItems: Contributor[];

@@ -6,7 +6,7 @@ import type * as api from './api.js';
 // biome-ignore lint/suspicious/noExplicitAny: what an attribute holds is the caller's knowledge; `any` is what the AWS client's type comes to.
 export type Attributes = Record<string, any>;
 
-/** What a document client's answer carries beside its members. */
+/** The metadata on every response of a document client. */
 export interface WithMetadata {
   readonly $metadata: ErrorMetadata;
 }

@@ -73,7 +73,7 @@ export interface GetRecordsOutput {
   NextShardIterator?: string | undefined;
 }
 
-/** Input and output of every operation of the streams API, by its name. */
+/** The input and output types of the DynamoDB Streams operations, by name. */
 export interface StreamsOperations {
   DescribeStream: { input: DescribeStreamInput; output: DescribeStreamOutput };
   GetRecords: { input: GetRecordsInput; output: GetRecordsOutput };
@@ -81,7 +81,7 @@ export interface StreamsOperations {
   ListStreams: { input: ListStreamsInput; output: ListStreamsOutput };
 }
 
-/** An attribute value as events hold it: JSON, so binary is base64. */
+/** An attribute value in a stream event. Binary values are base64 strings. */
 export type EventAttributeValue =
   | { S: string }
   | { N: string }
@@ -94,16 +94,16 @@ export type EventAttributeValue =
   | { L: EventAttributeValue[] }
   | { M: EventImage };
 
-/** A key or an item as events hold it. */
+/** A key or an item in a stream event. */
 export type EventImage = { [attribute: string]: EventAttributeValue };
 
-/** Who changed an item, when it was not a caller. */
+/** The identity behind a change that the service made itself. */
 export interface EventIdentity {
   type: 'Service';
   principalId: 'dynamodb.amazonaws.com';
 }
 
-/** One change, as AWS Lambda hands it to a function. */
+/** A stream record, in the format that AWS Lambda passes to a handler. */
 export interface StreamEventRecord {
   eventID: string;
   eventName: ChangeName;
@@ -121,11 +121,11 @@ export interface StreamEventRecord {
     SizeBytes: number;
     StreamViewType: StreamViewType;
   };
-  /** Present when the item had expired. */
+  /** Present if the item was deleted by TTL. */
   userIdentity?: EventIdentity;
 }
 
-/** A batch, as AWS Lambda hands it to a function. */
+/** A batch of stream records, in the format that AWS Lambda passes to a handler. */
 export interface StreamEvent {
   Records: StreamEventRecord[];
 }

@@ -18,7 +18,7 @@ import { deleteBallots, storeFirstKey } from './first-key.js';
 import { FRAME_HEAD_BYTES, NONCE_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
 import { beginsValue, HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf } from './header.js';
 
-/** The key of an application: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
+/** An encryption key: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 
 /** A key after it was checked. */
