@@ -322,7 +322,7 @@ test('a number reaches the table with the digits that were typed, and one that n
 test('a text that is no item is told of by its line, and nothing is saved', async () => {
   const drawer = await Drawer.open({ id: 'faulty', text: '"a": {"a": "a"}' });
   for (const [form, text, message] of [
-    ['JSON', '{\n"id": "faulty",\n"at": 1,\n"note": "one",\n"note": "two"}', /^Line 5: The name "note" is there twice/],
+    ['JSON', '{\n"id": "faulty",\n"at": 1,\n"note": "one",\n"note": "two"}', /^Line 5: duplicate name "note"/],
     ['JSON', '{\n"id": "faulty",\n"at": 1,\n"set": {"SS": []}}', /^Line 4: a set cannot be empty/],
     ['JSON', '{\n"id": "faulty" "at": 1}', /^Line 2: /],
     ['DynamoDB JSON', '{\n"id": {"S": "faulty"},\n"at": 1}', /^Line 3: an attribute needs one type/],

@@ -139,21 +139,26 @@ test('DynamoDB JSON keeps its types in a table with a binary key', async () => {
   }
 });
 
+test('next to a plain key, a map that resembles DynamoDB JSON stays a map', async () => {
+  const { items } = await readFile('{"year":1,"title":"a","size":{"S":"small"}}');
+  assert.deepEqual(items[0].size, { M: { S: { S: 'small' } } });
+});
+
 test('what cannot be read is told of with its line, and spoils no other item', async () => {
   const [first, second] = lines(plain).split('\n');
   for (const [content, faults, count = 2] of [
-    [`${first}\n{"year": NaN, "title": "x"}\n${second}`, ['2: a value is expected, not NaN']],
-    [`${first}\n{"year": 1, "title": "x"\n${second}`, ['2: a comma or the end is expected, and the text ends']],
-    [`${first}\n{"year": 1,\n${second}`, ['2: a name in quotation marks is expected, and the text ends']],
-    [`${first}\n{"year": 1, "title": "x}\n${second}`, ['2: a value is expected, not "x}']],
-    [`${first}\nyear 1\n${second}`, ['2: a value is expected, not year']],
+    [`${first}\n{"year": NaN, "title": "x"}\n${second}`, ['2: expected a value, found NaN']],
+    [`${first}\n{"year": 1, "title": "x"\n${second}`, ['2: expected a comma or a closing bracket, found the end of the input']],
+    [`${first}\n{"year": 1,\n${second}`, ['2: expected a name in double quotes, found the end of the input']],
+    [`${first}\n{"year": 1, "title": "x}\n${second}`, ['2: expected a value, found "x}']],
+    [`${first}\nyear 1\n${second}`, ['2: expected a value, found year']],
     [`${first}\n{"title": "x"}\n${second}`, ['2: no key: year is missing']],
     [`${first}\n{"year": "1", "title": "x"}\n${second}`, ['2: no key: year is text, the table wants number']],
-    [CSV.replace('1984', 'Total'), ["4: year is 'Total', and it has to be a number"]],
+    [CSV.replace('1984', 'Total'), ["4: year must be a number, but is 'Total'"]],
     [CSV.replace('Amélie', ''), ['3: no key: title is missing']],
     [
       CSV.replace('2001', '2001,one,two,three,four,five'),
-      ["3: there are 10 cells, and 5 columns, but the row has 'five' there"],
+      ["3: the row has 10 cells, but the header has 5: unexpected value 'five'"],
     ],
   ]) {
     const found = await readFile(content);
@@ -194,12 +199,12 @@ test('a file of which nothing can be read is refused with the cause', async () =
   for (const [content, message] of [
     ['', /^The file is empty\.$/],
     [' \n\n', /^There is nothing but empty lines/],
-    ['name;age\nAnn;7', /^This is no JSON, and no row names the table's key, year and title\. It begins “name;age”/],
-    [CSV.replace('votes', 'year'), /^Line 1: two columns are called year$/],
-    [`${CSV}1985,"Brazil,8,,\n`, /^Line 5: a quote that begins in this row has no end$/],
-    ['[{"year": 1, "title": "x"},\n{"year": 2, "title": }]', /^Line 2: a value is expected, not }$/],
-    ['[{"year": 1, "title": "x"},\n{"year": 2,', /^Line 2: the value that begins here has no end/],
-    ['[{"year": 1, "title": "x"},\n{"year": 2, "title": "y"}', /^Line 2: the list has no end/],
+    ['name;age\nAnn;7', /^This is not JSON, and no header row contains the table's key \(year, title\)\. It begins “name;age”/],
+    [CSV.replace('votes', 'year'), /^Line 1: duplicate column year$/],
+    [`${CSV}1985,"Brazil,8,,\n`, /^Line 5: a quote in this row is not closed$/],
+    ['[{"year": 1, "title": "x"},\n{"year": 2, "title": }]', /^Line 2: expected a value, found }$/],
+    ['[{"year": 1, "title": "x"},\n{"year": 2,', /^Line 2: the value that starts here is not closed/],
+    ['[{"year": 1, "title": "x"},\n{"year": 2, "title": "y"}', /^Line 2: the array is not closed/],
   ])
     await assert.rejects(readFile(content), { message });
 });
@@ -207,8 +212,8 @@ test('a file of which nothing can be read is refused with the cause', async () =
 test('a file that has no text is called what it is', async () => {
   const workbook = Buffer.concat([Buffer.from('PK\x03\x04'), Buffer.alloc(26), Buffer.from('[Content_Types].xml')]);
   for (const [content, message] of [
-    [workbook, 'This is an office document, such as an Excel workbook. Save its table as CSV.'],
-    [gzipSync(CSV), 'This is packed with gzip. Unpack it first.'],
+    [workbook, 'This is an office document, such as an Excel workbook. Save the sheet as CSV.'],
+    [gzipSync(CSV), 'This is compressed with gzip. Decompress it first.'],
   ])
     await assert.rejects(readFile(content), { message });
 });

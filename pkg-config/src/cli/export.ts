@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
 import type { Item } from '../formats/item.js';
 import { readItems } from '../formats/read-items.js';
-import { csvHeader, csvRow, ItemWriter, type WrittenForm } from '../formats/write-items.js';
+import { CSV_LINE_END, csvHeader, csvRow, JsonItemWriter, type JsonOutputFormat } from '../formats/write-items.js';
 import { Progress } from './progress.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
 import { count, UsageError } from './usage.js';
@@ -22,7 +22,7 @@ ${targetHelp}  --out FILE        write into this file
   -h, --help        print this text
 `;
 
-type Format = WrittenForm | 'csv';
+type Format = JsonOutputFormat | 'csv';
 const FORMATS = ['json', 'jsonl', 'dynamodb', 'csv'];
 
 export async function exportItems(args: string[]): Promise<void> {
@@ -51,7 +51,7 @@ export async function exportItems(args: string[]): Promise<void> {
         yield page;
       }
     })();
-    const texts = format === 'csv' ? csvTexts(items, target) : texted(items, new ItemWriter(format as WrittenForm));
+    const texts = format === 'csv' ? csvTexts(items, target) : texted(items, new JsonItemWriter(format as JsonOutputFormat));
     const sink: Writable = out === undefined ? process.stdout : createWriteStream(out);
     await pipeline(Readable.from(texts), sink, { end: out !== undefined }).catch((error: NodeJS.ErrnoException) => {
       // `snowglobe export | head` has read enough.
@@ -76,7 +76,7 @@ async function* scan({ region, table }: Target): AsyncGenerator<Item[]> {
   } while (start !== undefined);
 }
 
-async function* texted(pages: AsyncIterable<Item[]>, writer: ItemWriter): AsyncGenerator<string> {
+async function* texted(pages: AsyncIterable<Item[]>, writer: JsonItemWriter): AsyncGenerator<string> {
   for await (const page of pages) yield writer.write(page);
   yield writer.end();
 }
@@ -93,11 +93,11 @@ async function* csvTexts(pages: AsyncIterable<Item[]>, { keys, types }: Target):
         yield page;
       }
     })();
-    await pipeline(Readable.from(texted(noted, new ItemWriter('dynamodb'))), createWriteStream(file, { mode: 0o600 }));
+    await pipeline(Readable.from(texted(noted, new JsonItemWriter('dynamodb'))), createWriteStream(file, { mode: 0o600 }));
     const names = [...columns];
-    yield csvHeader(names);
-    for await (const items of readItems(createReadStream(file), { keys, types }, { form: 'dynamodb' })) {
-      yield items.map(({ item }) => csvRow(item, names, types)).join('');
+    yield csvHeader(names) + CSV_LINE_END;
+    for await (const items of readItems(createReadStream(file), { keys, types }, { format: 'dynamodb' })) {
+      yield items.map(({ item }) => csvRow(item, names, types) + CSV_LINE_END).join('');
     }
   } finally {
     await rm(folder, { recursive: true });

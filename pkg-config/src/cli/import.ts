@@ -4,9 +4,9 @@ import { stat } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { parseArgs } from 'node:util';
 import { createGunzip } from 'node:zlib';
-import type { CellType, Column } from '../formats/csv-columns.js';
+import type { Column, ColumnType } from '../formats/csv-columns.js';
 import { FileError, type Remedy } from '../formats/file-error.js';
-import { type FileForm, type ReadOptions, readItems } from '../formats/read-items.js';
+import { type InputFormat, type ReadOptions, readItems } from '../formats/read-items.js';
 import { Progress } from './progress.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
 import { assignment, count, UsageError } from './usage.js';
@@ -84,10 +84,10 @@ function readOptions({ format, encoding, columns, types, decimal }: Given): Read
     }
   }
   return {
-    form: format as FileForm | undefined,
+    format: format as InputFormat | undefined,
     encoding,
     columns: columns?.split(',').map((name) => name.trim()),
-    types: Object.fromEntries(named) as Record<string, CellType>,
+    types: Object.fromEntries(named) as Record<string, ColumnType>,
     decimal,
   };
 }
@@ -118,12 +118,12 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
     const numeric = columns.filter(({ type, isNumeric }) => type === 'N' || (type === undefined && isNumeric));
     if (numeric.length > 0) console.log(`columns with numbers: ${numeric.map(({ name }) => name).join(', ')}`);
   };
-  const onStray: ReadOptions['onStray'] = (name, { line, text }) => {
+  const onOutlier: ReadOptions['onOutlier'] = (name, { line, text }) => {
     progress.end();
-    console.error(`${file}: line ${line}: ${name} is '${text}', a text among numbers`);
+    console.error(`${file}: line ${line}: ${name} is '${text}', a string in a numeric column`);
   };
   try {
-    for await (const items of readItems(pieces(file, seen), target, { ...options, onColumns, onStray })) {
+    for await (const items of readItems(pieces(file, seen), target, { ...options, onColumns, onOutlier })) {
       lines.push({ first: writer.count, lines: items.map(({ line }) => line) });
       while (lines.length > 1 && lines[1]!.first < writer.count - PENDING_MAX) lines.shift();
       await writer.write(items.map(({ item }) => item));

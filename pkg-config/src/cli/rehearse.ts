@@ -2,6 +2,7 @@
 import { access, constants, readFile, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { parseJsonFile } from '../formats/json-file.js';
 import type { HeatMinute, MetricSeries } from '../metrics/metrics.js';
 import type { RehearsalPlan } from '../rehearsal/plan.js';
 import type { Recorded } from '../rehearsal/recorded.js';
@@ -106,12 +107,12 @@ async function checkPlace(html: string): Promise<void> {
 }
 
 async function readPlan(file: string): Promise<RehearsalPlan> {
-  const text = await readFile(file, 'utf8').catch((error: Error) => {
+  const bytes = await readFile(file).catch((error: Error) => {
     throw new UsageError(`${file} cannot be read: ${error.message}`);
   });
   let plan: RehearsalPlan;
   try {
-    plan = JSON.parse(text) as RehearsalPlan;
+    plan = parseJsonFile(bytes) as RehearsalPlan;
   } catch (error) {
     throw new UsageError(`${file} is not JSON: ${(error as Error).message}`);
   }

@@ -1,6 +1,6 @@
 // Where `import` and `export` find their table.
 import { existsSync } from 'node:fs';
-import type { TableKeys } from '../formats/read-items.js';
+import type { TableKeys } from '../formats/reader.js';
 import { type Document, Endpoint, OwnRegion, type Region, ServiceError } from './region.js';
 import { UsageError } from './usage.js';
 

@@ -1,47 +1,47 @@
-// Attribute values as cells of a CSV file. What is written comes back the same, also from a spreadsheet.
+// Converts between attribute values and CSV cells. Every value survives a round trip, also through a spreadsheet.
 import { type AttributeValue, attributeOf, plainOf } from './item.js';
 import { parseJson } from './json.js';
-import { isNumberLike, isPlainNumber } from './numbers.js';
+import { isJsonNumber, isNumberLike } from './numbers.js';
 import { visible } from './visible.js';
 
-/** Spreadsheets take a cell that begins so for a formula. */
+/** Spreadsheets evaluate a cell with such a prefix as a formula. */
 const FORMULA = /^[=+\-@\t\r]/;
 
-/** A value as a cell: numbers and texts as they are, everything else as plain JSON. */
-export function cellOf(value: AttributeValue): string {
+/** Formats numbers and strings as they are, and other values as plain JSON. */
+export function formatCell(value: AttributeValue): string {
   if (value['N'] !== undefined) return String(value['N']);
-  if (value['S'] !== undefined) return textCell(String(value['S']));
+  if (value['S'] !== undefined) return formatStringCell(String(value['S']));
   return visible(JSON.stringify(plainOf(value)));
 }
 
-/** A text as a cell. One that would be taken for something else, also for a formula, is written as JSON writes it: in quotation marks. */
-export function textCell(text: string): string {
+/** A string that would be read as another type or as a formula is written as a JSON string. */
+export function formatStringCell(text: string): string {
   const isSafe = !FORMULA.test(text) && !isNumberLike(text) && !/^["'`]|\r/.test(text);
-  const isSame = readCell(text)?.['S'] === text && visible(text) === text && text.trim() !== '';
-  return isSafe && isSame ? text : visible(JSON.stringify(text));
+  const roundTrips = parseCell(text)?.['S'] === text && visible(text) === text && text.trim() !== '';
+  return isSafe && roundTrips ? text : visible(JSON.stringify(text));
 }
 
-/** The text that a cell has where it can be nothing else. */
-export function textOfCell(cell: string): string {
-  const written = cell.startsWith('"') ? jsonOf(cell) : undefined;
-  return typeof written === 'string' ? written : cell;
+/** Parses a cell that is known to be a string. */
+export function parseStringCell(cell: string): string {
+  const parsed = cell.startsWith('"') ? tryParseJson(cell) : undefined;
+  return typeof parsed === 'string' ? parsed : cell;
 }
 
-/** The value that a cell stands for by itself; undefined for an empty one. */
-export function readCell(cell: string): AttributeValue | undefined {
+/** Parses a cell without regard to its column. Returns undefined for an empty cell. */
+export function parseCell(cell: string): AttributeValue | undefined {
   if (cell === '') return undefined;
-  if (isPlainNumber(cell)) return { N: cell };
+  if (isJsonNumber(cell)) return { N: cell };
   if (/^(?:true|false)$/i.test(cell)) return { BOOL: cell.toLowerCase() === 'true' };
   if (cell === 'null') return { NULL: true };
-  const written = /^["[{]/.test(cell) ? jsonOf(cell) : undefined;
-  return written === undefined ? { S: cell } : attributeOf(written);
+  const parsed = /^["[{]/.test(cell) ? tryParseJson(cell) : undefined;
+  return parsed === undefined ? { S: cell } : attributeOf(parsed);
 }
 
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return parseJson(text);
   } catch {
-    // A text may begin with a bracket.
+    // An ordinary string may start with a bracket.
     return undefined;
   }
 }

@@ -1,21 +1,27 @@
-// What the columns of a CSV file hold. Whether 1,234 is a thousand, and 00123 a code, can only be said of a whole column.
-import { readCell, textOfCell } from './csv-cells.js';
+// Infers the types of CSV columns. Only a whole column shows whether 1,234 is a thousand, and whether 123 is an identifier like 00123.
+import { parseCell, parseStringCell } from './csv-cells.js';
 import type { CsvLayout } from './csv-layout.js';
 import type { Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
 import type { AttributeValue } from './item.js';
-import { type DecimalSign, digitsOf, isCode, isPlainNumber, narrow, signed, signsOf } from './numbers.js';
+import {
+  type DecimalSeparator,
+  hasLeadingZero,
+  isJsonNumber,
+  normalizeNumber,
+  possibleSeparators,
+  toAscii,
+  withLeadingMinus,
+} from './numbers.js';
 
-/** The types that a column can be said to have. */
-export type CellType = 'S' | 'N' | 'B';
+/** The types that can be declared for a column. */
+export type ColumnType = 'S' | 'N' | 'B';
 
-/** What a user says of the cells. */
-export interface CellHints {
-  readonly types?: Readonly<Record<string, CellType>> | undefined;
-  /** The decimal sign of numbers. */
-  readonly decimal?: DecimalSign | undefined;
-  /** Is called with the first text in a column of numbers that comes after `settle`. */
-  readonly onStray?: ((name: string, cell: Cell) => void) | undefined;
+export interface ColumnOptions {
+  readonly types?: Readonly<Record<string, ColumnType>> | undefined;
+  readonly decimal?: DecimalSeparator | undefined;
+  /** Called with the first string in a numeric column, if it was not among the sampled rows. */
+  readonly onOutlier?: ((name: string, cell: Cell) => void) | undefined;
 }
 
 export interface Cell {
@@ -23,129 +29,128 @@ export interface Cell {
   readonly text: string;
 }
 
-/** A column with so many different texts is none of numbers. */
-const TEXTS_MAX = 1_000;
+/** A column with this many distinct strings is not numeric. */
+const DISTINCT_MAX = 1_000;
 
-/** One column, by the rows that were seen. */
+/** Statistics of the sampled cells of one column. */
 export class Column {
-  /** How many cells are numbers. */
-  numbers = 0;
-  /** The other cells, each once; no more than `TEXTS_MAX`. */
-  readonly texts = new Set<string>();
-  /** The first text, where other cells say what they are, such as `null`. */
-  firstText: Cell | undefined;
-  /** Whether there are digits that are no amount, such as 00123. */
-  hasCodes = false;
-  /** The decimal signs of numbers that can be meant in one way only, and the first that can be meant in two. */
-  readonly signs = new Set<DecimalSign>();
-  doubtful: Cell | undefined;
+  numberCount = 0;
+  /** The distinct cells that are not numbers, up to `DISTINCT_MAX`. */
+  readonly nonNumbers = new Set<string>();
+  /** The first cell that parses as a string, unlike `null` or `true`. */
+  firstString: Cell | undefined;
+  hasLeadingZeros = false;
+  /** The decimal separators of unambiguous numbers. */
+  readonly separators = new Set<DecimalSeparator>();
+  /** The first number that is valid with both decimal separators. */
+  firstAmbiguous: Cell | undefined;
 
-  /** `type` is what the table or the user says that it has. */
+  /** @param type as declared by the table or the user */
   constructor(
     readonly name: string,
-    readonly type: CellType | undefined,
+    readonly type: ColumnType | undefined,
   ) {}
 
-  /** True if it has numbers, apart from a few texts such as `n/a`. The same word for a missing number may come in most of the rows. */
+  /** True if the cells are numbers, except for a few distinct placeholders such as `n/a`. A placeholder may fill most rows. */
   get isNumeric(): boolean {
     if (this.type !== undefined) return this.type === 'N';
-    return !this.hasCodes && this.numbers > 0 && this.texts.size <= Math.min(this.numbers, TEXTS_MAX - 1);
+    return (
+      !this.hasLeadingZeros && this.numberCount > 0 && this.nonNumbers.size <= Math.min(this.numberCount, DISTINCT_MAX - 1)
+    );
   }
 
-  /** The first text among its numbers, where nobody has said what it has: it may be a mistake. */
-  get stray(): Cell | undefined {
-    return this.type === undefined && this.isNumeric ? this.firstText : undefined;
+  /** The first string in a column that was inferred to be numeric. It may be a mistake. */
+  get outlier(): Cell | undefined {
+    return this.type === undefined && this.isNumeric ? this.firstString : undefined;
   }
 }
 
-/** Reads the cells of a file, once it has seen enough rows and `settle` was called. */
+/** The columns of a file. Call `sample` with some rows, then `resolveDecimal`, then `parse` for each cell. */
 export class Columns {
-  /** One for each column that has a name, at its place. */
+  /** By position; undefined for a column without a name. */
   readonly all: readonly (Column | undefined)[];
-  private sign: DecimalSign = '.';
-  /** Those that the numbers of the file can have. */
-  private readonly signs: readonly DecimalSign[];
+  private decimal: DecimalSeparator = '.';
+  /** The decimal separators that are plausible in this file. */
+  private readonly candidates: readonly DecimalSeparator[];
 
   constructor(
     private readonly layout: CsvLayout,
-    defined: ReadonlyMap<string, CellType>,
-    private readonly hints: CellHints = {},
+    definitions: ReadonlyMap<string, ColumnType>,
+    private readonly options: ColumnOptions = {},
   ) {
-    const { types = {}, decimal } = hints;
+    const { types = {}, decimal } = options;
     this.all = layout.columns.map((name) =>
-      name === undefined ? undefined : new Column(name, Object.hasOwn(types, name) ? types[name] : defined.get(name)),
+      name === undefined ? undefined : new Column(name, Object.hasOwn(types, name) ? types[name] : definitions.get(name)),
     );
-    // Where a comma parts the columns, nobody writes it into numbers for the point.
-    this.signs = layout.separator === ',' && decimal !== ',' ? ['.'] : ['.', ','];
+    // Locales with a decimal comma use another delimiter.
+    this.candidates = layout.delimiter === ',' && decimal !== ',' ? ['.'] : ['.', ','];
   }
 
-  see({ line, cells }: Row): void {
-    for (const [at, column] of this.all.entries()) {
-      const cell = cells[at] ?? '';
+  sample({ line, cells }: Row): void {
+    for (const [index, column] of this.all.entries()) {
+      const cell = cells[index] ?? '';
       if (column === undefined || cell === '') continue;
       if (/^[1-9]\d{0,8}$/.test(cell)) {
-        column.numbers += 1;
+        column.numberCount += 1;
         continue;
       }
-      const written = narrow(cell);
-      const text = signed(written);
-      if (isCode(text)) column.hasCodes = true;
+      const ascii = toAscii(cell);
+      const text = withLeadingMinus(ascii);
+      if (hasLeadingZero(text)) column.hasLeadingZeros = true;
       const isNumber = this.canBeNumber(text);
-      // In a column that only has (1) and (2), they are no amounts.
-      if (this.canBeNumber(written)) column.numbers += 1;
+      // Accounting formats do not count: a column of only (1) and (2) is not numeric.
+      if (this.canBeNumber(ascii)) column.numberCount += 1;
       if (!isNumber) {
-        if (column.firstText === undefined && readCell(cell)?.['S'] !== undefined) column.firstText = { line, text: cell };
-        if (column.texts.size < TEXTS_MAX) column.texts.add(text);
+        if (column.firstString === undefined && parseCell(cell)?.['S'] !== undefined) column.firstString = { line, text: cell };
+        if (column.nonNumbers.size < DISTINCT_MAX) column.nonNumbers.add(text);
       }
       if (!isNumber && column.type !== 'N') continue;
-      const [sign, other] = signsOf(text);
-      if (sign !== undefined && other === undefined) column.signs.add(sign);
-      else if (text.includes(',') && sign !== undefined) column.doubtful ??= { line, text };
+      const [separator, other] = possibleSeparators(text);
+      if (separator !== undefined && other === undefined) column.separators.add(separator);
+      else if (text.includes(',') && separator !== undefined) column.firstAmbiguous ??= { line, text };
     }
   }
 
-  /** Decides how the numbers of the file are written. @throws FileError if they can be meant in two ways */
-  settle(said = this.hints.decimal): void {
+  /** Sets the file's decimal separator, by default from the sample. @throws FileError if the sample is ambiguous */
+  resolveDecimal(specified = this.options.decimal): void {
     const numeric = this.all.filter((column) => column?.isNumeric === true);
-    const has = (sign: DecimalSign): boolean => numeric.some((column) => column?.signs.has(sign));
-    this.sign = said ?? (has(',') && !has('.') ? ',' : '.');
-    if (said !== undefined || has(',') || has('.') || this.layout.separator === ',') return;
-    const doubt = numeric.find((column) => column?.doubtful !== undefined)?.doubtful;
-    if (doubt === undefined) return;
-    const { line, text } = doubt;
-    throw new FileError(
-      line,
-      `${text} could be ${digitsOf(text, '.')} or ${digitsOf(text, ',')}`,
-      'decimal',
-      'Say which sign comes before the decimals',
-    );
+    const has = (separator: DecimalSeparator): boolean => numeric.some((column) => column?.separators.has(separator));
+    this.decimal = specified ?? (has(',') && !has('.') ? ',' : '.');
+    if (specified !== undefined || has(',') || has('.') || this.layout.delimiter === ',') return;
+    const ambiguous = numeric.find((column) => column?.firstAmbiguous !== undefined)?.firstAmbiguous;
+    if (ambiguous === undefined) return;
+    const { line, text } = ambiguous;
+    const reason = `${text} could be ${normalizeNumber(text, '.')} or ${normalizeNumber(text, ',')}`;
+    throw new FileError(line, reason, 'decimal', 'Specify the decimal separator');
   }
 
-  /** The value of a cell; undefined where there is none. @throws FileError */
-  read(cell: string, at: number, line: number): AttributeValue | undefined {
-    const column = this.all[at];
+  /** Returns undefined for an empty cell and in a column without a name. @throws FileError */
+  parse(cell: string, index: number, line: number): AttributeValue | undefined {
+    const column = this.all[index];
     if (cell === '' || column === undefined) return undefined;
-    const { name, type, hasCodes } = column;
-    if (type === 'S' || type === 'B') return { [type]: textOfCell(cell) };
-    if (!column.isNumeric) return hasCodes && isPlainNumber(cell) ? { S: cell } : readCell(cell);
-    const text = signed(narrow(cell));
-    if (isPlainNumber(text) && (this.sign === '.' || !text.includes('.'))) return { N: text };
-    const signs = signsOf(text);
-    if (signs.includes(this.sign)) return { N: digitsOf(text, this.sign) };
-    if (type === 'N') throw new FileError(line, `${name} is '${cell}', and it has to be a number`);
-    if (column.texts.size === 0 || this.canBeNumber(text)) {
-      if (signs.length > 0) throw new FileError(line, `${name} is ${text}, and other numbers are written otherwise`, 'decimal');
-      if (isCode(text)) throw new FileError(line, `${name} is ${text}, which is a text, and has numbers before it`, 'types');
+    const { name, type, hasLeadingZeros } = column;
+    if (type === 'S' || type === 'B') return { [type]: parseStringCell(cell) };
+    if (!column.isNumeric) return hasLeadingZeros && isJsonNumber(cell) ? { S: cell } : parseCell(cell);
+    const text = withLeadingMinus(toAscii(cell));
+    if (isJsonNumber(text) && (this.decimal === '.' || !text.includes('.'))) return { N: text };
+    const separators = possibleSeparators(text);
+    if (separators.includes(this.decimal)) return { N: normalizeNumber(text, this.decimal) };
+    if (type === 'N') throw new FileError(line, `${name} must be a number, but is '${cell}'`);
+    if (column.nonNumbers.size === 0 || this.canBeNumber(text)) {
+      if (separators.length > 0)
+        throw new FileError(line, `${name} is ${text}, but other numbers use a different decimal separator`, 'decimal');
+      if (hasLeadingZero(text))
+        throw new FileError(line, `${name} is ${text}, with a leading zero, but earlier rows were read as numbers`, 'types');
     }
-    const value = readCell(cell);
-    if (column.firstText === undefined && value?.['S'] !== undefined) {
-      column.firstText = { line, text: cell };
-      this.hints.onStray?.(name, column.firstText);
+    const value = parseCell(cell);
+    if (column.firstString === undefined && value?.['S'] !== undefined) {
+      column.firstString = { line, text: cell };
+      this.options.onOutlier?.(name, column.firstString);
     }
     return value;
   }
 
   private canBeNumber(text: string): boolean {
-    return isPlainNumber(text) || signsOf(text).some((sign) => this.signs.includes(sign));
+    return isJsonNumber(text) || possibleSeparators(text).some((separator) => this.candidates.includes(separator));
   }
 }

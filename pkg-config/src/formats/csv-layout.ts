@@ -1,112 +1,93 @@
-// Finds out how a file of separated values is laid out: its separator, its quotes, and the row that names the attributes.
-import { textOfCell } from './csv-cells.js';
-import { CsvRows, type CsvStyle, type Row } from './csv-parser.js';
+// Detects the delimiter, the quote character and the header row of a CSV file.
+import { parseStringCell } from './csv-cells.js';
+import { type CsvDialect, CsvParser, type Row } from './csv-parser.js';
 import { FileError } from './file-error.js';
+import type { TableKeys } from './reader.js';
 
-export interface CsvLayout extends CsvStyle {
-  /** The name of each column; undefined for one without a name. */
+export interface CsvLayout extends CsvDialect {
+  /** The attribute name of each column; undefined for a column without a name. */
   readonly columns: readonly (string | undefined)[];
-  /** The line of the row that names the columns; 0 if no row does. */
+  /** The line of the header row; 0 if there is none. */
   readonly headerLine: number;
 }
 
-/** What a user says of the layout. */
-export interface CsvHints {
-  /** The names of the columns of a file without a header. */
-  readonly columns?: readonly string[] | undefined;
-}
+const DIALECTS = ['"', "'"].flatMap((quote) => [',', ';', '\t', '|'].map((delimiter) => ({ delimiter, quote })));
 
-const SEPARATORS = [',', ';', '\t', '|'];
-const QUOTES = ['"', "'"];
-
-/** How many rows may come before the header: titles, dates, empty rows. */
-const ROWS_ABOVE_MAX = 50;
-
-/**
- * The layout of a file by its beginning. A file can only have items of a table if it has a column for each key attribute, so the header is the
- * first row that names these. `known` are the names that the table's items have.
- *
- * @throws FileError if there is none
- */
-export function layoutOf(
-  head: string,
-  isWhole: boolean,
-  keys: readonly string[],
-  known: Iterable<string>,
-  hints: CsvHints,
-): CsvLayout {
-  const own = new Map([...known, ...keys].map((name) => [loose(name), name]));
-  const styles = QUOTES.flatMap((quote) => SEPARATORS.map((separator) => ({ separator, quote })));
-  const samples = styles.map((style) => ({ style, rows: rowsOf(head, isWhole, style) }));
-  if (hints.columns !== undefined) return headless(samples, hints.columns);
-  const found = samples
-    .map(({ style, rows }) => ({
-      style,
-      header: rows.find(({ cells }) => keys.every((key) => namesIn(cells, own).includes(key))),
-    }))
-    .filter((sample): sample is { style: CsvStyle; header: Row } => sample.header !== undefined)
-    .sort((one, other) => one.header.line - other.header.line || other.header.cells.length - one.header.cells.length)[0];
-  if (found === undefined) throw withoutHeader(samples, keys);
-  const columns = namesIn(found.header.cells, own).map((name) => (name === '' ? undefined : name));
-  const twice = columns.find((name, at) => name !== undefined && columns.indexOf(name) !== at);
-  if (twice !== undefined) throw new FileError(found.header.line, `two columns are called ${twice}`);
-  return { ...found.style, columns, headerLine: found.header.line };
-}
+/** The header must be among this many rows. Titles, dates and empty rows may precede it. */
+const SAMPLE_ROWS = 50;
 
 interface Sample {
-  readonly style: CsvStyle;
+  readonly dialect: CsvDialect;
   readonly rows: readonly Row[];
 }
 
-function rowsOf(head: string, isWhole: boolean, style: CsvStyle): Row[] {
-  const reader = new CsvRows(style);
-  const rows: Row[] = [];
-  try {
-    reader.push(head, rows);
-    if (isWhole) reader.end(rows);
-  } catch (error) {
-    // The file is written in another style, or has a fault that is met again when it is read.
-    if (!(error instanceof FileError)) throw error;
-  }
-  return rows.slice(0, ROWS_ABOVE_MAX);
+/**
+ * Detects the layout from the start of a file. Every item needs the table's key, so the header is the first row that names all key attributes.
+ *
+ * @param isComplete whether `head` is the whole file
+ * @param names the column names of a file without a header
+ * @throws FileError if there is no header
+ */
+export function detectLayout(head: string, isComplete: boolean, table: TableKeys, names?: readonly string[]): CsvLayout {
+  const { keys, known = [] } = table;
+  const samples = DIALECTS.map((dialect) => ({ dialect, rows: sampleRows(head, isComplete, dialect) }));
+  if (names !== undefined) return headerlessLayout(samples, names);
+  const attributes = new Map([...known, ...keys].map((name) => [normalizeName(name), name]));
+  const [found] = samples
+    .flatMap(({ dialect, rows }) => {
+      const header = rows.find(({ cells }) => keys.every((key) => columnNames(cells, attributes).includes(key)));
+      return header === undefined ? [] : [{ dialect, header }];
+    })
+    .sort((one, other) => one.header.line - other.header.line || other.header.cells.length - one.header.cells.length);
+  if (found === undefined) throw missingHeader(samples, keys);
+  const columns = columnNames(found.header.cells, attributes).map((name) => (name === '' ? undefined : name));
+  const duplicate = columns.find((name, index) => name !== undefined && columns.indexOf(name) !== index);
+  if (duplicate !== undefined) throw new FileError(found.header.line, `duplicate column ${duplicate}`);
+  return { ...found.dialect, columns, headerLine: found.header.line };
 }
 
-/** The names that a row has. One that is written otherwise is the table's own, unless that stands there as well. */
-function namesIn(cells: readonly string[], known: ReadonlyMap<string, string>): readonly string[] {
-  const written = cells.map(textOfCell);
-  return written.map((name) => {
-    const own = known.get(loose(name)) ?? name;
-    return written.includes(own) ? name : own;
+function sampleRows(head: string, isComplete: boolean, dialect: CsvDialect): Row[] {
+  const rows: Row[] = [];
+  try {
+    for (const row of new CsvParser(dialect).parse(head, isComplete)) if (rows.push(row) === SAMPLE_ROWS) break;
+  } catch (error) {
+    // Either this is the wrong dialect, or the error recurs when the file is read.
+    if (!(error instanceof FileError)) throw error;
+  }
+  return rows;
+}
+
+/** Maps the cells of a header to the table's spelling of each name, unless another column already has that spelling. */
+function columnNames(cells: readonly string[], attributes: ReadonlyMap<string, string>): readonly string[] {
+  const names = cells.map(parseStringCell);
+  return names.map((name) => {
+    const attribute = attributes.get(normalizeName(name)) ?? name;
+    return names.includes(attribute) ? name : attribute;
   });
 }
 
-/** Names are the same however a spreadsheet writes them: `IMDB Rating` is `imdbRating`. */
-function loose(name: string): string {
+/** Ignores case and word separators: `IMDB Rating` matches `imdbRating`. */
+function normalizeName(name: string): string {
   return name
     .normalize('NFC')
     .toLowerCase()
     .replace(/[\s_-]+/g, '');
 }
 
-/** The style in which most rows have as many cells as there are names. */
-function headless(samples: readonly Sample[], columns: readonly string[]): CsvLayout {
-  const fitting = ({ rows }: Sample): number => rows.filter(({ cells }) => cells.length === columns.length).length;
-  const [best] = [...samples].sort((one, other) => fitting(other) - fitting(one));
-  if (best === undefined || fitting(best) === 0) {
+/** Chooses the dialect in which the most rows have one cell per name. */
+function headerlessLayout(samples: readonly Sample[], columns: readonly string[]): CsvLayout {
+  const score = ({ rows }: Sample): number => rows.filter(({ cells }) => cells.length === columns.length).length;
+  const [best] = [...samples].sort((one, other) => score(other) - score(one));
+  if (best === undefined || score(best) === 0) {
     const { line = 1, cells = [] } = samples[0]?.rows[0] ?? {};
-    throw new FileError(line, `this row has ${cells.length} cells, and ${columns.length} columns were named`, 'columns');
+    throw new FileError(line, `the row has ${cells.length} cells, but ${columns.length} columns were specified`, 'columns');
   }
-  return { ...best.style, columns, headerLine: 0 };
+  return { ...best.dialect, columns, headerLine: 0 };
 }
 
-function withoutHeader(samples: readonly Sample[], keys: readonly string[]): FileError {
-  const rows = samples.flatMap((sample) => sample.rows).sort((one, other) => other.cells.length - one.cells.length);
-  const wanted = keys.join(' and ');
-  const { line, cells } = rows[0] ?? { line: 1, cells: [] };
-  return new FileError(
-    line,
-    `no row names the table's key, ${wanted}`,
-    'columns',
-    `If the file has no header, name its ${cells.length} columns`,
-  );
+function missingHeader(samples: readonly Sample[], keys: readonly string[]): FileError {
+  const [widest] = samples.flatMap(({ rows }) => rows).sort((one, other) => other.cells.length - one.cells.length);
+  const { line = 1, cells = [] } = widest ?? {};
+  const advice = `If the file has no header, specify the names of its ${cells.length} columns`;
+  return new FileError(line, `no header row contains the table's key (${keys.join(', ')})`, 'columns', advice);
 }

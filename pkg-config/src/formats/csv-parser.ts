@@ -1,129 +1,113 @@
-// Takes rows of separated values apart, while they arrive.
+// A streaming CSV parser.
 import { FileError } from './file-error.js';
-import { newlines } from './text.js';
+import { countNewlines } from './text.js';
 
 export interface Row {
-  /** The line in which the row begins. */
+  /** The line in which the row starts. */
   readonly line: number;
   readonly cells: readonly string[];
 }
 
-/** How cells are written. */
-export interface CsvStyle {
-  readonly separator: string;
+export interface CsvDialect {
+  readonly delimiter: string;
   readonly quote: string;
+  /**
+   * Follow RFC 4180 and preserve every character of a cell. By default, the parser trims spaces around cells, accepts quotes that are escaped
+   * with a backslash, and normalises line breaks in cells.
+   */
+  readonly isStrict?: boolean;
 }
 
-/** The longest row: an item has 400 KB. */
-const CHARACTERS_MAX = 2 ** 21;
+/** The length limit of a row. An item has at most 400 KB. */
+const ROW_CHARACTERS_MAX = 2 ** 21;
 
-export class CsvRows {
+/** The methods are generators, so that the rows before a syntax error are not lost. Consume each before the next call. */
+export class CsvParser {
   private text = '';
   private line = 1;
-  private readonly separator: string;
-  private readonly quote: string;
   private readonly cellEnd: RegExp;
-  /** Whether the last quoted cell had a quote with a backslash before it. */
+  /** Whether the last quoted cell had a quote escaped with a backslash. */
   private hasBackslashes = false;
 
-  constructor({ separator, quote }: CsvStyle) {
-    this.separator = separator;
-    this.quote = quote;
-    this.cellEnd = new RegExp(`[\\r\\n${separator === '|' ? '\\|' : separator}]`, 'g');
+  constructor(private readonly dialect: CsvDialect) {
+    this.cellEnd = new RegExp(`[\\r\\n${dialect.delimiter}]`, 'g');
   }
 
-  /** Adds the rows that are complete with this piece to `rows`, and returns them. @throws FileError behind a row with a fault */
-  push(piece: string, rows: Row[] = []): Row[] {
-    this.text += piece;
-    return this.read(false, rows);
-  }
-
-  /** Does the same with the last rows. @throws FileError if a quote is open */
-  end(rows: Row[] = []): Row[] {
-    return this.read(true, rows);
-  }
-
-  private read(isLast: boolean, rows: Row[]): Row[] {
-    let at = 0;
-    while (at < this.text.length) {
+  /** Yields the rows that this chunk completes; with `isLast`, all remaining rows. @throws FileError */
+  *parse(chunk: string, isLast = false): Generator<Row> {
+    this.text += chunk;
+    let offset = 0;
+    while (offset < this.text.length) {
       const cells: string[] = [];
-      const end = this.row(at, cells, isLast);
+      const end = this.parseRow(offset, cells, isLast);
       if (end === undefined) {
-        if (isLast || this.text.length - at > CHARACTERS_MAX)
-          throw new FileError(this.line, 'a quote that begins in this row has no end');
-        break;
+        if (!isLast && this.text.length - offset <= ROW_CHARACTERS_MAX) break;
+        const isQuoted = this.text.includes(this.dialect.quote, offset);
+        throw new FileError(this.line, isQuoted ? 'a quote in this row is not closed' : 'this row is too long for an item');
       }
-      rows.push({ line: this.line, cells });
-      this.line += lineEnds(this.text, at, end);
-      at = end;
+      yield { line: this.line, cells };
+      const row = this.text.slice(offset, end);
+      // Classic Mac OS ends lines with a carriage return alone.
+      this.line += countNewlines(row) || row.split('\r').length - 1;
+      offset = end;
     }
-    this.text = this.text.slice(at);
-    return rows;
+    this.text = this.text.slice(offset);
   }
 
-  /** Reads the row at a place. Returns where the next one begins; undefined if this one is not complete. */
-  private row(start: number, cells: string[], isLast: boolean): number | undefined {
-    const { text, separator, quote } = this;
-    for (let at = start; ; ) {
+  /** Appends the cells of the row at `start`. Returns the offset of the next row, or undefined if this one is incomplete. */
+  private parseRow(start: number, cells: string[], isLast: boolean): number | undefined {
+    const { text } = this;
+    const { delimiter, quote, isStrict } = this.dialect;
+    for (let offset = start; ; ) {
       let quoted: string | undefined;
-      let from = at;
-      while (text.charAt(from) === ' ') from += 1;
-      if (text.charAt(from) === quote) {
-        const end = this.closing(from + 1, isLast);
-        if (end === undefined) return undefined;
-        const raw = text.slice(from + 1, end);
+      let first = offset;
+      if (!isStrict) while (text.charAt(first) === ' ') first += 1;
+      if (text.charAt(first) === quote) {
+        const closing = this.findClosingQuote(first + 1, isLast);
+        if (closing === undefined) return undefined;
+        const raw = text.slice(first + 1, closing);
         quoted = this.hasBackslashes ? raw.replaceAll(/\\(.)/gs, '$1') : raw.replaceAll(quote + quote, quote);
-        // The file's line ends are no part of the text. One that is has the form that JSON gives it.
-        if (quoted.includes('\r')) quoted = quoted.replaceAll(/\r\n?/g, '\n');
-        at = end + 1;
+        // A literal carriage return belongs to the file's line endings. The writer escapes one that belongs to the value.
+        if (!isStrict && quoted.includes('\r')) quoted = quoted.replaceAll(/\r\n?/g, '\n');
+        offset = closing + 1;
       }
-      this.cellEnd.lastIndex = at;
+      this.cellEnd.lastIndex = offset;
       const end = this.cellEnd.exec(text)?.index ?? text.length;
       if (end === text.length && !isLast) return undefined;
-      const rest = text.slice(at, end);
-      if (quoted !== undefined && rest.trim() !== '') {
-        throw new FileError(
-          this.line,
-          `there is text behind a closing quote: ${quote}${quoted.slice(-20)}${quote}${rest.slice(0, 20)}`,
-        );
+      const unquoted = isStrict ? text.slice(offset, end) : text.slice(offset, end).trim();
+      if (quoted !== undefined && unquoted !== '') {
+        const excerpt = quote + quoted.slice(-20) + quote + text.slice(offset, end).slice(0, 20);
+        throw new FileError(this.line, `unexpected text after a closing quote: ${excerpt}`);
       }
-      cells.push(quoted ?? rest.trim());
-      if (text.charAt(end) === separator) {
-        at = end + 1;
+      cells.push(quoted ?? unquoted);
+      if (text.charAt(end) === delimiter) {
+        offset = end + 1;
         continue;
       }
       if (text.charAt(end) !== '\r') return end + 1;
-      // Its newline may be in the next piece.
+      // The line feed may be in the next chunk.
       if (end + 1 === text.length && !isLast) return undefined;
       return text.charAt(end + 1) === '\n' ? end + 2 : end + 1;
     }
   }
 
-  /** Where the quote is that ends a cell. Inside, quotes are doubled, or have a backslash before them. */
-  private closing(from: number, isLast: boolean): number | undefined {
-    const { text, quote } = this;
+  private findClosingQuote(start: number, isLast: boolean): number | undefined {
+    const { text } = this;
+    const { quote } = this.dialect;
     this.hasBackslashes = false;
-    for (let at = text.indexOf(quote, from); at >= 0; at = text.indexOf(quote, at + 1)) {
-      const next = text.charAt(at + 1);
+    for (let offset = text.indexOf(quote, start); offset >= 0; offset = text.indexOf(quote, offset + 1)) {
+      const next = text.charAt(offset + 1);
       if (next === '' && !isLast) return undefined;
-      if (next === quote) at += 1;
-      else if (at > from && text.charAt(at - 1) === '\\' && this.isInside(next)) this.hasBackslashes = true;
-      else return at;
+      if (next === quote) offset += 1;
+      else if (offset > start && text.charAt(offset - 1) === '\\' && this.isEscape(next)) this.hasBackslashes = true;
+      else return offset;
     }
     return undefined;
   }
 
-  /**
-   * Whether a quote with a backslash before it, and this character behind it, belongs to the cell. A path may end with a backslash; but not
-   * where the cell had other such quotes.
-   */
-  private isInside(next: string): boolean {
-    return next !== '' && (this.hasBackslashes || !`${this.separator}\r\n`.includes(next));
+  /** Whether `\"` before `next` is an escaped quote. At the end of a cell it is a path that ends in a backslash, unless the cell had other escapes. */
+  private isEscape(next: string): boolean {
+    const { delimiter, isStrict } = this.dialect;
+    return !isStrict && next !== '' && (this.hasBackslashes || !`${delimiter}\r\n`.includes(next));
   }
-}
-
-/** How many lines end between two places: at newlines, or at carriage returns where there are no newlines. */
-function lineEnds(text: string, from: number, to: number): number {
-  const part = text.slice(from, to);
-  return newlines(part) || part.split('\r').length - 1;
 }

@@ -1,7 +1,7 @@
-/** The option of `readItems` that says what a file leaves open. */
+/** The option of `readItems` that resolves an ambiguous file. */
 export type Remedy = 'columns' | 'decimal' | 'types' | 'encoding';
 
-/** Something in a file that cannot be read: the message names the line, if it is about one, the cause, and what helps. */
+/** Invalid input in a file. The message has the line (if there is one), the cause and, if known, the fix. */
 export class FileError extends Error {
   override readonly name = 'FileError';
 

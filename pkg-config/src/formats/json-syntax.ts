@@ -1,73 +1,73 @@
-// Where a text stops being JSON, and what should stand there. Browsers say it in different words, and some not at all.
+// Locates and describes JSON syntax errors. The messages of `JSON.parse` differ between engines, and some have no position.
 
-/** Why a text is no JSON, and where in it. */
-export class JsonFault extends Error {
-  readonly at: number;
+export class JsonSyntaxError extends Error {
+  readonly offset: number;
 
-  constructor(message: string, at: number) {
+  constructor(message: string, offset: number) {
     super(message);
-    this.at = at;
+    this.offset = offset;
   }
 }
 
 const TOKEN =
-  /([{}[\],:])|("(?:[^"\\\p{Cc}]|[\u007F-\u009F]|\\(?:["\\/bfnrt]|u[\da-f]{4}))*")|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?(?![\w.])|(?:true|false|null)(?!\w)/iuy;
+  /([{}[\],:])|("(?:[^"\\\p{Cc}]|[\u007F-\u009F]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*")|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])|(?:true|false|null)(?!\w)/uy;
 
-/** What may come next, in words. */
+/** The parser's states, with the description of what each accepts. */
 const EXPECTED = {
-  value: 'a value is expected',
-  'value or end': 'a value or ] is expected',
-  name: 'a name in quotation marks is expected',
-  'name or end': 'a name in quotation marks or } is expected',
-  colon: 'a colon is expected',
-  'comma or end': 'a comma or the end is expected',
-  nothing: 'nothing more is expected',
+  value: 'a value',
+  'value or end': 'a value or ]',
+  name: 'a name in double quotes',
+  'name or end': 'a name in double quotes or }',
+  colon: 'a colon',
+  'comma or end': 'a comma or a closing bracket',
+  nothing: 'the end of the input',
 } as const;
-type Expected = keyof typeof EXPECTED;
+type State = keyof typeof EXPECTED;
 
-/** The first fault of a text that is no JSON. */
-export function jsonFault(text: string): JsonFault {
-  const open: string[] = [];
-  let expected: Expected = 'value';
-  let at = spaceAfter(text, 0);
-  while (at < text.length) {
-    TOKEN.lastIndex = at;
-    const [token, sign, string] = TOKEN.exec(text) ?? [];
-    const next: Expected | undefined = token === undefined ? undefined : after(expected, sign, string !== undefined, open);
+/** Returns the first error in a text that `JSON.parse` rejects. */
+export function findSyntaxError(text: string): JsonSyntaxError {
+  const brackets: string[] = [];
+  let state: State = 'value';
+  let offset = skipWhitespace(text, 0);
+  while (offset < text.length) {
+    TOKEN.lastIndex = offset;
+    const [token, punctuation, string] = TOKEN.exec(text) ?? [];
+    const next: State | undefined =
+      token === undefined ? undefined : nextState(state, punctuation, string !== undefined, brackets);
     if (next === undefined) break;
-    expected = next;
-    at = spaceAfter(text, at + (token as string).length);
+    state = next;
+    offset = skipWhitespace(text, offset + (token as string).length);
   }
-  const found = /^(?:"[^"\n]{0,20}|[\w.+-]{1,20}|.)/su.exec(text.slice(at, at + 40))?.[0];
-  return new JsonFault(
-    found === undefined ? `${EXPECTED[expected]}, and the text ends` : `${EXPECTED[expected]}, not ${found}`,
-    at,
-  );
+  const found = /^(?:"[^"\n]{0,20}|[\w.+-]{1,20}|.)/su.exec(text.slice(offset, offset + 40))?.[0];
+  return new JsonSyntaxError(`expected ${EXPECTED[state]}, found ${describe(found)}`, offset);
 }
 
-function spaceAfter(text: string, from: number): number {
-  let at = from;
-  while (at < text.length && ' \t\n\r'.includes(text[at] as string)) at += 1;
-  return at;
+/** Names the characters that a message cannot show, such as a no-break space, by their code point. */
+function describe(found: string | undefined): string {
+  if (found === undefined) return 'the end of the input';
+  if (!/^[\p{Z}\p{C}]/u.test(found)) return found;
+  return `the character U+${found.codePointAt(0)?.toString(16).toUpperCase().padStart(4, '0')}`;
 }
 
-/** What is expected after a token; undefined if that may not stand there. `open` has the brackets that are not closed. */
-function after(expected: Expected, sign: string | undefined, isString: boolean, open: string[]): Expected | undefined {
-  const holder = open.at(-1);
-  const closed = () => {
-    open.pop();
-    return open.length === 0 ? 'nothing' : 'comma or end';
-  };
-  if ((sign === '}' && holder === '{') || (sign === ']' && holder === '['))
-    return expected.endsWith('end') ? closed() : undefined;
-  if (expected === 'colon') return sign === ':' ? 'value' : undefined;
-  if (expected === 'comma or end') return sign !== ',' ? undefined : holder === '{' ? 'name' : 'value';
-  if (expected.startsWith('name')) return isString ? 'colon' : undefined;
-  if (!expected.startsWith('value')) return undefined;
-  if (sign === '{' || sign === '[') {
-    open.push(sign);
-    return sign === '{' ? 'name or end' : 'value or end';
-  }
-  if (sign !== undefined) return undefined;
-  return open.length === 0 ? 'nothing' : 'comma or end';
+function skipWhitespace(text: string, start: number): number {
+  let offset = start;
+  while (offset < text.length && ' \t\n\r'.includes(text[offset] as string)) offset += 1;
+  return offset;
+}
+
+/** The state after a token, or undefined if the token is not allowed. Updates the stack of open `brackets`. */
+function nextState(state: State, punctuation: string | undefined, isString: boolean, brackets: string[]): State | undefined {
+  const container = brackets.at(-1);
+  if ((punctuation === '}' && container === '{') || (punctuation === ']' && container === '[')) {
+    if (!state.endsWith('end')) return undefined;
+    brackets.pop();
+  } else if (state === 'colon') return punctuation === ':' ? 'value' : undefined;
+  else if (state === 'comma or end') return punctuation !== ',' ? undefined : container === '{' ? 'name' : 'value';
+  else if (state.startsWith('name')) return isString ? 'colon' : undefined;
+  else if (state === 'nothing') return undefined;
+  else if (punctuation === '{' || punctuation === '[') {
+    brackets.push(punctuation);
+    return punctuation === '{' ? 'name or end' : 'value or end';
+  } else if (punctuation !== undefined) return undefined;
+  return brackets.length === 0 ? 'nothing' : 'comma or end';
 }

@@ -1,54 +1,53 @@
-// Numbers as spreadsheets of different countries write them.
+// Numbers in the formats of different locales.
 
-/** The sign before the decimals: `1,234.5` or `1.234,5`. */
-export type DecimalSign = '.' | ',';
+/** `1,234.5` or `1.234,5`. */
+export type DecimalSeparator = '.' | ',';
 
-/** A number as JSON has it. It is one whatever stands beside it. */
-const PLAIN = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
-/** Between thousands stand a sign or a space that does not break. */
-const GROUPED: Readonly<Record<DecimalSign, RegExp>> = {
+const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+/** Numbers by their decimal separator. The thousands separator is the other character, an apostrophe or a no-break space. */
+const GROUPED: Readonly<Record<DecimalSeparator, RegExp>> = {
   '.': /^-?(?:\d+|[1-9]\d{0,2}(?:[,'\u00A0\u202F]\d{3})+)(?:\.\d+)?$/,
   ',': /^-?(?:\d+|[1-9]\d{0,2}(?:[.'\u00A0\u202F]\d{3})+)(?:,\d+)?$/,
 };
-/** What a spreadsheet would take for a number. */
 const NUMBER_LIKE = /^[+-]?[\d.,'\s]*\d[\d.,'\s]*%?(?:e[+-]?\d+)?$/i;
 
-export function isPlainNumber(text: string): boolean {
-  return PLAIN.test(text);
+export function isJsonNumber(text: string): boolean {
+  return JSON_NUMBER.test(text);
 }
 
-/** A text without spaces around it, the minus of typographers, and the wide digits and signs of East Asian keyboards. */
-export function narrow(text: string): string {
+/** Trims the text, and replaces the typographic minus and full-width digits and signs with ASCII. */
+export function toAscii(text: string): string {
   return text
     .trim()
     .replace(/^\u2212/, '-')
     .replace(/[\uFF0B-\uFF19]/g, (wide) => String.fromCharCode(wide.charCodeAt(0) - 0xfee0));
 }
 
-/** A negative number with its sign in front: accountants write `(3.50)`, and some programs `3.50-`. */
-export function signed(text: string): string {
-  const [, inBrackets, before] = /^(?:\((\d[^()]*)\)|(\d.*)-)$/.exec(text) ?? [];
-  const amount = inBrackets ?? before;
+/** Rewrites the accounting formats `(3.50)` and `3.50-` as `-3.50`. */
+export function withLeadingMinus(text: string): string {
+  const [, parenthesised, trailing] = /^(?:\((\d[^()]*)\)|(\d.*)-)$/.exec(text) ?? [];
+  const amount = parenthesised ?? trailing;
   return amount === undefined ? text : `-${amount}`;
 }
 
+/** Whether a spreadsheet would convert the text to a number. */
 export function isNumberLike(text: string): boolean {
-  return NUMBER_LIKE.test(signed(narrow(text)));
+  return NUMBER_LIKE.test(withLeadingMinus(toAscii(text)));
 }
 
-/** True for digits that are no amount, such as `00123`: one that is written as a number loses its zeros. */
-export function isCode(text: string): boolean {
+/** True for identifiers such as `00123`, which would lose their zeros as numbers. */
+export function hasLeadingZero(text: string): boolean {
   return /^-?0\d/.test(text);
 }
 
-/** The decimal signs with which a text is a number. */
-export function signsOf(text: string): readonly DecimalSign[] {
-  if (isCode(text)) return [];
-  return (['.', ','] as const).filter((sign) => GROUPED[sign].test(text));
+/** The decimal separators with which the text is a valid number. */
+export function possibleSeparators(text: string): readonly DecimalSeparator[] {
+  if (hasLeadingZero(text)) return [];
+  return (['.', ','] as const).filter((separator) => GROUPED[separator].test(text));
 }
 
-/** The digits of a number that is written with this decimal sign, as DynamoDB takes them. */
-export function digitsOf(text: string, sign: DecimalSign): string {
-  const groups = sign === '.' ? /[,'\u00A0\u202F]/g : /[.'\u00A0\u202F]/g;
-  return text.replace(groups, '').replace(sign, '.');
+/** Converts a number with this decimal separator to DynamoDB's format. */
+export function normalizeNumber(text: string, separator: DecimalSeparator): string {
+  const thousands = separator === '.' ? /[,'\u00A0\u202F]/g : /[.'\u00A0\u202F]/g;
+  return text.replace(thousands, '').replace(separator, '.');
 }

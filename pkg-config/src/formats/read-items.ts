@@ -1,124 +1,89 @@
-// Reads the items in a file, in whichever form people have them, while the file arrives.
-import { type CellHints, type Column, Columns } from './csv-columns.js';
-import { isItem, rowItem } from './csv-items.js';
-import { type CsvHints, layoutOf } from './csv-layout.js';
-import { CsvRows, type Row } from './csv-parser.js';
+// Streams the items of a file in any supported format.
+import { type Column, type ColumnOptions, Columns } from './csv-columns.js';
+import { CsvItemReader, DataRowParser } from './csv-items.js';
+import { detectLayout } from './csv-layout.js';
 import { FileError } from './file-error.js';
 import type { Item } from './item.js';
-import { type JsonEntry, type JsonForm, JsonItems } from './json-items.js';
-import { TextReader } from './text.js';
+import { type JsonFormat, JsonItemReader } from './json-items.js';
+import type { Entry, ItemReader, TableKeys } from './reader.js';
+import { decodeChunks } from './text.js';
 
-/** What a file is; by default, its content shows it. */
-export type FileForm = 'json' | 'dynamodb' | 'csv';
+export type InputFormat = JsonFormat | 'csv';
 
-/** The table that the items are for. */
-export interface TableKeys {
-  /** The names of the key attributes. */
-  readonly keys: readonly string[];
-  /** The types that the table defines attributes with. */
-  readonly types: ReadonlyMap<string, 'S' | 'N' | 'B'>;
-  /** Names that its items have. The header of a CSV file may write them otherwise: `IMDB Rating` is `imdbRating`. */
-  readonly known?: Iterable<string>;
-}
-
-export interface ReadOptions extends CsvHints, CellHints {
-  readonly form?: FileForm | undefined;
-  /** As `TextDecoder` names it. */
+export interface ReadOptions extends ColumnOptions {
+  /** Detected by default. */
+  readonly format?: InputFormat | undefined;
+  /** A label of `TextDecoder`; detected by default. */
   readonly encoding?: string | undefined;
-  /** Is called with what the columns of a CSV file were taken for. */
+  /** The column names of a CSV file without a header. */
+  readonly columns?: readonly string[] | undefined;
+  /** Called once the types of the CSV columns are inferred. */
   readonly onColumns?: ((columns: readonly Column[]) => void) | undefined;
 }
 
-export interface ReadItem {
+export interface ItemRecord {
   readonly item: Item;
-  /** The line in which it begins. */
+  /** The line in which the item starts. */
   readonly line: number;
 }
 
-/** How much of a text shows how it is laid out. */
-const HEAD_CHARACTERS = 2 ** 17;
+/** The length of the sample from which the format, the CSV layout and the column types are detected. */
+export const HEAD_CHARACTERS = 2 ** 17;
 
-/** The items of a file, in its order. @throws FileError with the line and the cause */
+/** Yields the items in batches, in file order. @throws FileError at the first invalid record */
 export async function* readItems(
-  pieces: AsyncIterable<Uint8Array>,
+  bytes: AsyncIterable<Uint8Array>,
   table: TableKeys,
   options: ReadOptions = {},
-): AsyncGenerator<ReadItem[]> {
-  const texts = textsOf(pieces, options.encoding);
+): AsyncGenerator<ItemRecord[]> {
+  const chunks = decodeChunks(bytes, options.encoding);
   let head = '';
-  let isWhole = true;
-  for await (const text of { [Symbol.asyncIterator]: () => ({ next: () => texts.next() }) }) {
-    head += text;
-    if (head.length < HEAD_CHARACTERS) continue;
-    isWhole = false;
-    break;
+  let isComplete = false;
+  while (!isComplete && head.length < HEAD_CHARACTERS) {
+    const next = await chunks.next();
+    if (next.done) isComplete = true;
+    else head += next.value;
   }
-  // What is copied from a chat or a README has a line of ``` above and below.
-  head = head.replace(/^(\ufeff?\s*)```.*/, '$1');
-  // Something may stand above the first bracket that does not belong there. Its line is then named as a fault in JSON.
-  const form = options.form ?? (/^\s*[{[]/m.test(head) ? undefined : 'csv');
-  const batches = form === 'csv' ? csvItems(head, isWhole, texts, table, options) : jsonItems(head, texts, table, form);
-  for await (const batch of batches) {
-    for (const { item, line } of batch) checkKeys(item, line, table);
-    yield batch;
+  if (isComplete && head.trim() === '') return;
+  const { format = isJson(head, table, options.columns) ? undefined : 'csv' } = options;
+  const reader = format === 'csv' ? csvReader(head, isComplete, table, options) : new JsonItemReader(table.keys, format);
+  const validate = (entry: Entry): ItemRecord => validateEntry(entry, table.keys);
+  yield reader.push(head).map(validate);
+  for await (const chunk of chunks) yield reader.push(chunk).map(validate);
+  yield reader.end().map(validate);
+}
+
+/**
+ * A file is JSON if a line starts with a bracket, unless a CSV header precedes that line. Other text before it, such as a comment, is then
+ * reported as a syntax error.
+ */
+export function isJson(head: string, table: TableKeys, columns?: readonly string[]): boolean {
+  const bracket = head.search(/^[^\S\r\n]*[{[]/m);
+  if (bracket < 0) return false;
+  try {
+    detectLayout(head.slice(0, bracket).replace(/^\s*```.*/, ''), true, table, columns);
+    return false;
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    return error.remedy === 'columns';
   }
 }
 
-async function* textsOf(pieces: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<string> {
-  const reader = new TextReader(encoding);
-  for await (const piece of pieces) yield reader.push(piece);
-  yield reader.end();
-}
-
-async function* jsonItems(
-  head: string,
-  rest: AsyncGenerator<string>,
-  { keys }: TableKeys,
-  form: JsonForm,
-): AsyncGenerator<ReadItem[]> {
-  const reader = new JsonItems(keys, form);
-  const valid = (entry: JsonEntry): ReadItem => {
-    if ('fault' in entry) throw new FileError(entry.line, entry.fault);
-    return entry;
-  };
-  yield reader.push(head).map(valid);
-  for await (const text of rest) yield reader.push(text).map(valid);
-  yield reader.end().map(valid);
-}
-
-async function* csvItems(
-  head: string,
-  isWhole: boolean,
-  rest: AsyncGenerator<string>,
-  table: TableKeys,
-  options: ReadOptions,
-): AsyncGenerator<ReadItem[]> {
-  if (head.trim() === '') return;
-  const layout = layoutOf(head, isWhole, table.keys, table.known ?? [], options);
-  const rows = new CsvRows(layout);
-  const first = rows.push(head);
-  if (isWhole) rows.end(first);
-  const items = first.filter((row) => isItem(row, layout));
+function csvReader(head: string, isComplete: boolean, table: TableKeys, options: ReadOptions): ItemReader {
+  const layout = detectLayout(head, isComplete, table, options.columns);
   const columns = new Columns(layout, table.types, options);
-  for (const row of items) columns.see(row);
-  columns.settle();
+  for (const row of new DataRowParser(layout).parse(head, isComplete)) columns.sample(row);
+  columns.resolveDecimal();
   const named = columns.all.filter((column) => column !== undefined);
   options.onColumns?.(named);
-  for (const { name, stray } of named) if (stray !== undefined) options.onStray?.(name, stray);
-  const read = (found: readonly Row[]): ReadItem[] =>
-    found.filter((row) => isItem(row, layout)).map((row) => ({ item: rowItem(row, layout, columns), line: row.line }));
-  yield read(first);
-  if (isWhole) return;
-  for await (const text of rest) yield read(rows.push(text));
-  yield read(rows.end());
+  for (const { name, outlier } of named) if (outlier !== undefined) options.onOutlier?.(name, outlier);
+  return new CsvItemReader(layout, columns);
 }
 
-function checkKeys(item: Item, line: number, { keys }: TableKeys): void {
-  const missing = keys.filter((key) => !Object.hasOwn(item, key));
-  if (missing.length === 0) return;
-  const names = Object.keys(item).slice(0, 8).join(', ');
-  throw new FileError(
-    line,
-    `this item has no ${missing.join(' and no ')}, which the table's key needs. It has ${names || 'nothing'}`,
-  );
+function validateEntry(entry: Entry, keys: readonly string[]): ItemRecord {
+  if ('error' in entry) throw entry.error;
+  const missing = keys.filter((key) => !Object.hasOwn(entry.item, key));
+  if (missing.length === 0) return entry;
+  const names = Object.keys(entry.item).slice(0, 8).join(', ') || 'no attributes';
+  throw new FileError(entry.line, `missing key attribute ${missing.join(' and ')}. The item has ${names}`);
 }

@@ -1,7 +1,4 @@
-/**
- * A text that reads as it is stored: characters that hide themselves, or turn what stands beside them, are written as JSON writes them
- * (`\u202E`), so that a text in JSON stays the same text.
- */
+/** Escapes control and bidirectional formatting characters as JSON does (`\u202E`). Applied to JSON, it does not change the value. */
 export function visible(text: string): string {
   return text.replace(
     /\p{Bidi_Control}|(?![\t\n\r])\p{Cc}/gu,

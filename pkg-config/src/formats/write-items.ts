@@ -1,56 +1,57 @@
-// Writes items as `readItems` reads them.
-import { cellOf, textCell } from './csv-cells.js';
+// Writes items in the formats that `readItems` reads.
+import { formatCell, formatStringCell } from './csv-cells.js';
 import { exportedItem, type Item } from './item.js';
+import { visible } from './visible.js';
 
-/** `'json'` is a list, `'jsonl'` an item a line, `'dynamodb'` the lines of AWS's exports. */
-export type WrittenForm = 'json' | 'jsonl' | 'dynamodb';
+/** `'json'` is an array, `'jsonl'` is JSON Lines, and `'dynamodb'` is the format of DynamoDB's exports to S3. */
+export type JsonOutputFormat = 'json' | 'jsonl' | 'dynamodb';
 
-/** Writes items one after another. */
-export class ItemWriter {
-  private isFirst = true;
+/** A streaming writer. The file is the concatenation of the returned chunks. */
+export class JsonItemWriter {
+  private isEmpty = true;
 
-  constructor(private readonly form: WrittenForm) {}
+  /** @param indent spaces per level in the format `'json'`; by default, each item is one line */
+  constructor(
+    private readonly format: JsonOutputFormat,
+    private readonly indent = 0,
+  ) {}
 
   write(items: readonly Item[]): string {
-    return items.map((item) => this.line(item)).join('');
+    return visible(items.map((item) => this.formatItem(item)).join(''));
   }
 
   end(): string {
-    if (this.form !== 'json') return '';
-    return this.isFirst ? '[]\n' : '\n]\n';
+    if (this.format !== 'json') return '';
+    return this.isEmpty ? '[]\n' : '\n]\n';
   }
 
-  private line(item: Item): string {
-    if (this.form === 'dynamodb') return `${JSON.stringify({ Item: item })}\n`;
-    const text = JSON.stringify(exportedItem(item));
-    if (this.form === 'jsonl') return `${text}\n`;
-    const before = this.isFirst ? '[\n' : ',\n';
-    this.isFirst = false;
-    return before + text;
+  private formatItem(item: Item): string {
+    const { format, indent } = this;
+    if (format !== 'json') return `${JSON.stringify(format === 'jsonl' ? exportedItem(item) : { Item: item })}\n`;
+    const prefix = this.isEmpty ? '[' : ',';
+    this.isEmpty = false;
+    return prefix + `\n${JSON.stringify(exportedItem(item), undefined, indent)}`.replaceAll('\n', `\n${' '.repeat(indent)}`);
   }
 }
 
-/** The first row of separated values. */
+export const CSV_LINE_END = '\r\n';
+
+/** The header row, without a line ending. */
 export function csvHeader(columns: readonly string[]): string {
-  return `${line(columns.map(textCell))}\r\n`;
+  return joinCells(columns.map(formatStringCell));
 }
 
-/** A row of separated values, with the attributes of these names. `types` are those that the table defines. */
+/** The row of an item, without a line ending. `types` are the table's attribute definitions. */
 export function csvRow(item: Item, columns: readonly string[], types: ReadonlyMap<string, string>): string {
-  return `${csvCells(item, columns, types)}\r\n`;
-}
-
-/** The same without its end, for a row to which more columns may come. */
-export function csvCells(item: Item, columns: readonly string[], types: ReadonlyMap<string, string>): string {
-  return line(
+  return joinCells(
     columns.map((name) => {
       if (!Object.hasOwn(item, name)) return '';
-      // A defined attribute is never anything else, so base64 alone will do.
-      return types.get(name) === 'B' ? String(item[name]!['B']) : cellOf(item[name]!);
+      // The type of a defined attribute is known, so bare base64 is unambiguous.
+      return types.get(name) === 'B' ? String(item[name]!['B']) : formatCell(item[name]!);
     }),
   );
 }
 
-function line(cells: readonly string[]): string {
+function joinCells(cells: readonly string[]): string {
   return cells.map((cell) => (/[",;\t\n\r]|^\s|\s$/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(',');
 }

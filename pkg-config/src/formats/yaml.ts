@@ -8,9 +8,10 @@ import {
   mergeTag,
   YAMLException,
 } from 'js-yaml';
+import { FileError } from './file-error.js';
 
-/** The long form of a function's short form. */
-function long(tag: string, argument: unknown): Record<string, unknown> {
+/** Expands the short form of an intrinsic function. */
+function expand(tag: string, argument: unknown): Record<string, unknown> {
   const name = tag.slice(1);
   return { [name === 'Ref' || name === 'Condition' ? name : `Fn::${name}`]: argument };
 }
@@ -22,17 +23,17 @@ interface Tagged<Content> {
   readonly content: Content;
 }
 
-// All other values stay texts: account numbers keep their zeros, and versions that look like dates are none.
+// All scalars stay strings: account ids keep their leading zeros, and versions that look like dates are not converted.
 const schema = FAILSAFE_SCHEMA.withTags(
   mergeTag,
-  defineScalarTag('!', { ...shortForm, resolve: (text, _, tag) => long(tag, text) }),
+  defineScalarTag('!', { ...shortForm, resolve: (text, _, tag) => expand(tag, text) }),
   defineSequenceTag('!', {
     ...shortForm,
     create: (tag): Tagged<unknown[]> => ({ tag, content: [] }),
-    addItem: ({ content }, member) => {
-      content.push(member);
+    addItem: ({ content }, element) => {
+      content.push(element);
     },
-    finalize: ({ tag, content }) => long(tag, content),
+    finalize: ({ tag, content }) => expand(tag, content),
   }),
   defineMappingTag('!', {
     ...shortForm,
@@ -44,16 +45,16 @@ const schema = FAILSAFE_SCHEMA.withTags(
     has: ({ content }, key) => content.has(key),
     keys: (result) => Object.keys(result),
     get: (result, key) => result[String(key)],
-    finalize: ({ tag, content }) => long(tag, Object.fromEntries(content)),
+    finalize: ({ tag, content }) => expand(tag, Object.fromEntries(content)),
   }),
 );
 
-/** The documents of a text in YAML. @throws Error that names the line */
-export function readYaml(text: string): unknown[] {
+/** Returns all documents in the text. @throws FileError */
+export function parseYaml(text: string): unknown[] {
   try {
     return loadAll(text, { schema });
   } catch (error) {
     if (!(error instanceof YAMLException) || error.mark === undefined || error.mark === null) throw error;
-    throw new Error(`line ${error.mark.line + 1}: this is neither JSON nor YAML: ${error.reason}`);
+    throw new FileError(error.mark.line + 1, `invalid JSON or YAML: ${error.reason}`);
   }
 }

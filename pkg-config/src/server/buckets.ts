@@ -1,9 +1,10 @@
 // `GET /_snowglobe/buckets` of `snowglobe serve`: which buckets there are, and `GET /_snowglobe/buckets/NAME?prefix=...`: what an import would
 // read. The console asks for both before somebody begins a job. They only read.
 import { joined } from '../base/bytes.js';
-import { unpacked } from '../formats/compression.js';
+import { decompress } from '../formats/compression.js';
+import { detectBinaryFormat } from '../formats/text.js';
 import { FolderBucket } from '../transfers/folder-bucket.js';
-import { piecesOf } from '../transfers/objects.js';
+import { chunksOf } from '../transfers/objects.js';
 import { type BodyReply, json } from './messages.js';
 
 export const bucketsPath = '/_snowglobe/buckets';
@@ -42,16 +43,16 @@ async function shown(bucket: FolderBucket, prefix: string): Promise<object> {
   const objects = { count: keys.length, keys: keys.slice(0, NAMED_MAX) };
   for (const key of objects.keys) {
     const object = await bucket.get(key);
-    const packed = object && (await beginningOf(piecesOf(object)));
+    const packed = object && (await beginningOf(chunksOf(object)));
     if (packed === undefined || packed.length === 0) continue;
-    const compression = compressionOf(packed);
-    const text = new TextDecoder().decode(await beginningOf(unpacked(piecesOf(packed), compression)), { stream: true });
+    const compression = detectBinaryFormat(packed)?.compression ?? 'NONE';
+    const text = new TextDecoder().decode(await beginningOf(decompress(chunksOf(packed), compression)), { stream: true });
     return { ...objects, first: { key, compression, text } };
   }
   return objects;
 }
 
-/** The first bytes of what comes in pieces. What is cut off cannot be unpacked to its end, and what came before is good all the same. */
+/** The first bytes of what comes in pieces. What is cut off cannot be decompressed to its end, and what came before is good all the same. */
 async function beginningOf(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const found: Uint8Array[] = [];
   let length = 0;
@@ -65,10 +66,4 @@ async function beginningOf(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Arra
     if (found.length === 0) throw error;
   }
   return joined(found).subarray(0, SHOWN_BYTES);
-}
-
-/** How an object is packed, by its first bytes, in ImportTable's words. */
-function compressionOf([first, second, third, fourth]: Uint8Array): 'GZIP' | 'ZSTD' | 'NONE' {
-  if (first === 0x1f && second === 0x8b) return 'GZIP';
-  return first === 0x28 && second === 0xb5 && third === 0x2f && fourth === 0xfd ? 'ZSTD' : 'NONE';
 }

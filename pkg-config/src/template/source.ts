@@ -2,9 +2,9 @@
 
 import { nodeModule } from '../base/node-modules.js';
 import { FileError } from '../formats/file-error.js';
-import { JsonValues } from '../formats/json-splitter.js';
-import { textOf } from '../formats/text.js';
-import { readYaml } from '../formats/yaml.js';
+import { JsonSplitter } from '../formats/json-splitter.js';
+import { decodeText } from '../formats/text.js';
+import { parseYaml } from '../formats/yaml.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, isDocument } from './definition.js';
 import { section } from './intrinsics.js';
@@ -55,7 +55,7 @@ async function fileStacks(path: string, name?: string): Promise<Stack[]> {
     throw new Error(`${path} is a packed file. If it is a plan of Terraform, write it as JSON: terraform show -json ${path}`);
   }
   try {
-    return parsed(textOf(bytes)).map((template) => ({ template, name, nested }));
+    return parsed(decodeText(bytes)).map((template) => ({ template, name, nested }));
   } catch (error) {
     const made = Object.entries(MADE).find(([ending]) => path.endsWith(ending));
     if (made !== undefined) throw new Error(`${path} is a source, which Snowglobe cannot run. ${made[1]}`);
@@ -82,7 +82,7 @@ async function assembly(folder: string): Promise<Stack[]> {
 
 /** The documents of a text: JSON, several after one another too, or YAML. */
 function parsed(text: string): Document[] {
-  const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? readYaml(text);
+  const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? parseYaml(text);
   const found = documents(values.flat());
   if (found.length === 0) throw new Error('there is no table in it');
   return found;
@@ -91,7 +91,7 @@ function parsed(text: string): Document[] {
 /** The values of a text in JSON; undefined if it is none, since YAML may begin with a bracket, too. */
 function json(text: string): unknown[] | undefined {
   try {
-    const values = new JsonValues();
+    const values = new JsonSplitter();
     return [...values.push(text), ...values.end()].map((value) => JSON.parse(value.text) as unknown);
   } catch (error) {
     if (error instanceof FileError || error instanceof SyntaxError) return undefined;

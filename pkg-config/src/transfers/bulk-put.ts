@@ -1,52 +1,41 @@
-// Carries out a bulk operation: puts the items of a bucket's objects into a table, and reports what could not be put.
+// StartBulkPutItems: puts the items of a bucket's objects into a table, and reports the failures.
 import { joined } from '../base/bytes.js';
 import { breather } from '../base/host-timers.js';
-import { gzipped, unpacked } from '../formats/compression.js';
+import { gzip } from '../formats/compression.js';
 import type { Bucket } from '../storage/bucket.js';
 import type { BulkOperationDescription } from '../types/api.js';
-import type { Told, UseEngine } from './export-table.js';
 import { TransferFailure } from './failure.js';
-import { isOfObject, piecesOf } from './objects.js';
+import type { Serialized, TransferHost } from './host.js';
+import { chunksOf, collect, isInvalidObject, readObjects, toJsonLines } from './objects.js';
 
-/** What the job may do with the database. */
-export interface BulkHost {
-  use: UseEngine;
-  putLine(id: string, line: Uint8Array): unknown;
-}
-
-/** What a bulk operation has come to. */
-export interface BulkPut {
+export interface BulkPutResult {
   readonly items: number;
   readonly errors: number;
   readonly bytes: number;
   readonly isCancelled: boolean;
 }
 
-const text = new TextEncoder();
-
-/** How long a line may be: as long as a request. */
+/** A line has the same size limit as a request. */
 const LINE_BYTES_MAX = 16 * 2 ** 20;
 
 export async function putObjects(
-  host: BulkHost,
+  host: TransferHost,
   id: string,
-  told: Told<BulkOperationDescription>,
+  job: Serialized<BulkOperationDescription>,
   from: Bucket,
   to: Bucket,
-): Promise<BulkPut> {
-  const { InputS3Configuration: input, OutputS3Configuration: output } = told;
+): Promise<BulkPutResult> {
+  const { InputS3Configuration: input, OutputS3Configuration: output } = job;
   const reports = new Reports(output?.OutputType ?? []);
   const manifest: object[] = [];
   const breath = breather();
   let [items, errors, bytes, isCancelled] = [0, 0, 0, false];
-  for (const key of await from.list(input?.S3KeyPrefix ?? '')) {
-    const object = await from.get(key);
-    if (object === undefined) throw new TransferFailure('ObjectModifiedInS3DuringImport', `The object ${key} is gone`);
+  for await (const { key, chunks } of readObjects(from, input?.S3KeyPrefix, input?.InputCompressionType)) {
     const inputSourceArn = `arn:aws:s3:::${input?.S3Bucket}/${key}`;
-    let at = 0;
+    let index = 0;
     let status = 'FULLY_PROCESSED';
     try {
-      for await (const line of linesOf(unpacked(piecesOf(object), input?.InputCompressionType ?? 'NONE'))) {
+      for await (const line of splitLines(chunks)) {
         await breath(line.length);
         isCancelled = host.use((engine) => engine.isCancelled(id));
         if (isCancelled) break;
@@ -54,45 +43,45 @@ export async function putObjects(
         if (isBlank(line)) continue;
         items += 1;
         const failure = (await host.putLine(id, line)) as (Error & { Item?: unknown }) | undefined;
-        const place = { itemLocation: { inputSourceArn, itemIndex: at }, errorMessages: [failure?.message] };
-        at += 1;
+        const report = { itemLocation: { inputSourceArn, itemIndex: index }, errorMessages: [failure?.message] };
+        index += 1;
         if (failure === undefined) continue;
         if (failure.name === 'ConditionalCheckFailedException') {
-          reports.add('CONDITION_CHECK_FAILURE', { ...place, newImage: itemOf(line), oldImage: failure.Item });
+          reports.add('CONDITION_CHECK_FAILURE', { ...report, newImage: parseItem(line), oldImage: failure.Item });
         } else if (failure.name === 'ValidationException') {
           errors += 1;
-          reports.add('ERROR', place);
+          reports.add('ERROR', report);
         } else if (failure.name === 'SerializationException') {
-          // Nothing behind such a line is read.
-          throw new TypeError('This line is no item');
+          // The rest of the object is skipped.
+          throw new TypeError('The line is not a valid item');
         } else throw new TransferFailure(failure.name, failure.message);
       }
     } catch (error) {
-      if (error instanceof TransferFailure || !isOfObject(error)) throw error;
+      if (!isInvalidObject(error)) throw error;
       errors += 1;
-      status = at > 0 ? 'PARTIALLY_PROCESSED' : 'NOT_PROCESSED';
-      reports.add('ERROR', { itemLocation: { inputSourceArn }, errorMessages: [(error as Error).message] });
+      status = index > 0 ? 'PARTIALLY_PROCESSED' : 'NOT_PROCESSED';
+      reports.add('ERROR', { itemLocation: { inputSourceArn }, errorMessages: [error.message] });
     }
-    if (isCancelled) status = at > 0 ? 'PARTIALLY_PROCESSED' : 'NOT_PROCESSED';
-    manifest.push({ inputSourceArn, fileProcessingStatus: status, processedRanges: at > 0 ? [[0, at - 1]] : [] });
+    if (isCancelled) status = index > 0 ? 'PARTIALLY_PROCESSED' : 'NOT_PROCESSED';
+    manifest.push({ inputSourceArn, fileProcessingStatus: status, processedRanges: index > 0 ? [[0, index - 1]] : [] });
     if (isCancelled) break;
   }
-  const [, , , , account] = (told.BulkOperationArn as string).split(':');
+  const [, , , , account] = (job.BulkOperationArn as string).split(':');
   const prefix = output?.S3KeyPrefix ? `${output.S3KeyPrefix.replace(/\/$/, '')}/` : '';
   const root = `${prefix}AWSDynamoDB/BulkOperation/${account}:${id}`;
-  await to.put(`${root}/manifest-files.json`, linesBytes(manifest));
+  await to.put(`${root}/manifest-files.json`, toJsonLines(manifest));
   await reports.write(to, `${root}-1/output`);
   return { items, errors, bytes, isCancelled };
 }
 
-/** The lines that say what was not put, as far as they are asked for. */
+/** The failure reports that the job's OutputType requests. */
 class Reports {
   private readonly lines = new Map<string, object[]>();
 
-  constructor(private readonly wanted: readonly string[]) {}
+  constructor(private readonly requested: readonly string[]) {}
 
   add(kind: string, line: object): void {
-    if (!this.wanted.includes(kind)) return;
+    if (!this.requested.includes(kind)) return;
     const lines = this.lines.get(kind) ?? [];
     lines.push(line);
     this.lines.set(kind, lines);
@@ -100,20 +89,14 @@ class Reports {
 
   async write(bucket: Bucket, folder: string): Promise<void> {
     for (const [kind, lines] of this.lines) {
-      const packed: Uint8Array[] = [];
-      for await (const piece of gzipped(piecesOf(linesBytes(lines)))) packed.push(piece);
       const name = kind === 'ERROR' ? 'errors' : 'condition-check-failures';
-      await bucket.put(`${folder}/${name}/output-00000.json.gz`, joined(packed));
+      await bucket.put(`${folder}/${name}/output-00000.json.gz`, await collect(gzip(chunksOf(toJsonLines(lines)))));
     }
   }
 }
 
-function linesBytes(lines: readonly object[]): Uint8Array {
-  return text.encode(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
-}
-
-/** The item of a line in JSON; nothing for Ion. */
-function itemOf(line: Uint8Array): unknown {
+/** The item in a line of JSON; undefined for Ion. */
+function parseItem(line: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(line)).Item;
   } catch {
@@ -125,20 +108,20 @@ function isBlank(line: Uint8Array): boolean {
   return line.every((byte) => byte === 0x20 || byte === 0x0d || byte === 0x09);
 }
 
-async function* linesOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let rest: Uint8Array[] = [];
   let length = 0;
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     let from = 0;
-    for (let end = piece.indexOf(0x0a); end >= 0; end = piece.indexOf(0x0a, from)) {
-      yield joined([...rest, piece.subarray(from, end)]);
+    for (let end = chunk.indexOf(0x0a); end >= 0; end = chunk.indexOf(0x0a, from)) {
+      yield joined([...rest, chunk.subarray(from, end)]);
       rest = [];
       length = 0;
       from = end + 1;
     }
-    rest.push(piece.subarray(from));
-    length += piece.length - from;
-    if (length > LINE_BYTES_MAX) throw new TypeError('This line is longer than an item may be');
+    rest.push(chunk.subarray(from));
+    length += chunk.length - from;
+    if (length > LINE_BYTES_MAX) throw new TypeError('The line exceeds the maximum size of an item');
   }
   const last = joined(rest);
   if (last.length > 0) yield last;

@@ -1,7 +1,7 @@
-// Why a job fails, as AWS's descriptions say it.
+// The FailureCode and FailureMessage of a job.
 
-/** An error with AWS's code for it. */
 export class TransferFailure extends Error {
+  /** @param code AWS's FailureCode */
   constructor(
     readonly code: string,
     message: string,
@@ -10,18 +10,18 @@ export class TransferFailure extends Error {
   }
 }
 
-/** What S3 says of a bucket that is not there. */
+/** S3's message, followed by a hint. */
 export function noSuchBucket(name: string): TransferFailure {
-  const said =
+  const details =
     'Service: Amazon S3; Status Code: 404; Error Code: NoSuchBucket; Request ID: null; S3 Extended Request ID: null; Proxy: null';
-  const hint = `The option buckets says where the bucket ${name} is`;
-  return new TransferFailure('S3NoSuchBucket', `The specified bucket does not exist (${said}). ${hint}`);
+  const hint = `Add the bucket ${name} to the option buckets`;
+  return new TransferFailure('S3NoSuchBucket', `The specified bucket does not exist (${details}). ${hint}`);
 }
 
-/** Code and message of whatever has ended a job. */
+/** Maps any error that ends a job to a code and a message. */
 export function failureOf(error: unknown): { code: string; message: string } {
   if (error instanceof TransferFailure) return error;
   const { code, message } = error as Error & { code?: string };
-  const isRefused = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
-  return { code: isRefused ? 'S3AccessDenied' : 'InternalServerError', message: message ?? String(error) };
+  const isDenied = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
+  return { code: isDenied ? 'S3AccessDenied' : 'InternalServerError', message: message ?? String(error) };
 }

@@ -1,4 +1,4 @@
-// A bucket in a folder: each object is a file, and each part of its key but the last a folder.
+// A bucket backed by a folder. Each object is a file, and its key is the relative path.
 import { nodeModule } from '../base/node-modules.js';
 import type { Bucket } from '../storage/bucket.js';
 import { TransferFailure } from './failure.js';
@@ -33,7 +33,7 @@ export class FolderBucket implements Bucket {
 
   async list(prefix: string): Promise<string[]> {
     const keys: string[] = [];
-    // Only folders that can have such keys are looked at.
+    // Descends only into folders that can contain the prefix.
     const walk = async (inside: string): Promise<void> => {
       const entries = await this.files.readdir(this.paths.join(this.folder, inside), { withFileTypes: true });
       for (const entry of entries) {
@@ -49,11 +49,11 @@ export class FolderBucket implements Bucket {
     return keys.sort();
   }
 
-  /** @throws TransferFailure for a key that would lead out of the folder, or that no file can have */
+  /** @throws TransferFailure for a key that escapes the folder or is not a valid path */
   private path(key: string): string {
     const parts = key.split('/');
     const isFile = parts.every((part) => part !== '' && part !== '.' && part !== '..' && !/[\\\0]/.test(part));
-    if (!isFile) throw new TransferFailure('S3AccessDenied', `A folder cannot have an object with the key '${key}'`);
+    if (!isFile) throw new TransferFailure('S3AccessDenied', `The key '${key}' is not a valid path inside the bucket's folder`);
     return this.paths.join(this.folder, ...parts);
   }
 }

@@ -1,77 +1,80 @@
-// Carries out an import: reads the objects of a bucket, and gives the engine their lines.
-
+// ImportTable: reads the objects of a bucket and feeds their lines to the engine.
 import type { ImportLines } from '../engine/engine.js';
-import { unpacked } from '../formats/compression.js';
-import { type CsvForm, CsvLines } from '../formats/csv-strict.js';
+import { DELIMITERS, StrictCsvReader } from '../formats/csv-strict.js';
 import { TextReader } from '../formats/text.js';
 import type { Bucket } from '../storage/bucket.js';
 import type { ImportTableDescription } from '../types/api.js';
-import type { Told, UseEngine } from './export-table.js';
-import { TransferFailure } from './failure.js';
-import { isOfObject, piecesOf } from './objects.js';
+import type { Serialized, UseEngine } from './host.js';
+import { isInvalidObject, readObjects } from './objects.js';
+
+type Import = Serialized<ImportTableDescription>;
 
 const encoder = new TextEncoder();
 
-/** Fills the table of an import from a bucket. Returns what was wrong with the first item that was, if there was one. */
-export async function readObjects(
+/** Returns the decompressed size of the objects, and a description of the first invalid item. */
+export async function importObjects(
   use: UseEngine,
   lines: ImportLines,
-  told: Told<ImportTableDescription>,
+  job: Import,
   bucket: Bucket,
-): Promise<{ bytes: number; fault: string | undefined }> {
-  const csv = told.InputFormat === 'CSV' ? csvForm(told) : undefined;
-  let fault: string | undefined;
+): Promise<{ bytes: number; firstError: string | undefined }> {
+  let firstError: string | undefined;
   let bytes = 0;
-  for (const key of await bucket.list(told.S3BucketSource?.S3KeyPrefix ?? '')) {
-    const object = await bucket.get(key);
-    if (object === undefined) throw new TransferFailure('ObjectModifiedInS3DuringImport', `The object ${key} is gone`);
-    const counted = async function* (): AsyncGenerator<Uint8Array> {
-      for await (const piece of unpacked(piecesOf(object), told.InputCompressionType ?? 'NONE')) {
-        bytes += piece.length;
-        yield piece;
+  for await (const { key, chunks } of readObjects(bucket, job.S3BucketSource?.S3KeyPrefix, job.InputCompressionType)) {
+    const csv = job.InputFormat === 'CSV' ? csvReader(job) : undefined;
+    const decoder = new TextReader();
+    /** Returns false if the engine skips the rest of the object. */
+    const send = (text: string): boolean => text === '' || use(() => lines.feed(encoder.encode(text)));
+    const feed = (text: string, isLast = false): boolean => {
+      if (csv === undefined) return send(text);
+      let converted = '';
+      try {
+        for (const Item of csv.read(text, isLast)) converted += `${JSON.stringify({ Item })}\n`;
+      } catch (error) {
+        // The rows before an invalid one are imported.
+        send(converted);
+        throw error;
       }
+      return send(converted);
     };
-    const rows = csv && new CsvLines(csv);
     try {
-      await readObject(use, lines, counted(), rows);
+      let wantsMore = true;
+      for await (const chunk of chunks) {
+        bytes += chunk.length;
+        wantsMore = feed(decoder.push(chunk));
+        if (!wantsMore) break;
+      }
+      if (wantsMore) feed(decoder.end(), true);
       use(() => lines.endObject());
     } catch (error) {
-      if (!isOfObject(error)) throw error;
-      use(() => lines.refuseObject(reasonOf(error)));
+      if (!isInvalidObject(error)) throw error;
+      use(() => lines.refuseObject(error.message));
     }
-    const found = use(() => lines.takeFault());
-    if (found !== undefined && rows?.fault !== undefined) fault ??= `${key}: ${rows.fault}`;
-    if (found !== undefined) fault ??= `${key}, item ${found.replace(' ', ': ')}`;
+    // The item's index, a space, and the message.
+    const itemError = use(() => lines.takeFault());
+    if (itemError === undefined) continue;
+    const headerError = csv?.header && checkHeader(csv.header, job);
+    firstError ??= headerError === undefined ? `${key}, item ${itemError.replace(' ', ': ')}` : `${key}: ${headerError}`;
   }
-  return { bytes, fault };
+  return { bytes, firstError };
 }
 
-async function readObject(
-  use: UseEngine,
-  lines: ImportLines,
-  pieces: AsyncIterable<Uint8Array>,
-  csv: CsvLines | undefined,
-): Promise<void> {
-  const reader = new TextReader();
-  const feed = (text: string, isLast = false): boolean => {
-    const wanted = csv === undefined ? text : csv.push(text, isLast);
-    return wanted === '' || use(() => lines.feed(encoder.encode(wanted)));
-  };
-  for await (const piece of pieces) if (!feed(reader.push(piece))) return;
-  feed(reader.end(), true);
-}
-
-function reasonOf(error: unknown): string {
-  return (error as Error).message;
-}
-
-function csvForm({ InputFormatOptions, TableCreationParameters }: Told<ImportTableDescription>): CsvForm {
+function csvReader({ InputFormatOptions, TableCreationParameters }: Import): StrictCsvReader {
   const { Delimiter = ',', HeaderList } = InputFormatOptions?.Csv ?? {};
-  const { AttributeDefinitions: definitions = [], KeySchema = [] } = TableCreationParameters ?? {};
-  return {
-    delimiter: Delimiter,
-    header: HeaderList,
-    types: new Map(definitions.map(({ AttributeName, AttributeType }) => [AttributeName as string, AttributeType as string])),
-    keys: KeySchema.map(({ AttributeName }) => AttributeName as string),
-  };
+  const definitions = TableCreationParameters?.AttributeDefinitions ?? [];
+  const types = new Map(
+    definitions.map(({ AttributeName, AttributeType }) => [AttributeName as string, AttributeType as string]),
+  );
+  return new StrictCsvReader(Delimiter, types, HeaderList);
+}
+
+/** Explains why no row is valid, if the header lacks a key attribute. */
+function checkHeader(header: readonly string[], { TableCreationParameters }: Import): string | undefined {
+  const keys = (TableCreationParameters?.KeySchema ?? []).map(({ AttributeName }) => AttributeName as string);
+  const missing = keys.filter((name) => !header.includes(name));
+  if (missing.length === 0) return undefined;
+  const reason = `the header has no column ${missing.join(' or ')}`;
+  const delimiter = header.length === 1 ? DELIMITERS.find((candidate) => header[0]?.includes(candidate)) : undefined;
+  if (delimiter === undefined) return `${reason}. Its columns are ${JSON.stringify(header.slice(0, 8)).slice(0, 200)}`;
+  return `${reason}. The delimiter seems to be ${JSON.stringify(delimiter)}: set it in Delimiter`;
 }

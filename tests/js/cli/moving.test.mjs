@@ -103,7 +103,7 @@ Resources:
 test('tells of a text among numbers', async () => {
   const file = await place('stray.csv', 'year,title,votes\n1,a,5\n2,b,about 6\n3,c,7\n');
   const { code, stderr } = await run(['import', file, '--table', 'Copy', '--data', data]);
-  assert.deepEqual([code, stderr], [0, `${file}: line 3: votes is 'about 6', a text among numbers\n`]);
+  assert.deepEqual([code, stderr], [0, `${file}: line 3: votes is 'about 6', a string in a numeric column\n`]);
 });
 
 test('an export ends well when nobody reads on', async () => {

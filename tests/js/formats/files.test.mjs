@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 
 const { readItems } = await load('formats/read-items.js');
-const { csvHeader, csvRow, ItemWriter } = await load('formats/write-items.js');
+const { csvHeader, csvRow, JsonItemWriter } = await load('formats/write-items.js');
 
 const movies = {
   keys: ['year', 'title'],
@@ -70,6 +70,11 @@ describe('separated values', () => {
     });
   }
 
+  test('a line below the header may start with a bracket', async () => {
+    const text = 'title,year,note\n[REC],2007,"see\n{1}"\n';
+    assert.deepEqual(await read(text), [{ title: { S: '[REC]' }, year: { N: '2007' }, note: { S: 'see\n{1}' } }]);
+  });
+
   test('a file without a header takes the names that are given', async () => {
     const rows = clean.slice(clean.indexOf('\n') + 1);
     assert.deepEqual(await read(rows, { columns: ['year', 'title', 'rating', 'seen'] }), all);
@@ -92,8 +97,8 @@ describe('separated values', () => {
     const table = { keys: ['id'], types: new Map([['id', 'S']]) };
     const totals = async (text, options = {}) => {
       const strays = [];
-      const onStray = (_, cell) => strays.push(cell);
-      const items = await read(text, { ...options, onStray }, { table, length: 65_536 });
+      const onOutlier = (_, cell) => strays.push(cell);
+      const items = await read(text, { ...options, onOutlier }, { table, length: 65_536 });
       return [items.map(({ total }) => total), strays];
     };
     const stray = { line: 3, text: 'n/a' };
@@ -148,40 +153,40 @@ describe('separated values', () => {
     await assert.rejects(late('007'), {
       line: 9_002,
       remedy: 'types',
-      message: /votes is 007, which is a text, and has numbers before it/,
+      message: /votes is 007, with a leading zero, but earlier rows were read as numbers/,
     });
     assert.equal((await late('12')).at(-1).votes.N, '12');
   });
 
   const zip = (name) => Buffer.concat([Buffer.from('PK\x03\x04'), Buffer.alloc(26), Buffer.from(name)]);
   const refused = [
-    ['a key that is no number', clean.replace('2008', '#REF!'), /^line 5: year is '#REF!', and it has to be a number/],
+    ['a key that is no number', clean.replace('2008', '#REF!'), /^line 5: year must be a number, but is '#REF!'/],
     [
       'no header',
       clean.slice(clean.indexOf('\n') + 1),
-      /^line 1: no row names the table's key, year and title\. If .* 4 columns/,
+      /^line 1: no header row contains the table's key \(year, title\)\. If .* 4 columns/,
     ],
     [
       'texts in a column without a name',
       clean.replace('year', ',year').replace('2013', 'a,2013'),
       /^line 2: column 1 has no name/,
     ],
-    ['two columns of one name', clean.replace('seen', 'rating'), /^line 1: two columns are called rating/],
+    ['two columns of one name', clean.replace('seen', 'rating'), /^line 1: duplicate column rating/],
     [
       'more cells than columns',
       `${clean}1999,Magnolia,8,true,x\n`,
-      /^line 6: there are 5 cells, and 4 columns, but the row has 'x' there/,
+      /^line 6: the row has 5 cells, but the header has 4: unexpected value 'x'/,
     ],
-    ['a quote without an end', `${clean}1999,"Magnolia,8,true\n`, /^line 6: a quote that begins in this row has no end/],
-    ['a total below', `${clean},3 films,,\n`, /^line 6: this item has no year, which the table's key needs\. It has title/],
-    ['another encoding', Buffer.from(clean.replace('Burn', 'Am\u00e9lie'), 'latin1'), /^line 5: this is no text in UTF-8\./],
+    ['a quote without an end', `${clean}1999,"Magnolia,8,true\n`, /^line 6: a quote in this row is not closed/],
+    ['a total below', `${clean},3 films,,\n`, /^line 6: missing key attribute year\. The item has title/],
+    ['another encoding', Buffer.from(clean.replace('Burn', 'Am\u00e9lie'), 'latin1'), /^line 5: the file is not valid UTF-8\./],
     [
       'an Excel workbook',
       zip('[Content_Types].xml'),
       /^this is an office document, such as an Excel workbook\. Save .* as CSV$/,
     ],
     ['an old Excel workbook', Buffer.from('d0cf11e0a1b11ae1', 'hex'), /^this is an office document/],
-    ['a zip archive', zip('films.csv'), /^this is a zip archive\. Unpack it first$/],
+    ['a zip archive', zip('films.csv'), /^this is a zip archive\. Extract it first$/],
   ];
   for (const [what, text, message] of refused) {
     test(`refuses ${what}`, async () => assert.rejects(read(text), { name: 'FileError', message }));
@@ -195,7 +200,7 @@ describe('separated values', () => {
   test('a row that is too long for an item ends the reading', async () => {
     const text = `${clean}1999,"${'x'.repeat(3_000_000)}`;
     await assert.rejects(read(text, {}, { length: 65_536 }), {
-      message: /^line 6: a quote that begins in this row has no end/,
+      message: /^line 6: a quote in this row is not closed/,
     });
   });
 });
@@ -246,8 +251,8 @@ describe('JSON', () => {
       const table = keyed('id', Object.keys(id)[0]);
       for (const value of [item, { Item: item }, { Count: 1, Items: [item] }])
         assert.deepEqual(await read(JSON.stringify(value), {}, table), [item]);
-      await assert.rejects(read(JSON.stringify({ ...item, age: 5 }), {}, table), /age is 5, and not a value of DynamoDB JSON/);
-      await assert.rejects(read(JSON.stringify({ id, age: { N: 5 } }), {}, table), /age is {"N":5}, and not a value/);
+      await assert.rejects(read(JSON.stringify({ ...item, age: 5 }), {}, table), /age is 5; expected DynamoDB JSON/);
+      await assert.rejects(read(JSON.stringify({ id, age: { N: 5 } }), {}, table), /age is {"N":5}; expected DynamoDB JSON/);
     }
   });
 
@@ -267,7 +272,7 @@ describe('JSON', () => {
         { id, size, count: { N: '1' }, odd: { M: { N: { N: '5' } } } },
       ];
       for (const form of ['json', 'jsonl', 'dynamodb']) {
-        const writer = new ItemWriter(form);
+        const writer = new JsonItemWriter(form);
         assert.deepEqual(await read(writer.write(items) + writer.end(), {}, keyed('id', Object.keys(id)[0])), items);
       }
     }
@@ -288,7 +293,7 @@ describe('JSON', () => {
     const Items = Array.from({ length: 200 }, (_, n) => ({ year: { N: `${n}` }, title: { S: 'x'.repeat(100_000) } }));
     const long = (value) => read(JSON.stringify(value), {}, { length: 65_536 });
     assert.deepEqual(await long({ Count: 200, Items, ScannedCount: 200 }), Items);
-    await assert.rejects(long({ Movie: Items, Other: [rush] }), /has more than this list of items/);
+    await assert.rejects(long({ Movie: Items, Other: [rush] }), /has other fields, which may contain more items/);
   });
 
   test('all digits of a number, and what plain JSON has no word for', async () => {
@@ -306,41 +311,39 @@ describe('JSON', () => {
   });
 
   const refused = [
-    ['a missing bracket', '[{"year":1,"title":"a"}\n', /^line 2: the list has no end\. Is the file complete\?/],
+    ['a missing bracket', '[{"year":1,"title":"a"}\n', /^line 2: the array is not closed\. The file may be truncated/],
     [
       'half a value',
       '{"year":1,"title":"a"}\n{"year":1,\n',
-      /^line 2: a name in quotation marks is expected, and the text ends/,
+      /^line 2: expected a name in double quotes, found the end of the input/,
     ],
-    [
-      'a fault in the middle',
-      '[\n{"year":1,"title":"a"},\n{"year":1,\n"title":NaN}]',
-      /^line 4: a value is expected, not NaN$/,
-    ],
-    ['a comment', '// films\n{"year":1,"title":"a"}', /^line 1: a value is expected, not \/$/],
-    ['a bracket too many', '{"year":1,"title":"a"}]', /^line 1: a value is expected, not ]$/],
-    ['a response that is cut off in its list', '{"Items":[{"year":1,"title":"a"}', /^line 1: the list has no end/],
-    ['a response that is cut off after its list', '{"Items":[{"year":1,"title":"a"}],"Count"', /has no end/],
+    ['a fault in the middle', '[\n{"year":1,"title":"a"},\n{"year":1,\n"title":NaN}]', /^line 4: expected a value, found NaN$/],
+    ['a no-break space', '{"year":\u00a01,"title":"a"}', /^line 1: expected a value, found the character U\+00A0$/],
+    ["Python's True", '{"year":1,"title":"a","seen":True}', /^line 1: expected a value, found True$/],
+    ['a comment', '// films\n{"year":1,"title":"a"}', /^line 1: expected a value, found \/$/],
+    ['a bracket too many', '{"year":1,"title":"a"}]', /^line 1: expected a value, found ]$/],
+    ['a response that is cut off in its list', '{"Items":[{"year":1,"title":"a"}', /^line 1: the array is not closed/],
+    ['a response that is cut off after its list', '{"Items":[{"year":1,"title":"a"}],"Count"', /is not closed/],
     ['two lists of one name', '{"Items":[{"year":1,"title":"a"}],"Items":[{"year":2,"title":"a"}]}', /is not valid JSON/],
-    ['a name twice', '{"year":1,"title":"a","x":1,"x":2}', /^line 1: The name "x" is there twice/],
+    ['a name twice', '{"year":1,"title":"a","x":1,"x":2}', /^line 1: duplicate name "x"/],
     [
       'extreme nesting',
       `{"year":1,"title":"a","x":${'['.repeat(20_000)}${']'.repeat(20_000)}}`,
       /^line 1: values are nested more/,
     ],
-    ['a request to delete', '{"Movie":[\n{"DeleteRequest":{"Key":{}}}]}', /^line 2: this item has no year/],
-    ['an empty list in an object without the key', '{"cast":[]}', /^line 1: this item has no year/],
+    ['a request to delete', '{"Movie":[\n{"DeleteRequest":{"Key":{}}}]}', /^line 2: missing key attribute year/],
+    ['an empty list in an object without the key', '{"cast":[]}', /^line 1: missing key attribute year/],
     [
       'a nested value without its type',
       '{"year":{"N":"1"},"title":{"S":"a"},"x":{"M":{"y":{"L":[1]}}}}',
-      /^line 1: x\.y\[0] is 1, and not a value of DynamoDB JSON/,
+      /^line 1: x\.y\[0] is 1; expected DynamoDB JSON/,
     ],
-    ['other things than items', '[1]', /^line 1: an item is an object, not 1$/],
-    ['an item without its key', '\n{"year":1}', /^line 2: this item has no title, which the table's key needs\. It has year/],
+    ['other things than items', '[1]', /^line 1: expected an object, found 1$/],
+    ['an item without its key', '\n{"year":1}', /^line 2: missing key attribute title\. The item has year/],
     [
       'a value without its type',
       '{"year":{"N":"1"},"title":{"S":"a"},"x":{"N":5}}',
-      /^line 1: x is {"N":5}, and not a value of DynamoDB JSON/,
+      /^line 1: x is {"N":5}; expected DynamoDB JSON/,
     ],
   ];
   for (const [what, text, message] of refused) {
@@ -365,12 +368,12 @@ test('what is written is read again', async () => {
     'e\u0301': { S: 'a name with an accent of its own' },
   };
   for (const form of ['json', 'jsonl', 'dynamodb']) {
-    const writer = new ItemWriter(form);
+    const writer = new JsonItemWriter(form);
     assert.deepEqual(await read(writer.write([item, burn]) + writer.end()), [item, burn], form);
   }
   const columns = Object.keys(item);
   const table = { keys: ['title', 'bytes'], types: new Map(Object.entries({ year: 'N', title: 'S', bytes: 'B' })) };
-  const text = csvHeader(columns) + csvRow(item, columns, table.types);
+  const text = `${csvHeader(columns)}\r\n${csvRow(item, columns, table.types)}\r\n`;
   assert.match(text, /,AAEC,/);
   assert.deepEqual(await read(text, {}, { table }), [item]);
 });

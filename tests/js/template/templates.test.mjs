@@ -395,8 +395,8 @@ test('a stack whose template is not there is told of, and the other tables are m
 test('what is no template is refused with the place and the cause', async (t) => {
   const db = await region(t);
   const files = {
-    'broken.yaml': ['Resources:\n  A:\n   Type: [x\nB: 1\n', /broken\.yaml: line 4: this is neither JSON nor YAML: /],
-    'broken.json': ['{\n "Resources": {\n  "A": 1,,\n }\n}', /broken\.json: line 3: this is neither JSON nor YAML: /],
+    'broken.yaml': ['Resources:\n  A:\n   Type: [x\nB: 1\n', /broken\.yaml: line 4: invalid JSON or YAML: /],
+    'broken.json': ['{\n "Resources": {\n  "A": 1,,\n }\n}', /broken\.json: line 3: invalid JSON or YAML: /],
     'other.json': ['{"name": "shop", "version": "1"}', /this has name, version$/],
     'empty.yaml': ['', /empty\.yaml: there is no table in it/],
     'none.yaml': ['Resources:\n  Q: { Type: AWS::SQS::Queue }\n', /^Error: The template has no table of DynamoDB$/],

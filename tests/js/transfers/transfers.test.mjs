@@ -325,6 +325,24 @@ describe('an import', () => {
     await db.close();
   });
 
+  test('preserves every character of a CSV cell, and imports the rows before an invalid one', async () => {
+    const { db, sdk } = await put('strict', { 'a.csv': 'id,note,__proto__\n a ,"C:\\""\r\n",x\nb,"c" \nd,e\n' });
+    const done = await imported(sdk, { InputFormat: 'CSV' });
+    assert.match(done.FailureMessage, /a\.csv, item 1: line 4: unexpected text after a closing quote/);
+    const { Items } = await db.scan({ TableName: 'Copy' });
+    assert.deepEqual(
+      Items.map((item) => Object.entries(item).sort()),
+      [
+        [
+          ['__proto__', { S: 'x' }],
+          ['id', { S: ' a ' }],
+          ['note', { S: 'C:\\"\r\n' }],
+        ],
+      ],
+    );
+    await db.close();
+  });
+
   test('takes the good items, and names the first that is none', async () => {
     const lines = ['{"Item":{"id":{"S":"a"}}}', '{"Item":{"name":{"S":"b"}}}', '{"Item":{"id":{"S":"c"}}}'];
     const { db, sdk } = await put('bad', { 'x.json': lines.join('\n'), 'y.json': '{"Item":{"id":{"S":"d"}}}\n{"Item":\n{}' });
@@ -353,11 +371,11 @@ describe('an import', () => {
     };
     assert.equal(
       await wrong('rows', 'id\na,b\n', { InputFormat: 'CSV' }),
-      'file, item 0: line 2: there are 2 cells, and 1 columns',
+      'file, item 0: line 2: the row has 2 cells, but the header has 1',
     );
     assert.equal(
       await wrong('semicolons', 'id;price\n7;1\n', { InputFormat: 'CSV' }),
-      'file: no column is called id: the columns seem to be separated by ";". Say so in Delimiter',
+      'file: the header has no column id. The delimiter seems to be ";": set it in Delimiter',
     );
     assert.match(await wrong('comment', '// items\n', {}), /^file, item 0: this line is no object of JSON/);
   });

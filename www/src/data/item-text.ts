@@ -1,6 +1,6 @@
 // An item as a text in plain or in DynamoDB JSON, and back.
 import type { Item } from '../backend/backend.js';
-import { formatJson, JsonFault } from '../backend/json.js';
+import { formatJson, JsonSyntaxError } from '../backend/json.js';
 import { type Fault, faultOf } from './faults.js';
 import { itemOf, parseObject, plainItem, visible } from './plain-json.js';
 
@@ -11,14 +11,14 @@ export function textOf(item: Item, form: TextForm): string {
 }
 
 /** The item that a text is, or what is wrong with it: as JSON at a place in the text, or as an item at an attribute. */
-export function itemFrom(text: string, form: TextForm): { readonly item: Item } | { readonly fault: Fault | JsonFault } {
+export function itemFrom(text: string, form: TextForm): { readonly item: Item } | { readonly fault: Fault | JsonSyntaxError } {
   try {
     const value = parseObject(text);
     const item = form === 'plain' ? itemOf(value) : (value as Item);
     const fault = faultOf({ M: item });
     return fault === undefined ? { item } : { fault };
   } catch (error) {
-    if (error instanceof JsonFault) return { fault: error };
+    if (error instanceof JsonSyntaxError) return { fault: error };
     throw error;
   }
 }

@@ -1,13 +1,13 @@
 import type { AttributeValue, Document } from '../backend/backend.js';
-import { JsonFault, parseJson } from '../backend/json.js';
+import { JsonSyntaxError, parseJson } from '../backend/json.js';
 import { isMap, plainOf, visible } from './item-files.js';
 
 export { itemOf, plainItem, plainOf, visible } from './item-files.js';
 
-/** The object that a text in JSON is. @throws JsonFault if it is none */
+/** The object that a text in JSON is. @throws JsonSyntaxError if it is none */
 export function parseObject(text: string): Document {
   const value = parseJson(text);
-  if (!isMap(value)) throw new JsonFault('an object in braces is expected', 0);
+  if (!isMap(value)) throw new JsonSyntaxError('expected an object in braces', 0);
   return value;
 }
 

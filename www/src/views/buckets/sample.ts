@@ -1,7 +1,6 @@
 // The first items of an object, read as ImportTable reads it.
 import type { AttributeValue, Item } from '../../backend/backend.js';
 import { parseJson } from '../../backend/json.js';
-import type { Row } from '../../data/item-files.js';
 import type { Objects } from './known.js';
 
 export const FORMATS = { DYNAMODB_JSON: 'DynamoDB JSON', CSV: 'CSV', ION: 'Ion' } as const;
@@ -28,20 +27,16 @@ export async function sampleOf({ key, text }: NonNullable<Objects['first']>): Pr
     head.split(one).length > head.split(best).length ? one : best,
   );
   // The parser is loaded when there is a file for it.
-  const { CsvRows, FileError } = await import('../../data/item-files.js');
-  const found: Row[] = [];
+  const { FileError, StrictCsvReader } = await import('../../data/item-files.js');
+  const items: Item[] = [];
   let fault: string | undefined;
   try {
-    new CsvRows({ separator: delimiter, quote: '"' }).push(text.endsWith('\n') ? text : `${text}\n`, found);
+    for (const item of new StrictCsvReader(delimiter).read(text.endsWith('\n') ? text : `${text}\n`))
+      if (items.push(item) === MOST) break;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
     fault = `Line ${error.line}: ${error.reason}`;
   }
-  const [names, ...rows] = found;
-  const items = rows.slice(0, MOST).map(({ cells }) => {
-    const entries = (names?.cells ?? []).map((name, place) => [name.trim(), { S: cells[place] ?? '' }] as const);
-    return Object.fromEntries(entries.filter(([, { S }]) => S !== '')) as Item;
-  });
   return { format: 'CSV', delimiter, items, fault };
 }
 

@@ -2,7 +2,7 @@
 import { effect } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Item } from '../../../backend/backend.js';
-import { JsonFault } from '../../../backend/json.js';
+import { JsonSyntaxError } from '../../../backend/json.js';
 import { isSameItem } from '../../../data/changes.js';
 import { itemFrom, type TextForm, textOf } from '../../../data/item-text.js';
 import { sentenceOf } from '../../../state/notices.js';
@@ -56,9 +56,9 @@ function attach(Editor: typeof TextEditor, parent: HTMLElement, editing: Editing
     }
     written = undefined;
     const { fault } = outcome;
-    const isSyntax = fault instanceof JsonFault;
+    const isSyntax = fault instanceof JsonSyntaxError;
     const problem = isSyntax ? fault.message : fault.words;
-    const line = editor.mark(problem, isSyntax ? fault.at : fault.path);
+    const line = editor.mark(problem, isSyntax ? fault.offset : fault.path);
     editing.cannotRead({ form, text, problem, line });
   };
   const label = form === 'plain' ? 'Item as JSON' : 'Item as DynamoDB JSON';

@@ -13,12 +13,6 @@ export interface Entry {
   readonly fault?: string;
 }
 
-/** Reads a file's text piece by piece. */
-export interface Reader {
-  push(text: string): readonly Entry[];
-  end(): readonly Entry[];
-}
-
 /** A file of which nothing can be read from a line on. */
 export class UnreadableError extends Error {}
 

@@ -1,6 +1,6 @@
 // Asks for items, and shows what becomes of each before anything is written.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { DecimalSign } from '../../../data/item-files.js';
+import type { DecimalSeparator } from '../../../data/item-files.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
 import { Dialog } from '../../../parts/dialog.js';
@@ -24,7 +24,7 @@ interface ImportWindowProps {
 export function ImportWindow({ table, onClose }: ImportWindowProps) {
   const [file, setFile] = useState<File>();
   /** The sign before decimals, where the file leaves it open. */
-  const [decimal, setDecimal] = useState<DecimalSign>();
+  const [decimal, setDecimal] = useState<DecimalSeparator>();
   const [replaces, setReplaces] = useState(false);
   const [look, setLook] = useState<Look>();
   const [problem, setProblem] = useState<string>();

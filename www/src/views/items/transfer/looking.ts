@@ -1,6 +1,6 @@
 // What an import would do, before it is done.
 import type { Item } from '../../../backend/backend.js';
-import type { DecimalSign } from '../../../data/item-files.js';
+import type { DecimalSeparator } from '../../../data/item-files.js';
 import type { TableDescription } from '../../../data/table.js';
 import { call } from '../../../state/requests.js';
 import { Attributes } from '../attributes.js';
@@ -17,7 +17,7 @@ const SAMPLE = 200;
 export interface Look {
   readonly survey: Survey;
   /** The sign before decimals that the first items were read with, where the file does not tell it. */
-  readonly decimal: DecimalSign | undefined;
+  readonly decimal: DecimalSeparator | undefined;
   /** The first items, and what becomes of each. */
   readonly entries: readonly Entry[];
   readonly fates: readonly Fate[];
@@ -28,7 +28,7 @@ export interface Look {
 export async function lookAt(
   table: TableDescription,
   file: Blob,
-  said: DecimalSign | undefined,
+  said: DecimalSeparator | undefined,
   progress: Progress,
 ): Promise<Look> {
   const items = (await call('Scan', { TableName: table.TableName, Limit: SAMPLE }))['Items'] as Item[];

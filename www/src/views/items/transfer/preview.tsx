@@ -1,5 +1,5 @@
 // The first items of an import, and what becomes of each.
-import type { DecimalSign } from '../../../data/item-files.js';
+import type { DecimalSeparator } from '../../../data/item-files.js';
 import { itemWords } from '../../../data/item-words.js';
 import { cellText, visible } from '../../../data/plain-json.js';
 import type { TableDescription } from '../../../data/table.js';
@@ -19,7 +19,7 @@ interface PreviewProps {
   readonly replaces: boolean;
   /** True while nobody has said how numbers are written that could be read in two ways. */
   readonly isUnclear: boolean;
-  readonly onDecimal: (sign: DecimalSign) => void;
+  readonly onDecimal: (sign: DecimalSeparator) => void;
 }
 
 export function Preview({ table, look, replaces, isUnclear, onDecimal }: PreviewProps) {

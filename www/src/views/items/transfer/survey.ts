@@ -1,23 +1,25 @@
 // Looks through a whole file before anything of it is written: what it is, and whether it can be read to its end.
 import {
   Columns,
+  CsvItemReader,
   type CsvLayout,
-  CsvRows,
-  type DecimalSign,
-  encodingOf,
+  DataRowParser,
+  type DecimalSeparator,
+  detectBinaryFormat,
+  detectEncoding,
+  detectLayout,
+  type FileEntry,
   FileError,
-  foreignFile,
   HEAD_BYTES,
-  isItem,
-  type JsonEntry,
-  JsonItems,
-  layoutOf,
-  type Row,
+  HEAD_CHARACTERS,
+  type ItemReader,
+  isJson,
+  JsonItemReader,
+  type TableKeys,
 } from '../../../data/item-files.js';
 import { visible } from '../../../data/plain-json.js';
 import { definedTypes, keyNamesOf, type TableDescription } from '../../../data/table.js';
-import { CsvReader } from './csv-reader.js';
-import { type Entry, entryOf, type Reader, UnreadableError } from './entry.js';
+import { type Entry, entryOf, UnreadableError } from './entry.js';
 import { textOf } from './file-text.js';
 
 /** The encodings that are worth a word. */
@@ -37,8 +39,9 @@ export interface Survey {
   /** What may be a mistake in it, in sentences. */
   readonly notes: readonly string[];
   readonly encoding: string;
+  readonly table: TableDescription;
   /** `decimal` is the sign before decimals, if somebody has said it. */
-  readonly reader: (decimal: DecimalSign | undefined) => Reader;
+  readonly reader: (decimal: DecimalSeparator | undefined) => ItemReader;
 }
 
 /** Told of the bytes that were read. Answers false to end it. */
@@ -54,9 +57,9 @@ export async function surveyOf(
 ): Promise<Survey> {
   if (file.size === 0) throw new UnreadableError('The file is empty.');
   const head = new Uint8Array(await file.slice(0, HEAD_BYTES).arrayBuffer());
-  const foreign = foreignFile(head);
-  if (foreign !== undefined) throw new UnreadableError(`This is ${foreign.is}. ${foreign.advice}.`);
-  const encoding = encodingOf(head);
+  const foreign = detectBinaryFormat(head);
+  if (foreign !== undefined) throw new UnreadableError(`This is ${foreign.description}. ${foreign.advice}.`);
+  const encoding = detectEncoding(head);
   const names = [...known];
   try {
     try {
@@ -82,30 +85,26 @@ async function surveyIn(
   const first = await parts.next();
   const head = first.done ? '' : first.value.text;
   if (head.trim() === '') throw new UnreadableError('There is nothing but empty lines in the file.');
-  const isJson = /^\s*(?:```\w*\s*)?[[{]/.test(head);
-  const survey = isJson ? jsonSurvey(table) : csvSurvey(table, csvLayout(head, table, known));
+  const target = { keys: keyNamesOf(table), types: definedTypes(table), known };
+  const survey = isJson(head.slice(0, HEAD_CHARACTERS), target)
+    ? jsonSurvey(target)
+    : csvSurvey(target, csvLayout(head, target));
   survey.see(head);
   for await (const { text, read } of parts) {
     survey.see(text);
     if (!progress(read)) throw new StoppedError();
   }
   const { kind, ...found } = survey.end();
-  return { ...found, kind: [kind, ENCODINGS[encoding]].filter(Boolean).join(', '), encoding };
+  return { ...found, kind: [kind, ENCODINGS[encoding]].filter(Boolean).join(', '), encoding, table };
 }
 
 interface Looking {
   readonly see: (text: string) => void;
-  readonly end: () => Omit<Survey, 'encoding'>;
+  readonly end: () => Omit<Survey, 'encoding' | 'table'>;
 }
 
-function jsonReader(table: TableDescription): Reader {
-  const items = new JsonItems(keyNamesOf(table));
-  const checked = (entry: JsonEntry): Entry => ('item' in entry ? entryOf(table, entry.line, entry.item) : entry);
-  return { push: (text) => items.push(text).map(checked), end: () => items.end().map(checked) };
-}
-
-function jsonSurvey(table: TableDescription): Looking {
-  const reader = jsonReader(table);
+function jsonSurvey({ keys }: TableKeys): Looking {
+  const reader = new JsonItemReader(keys);
   let count = 0;
   return {
     see: (text) => {
@@ -113,42 +112,39 @@ function jsonSurvey(table: TableDescription): Looking {
     },
     end: () => {
       count += reader.end().length;
-      return { kind: 'JSON', count, doubt: undefined, notes: [], reader: () => jsonReader(table) };
+      return { kind: 'JSON', count, doubt: undefined, notes: [], reader: () => new JsonItemReader(keys) };
     },
   };
 }
 
-/** As much of a file as its header is looked for in. */
-const SAMPLE = 100_000;
-
-function csvLayout(head: string, table: TableDescription, known: readonly string[]): CsvLayout {
-  const keys = keyNamesOf(table);
+function csvLayout(head: string, table: TableKeys): CsvLayout {
   try {
-    return layoutOf(head.slice(0, SAMPLE), head.length <= SAMPLE, keys, known, {});
+    return detectLayout(head.slice(0, HEAD_CHARACTERS), head.length <= HEAD_CHARACTERS, table);
   } catch (error) {
     if (!(error instanceof FileError) || error.remedy !== 'columns') throw error;
-    throw new UnreadableError(`This is no JSON, and ${error.reason}. It begins “${head.trim().split('\n')[0]?.slice(0, 60)}”.`);
+    throw new UnreadableError(
+      `This is not JSON, and ${error.reason}. It begins “${head.trim().split('\n')[0]?.slice(0, 60)}”.`,
+    );
   }
 }
 
-function csvSurvey(table: TableDescription, layout: CsvLayout): Looking {
-  const columns = new Columns(layout, definedTypes(table));
-  const rows = new CsvRows(layout);
+function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
+  const columns = new Columns(layout, types);
+  const rows = new DataRowParser(layout);
   let count = 0;
-  const take = (found: readonly Row[]) => {
-    for (const row of found) {
-      if (!isItem(row, layout)) continue;
+  const take = (text: string, isLast = false) => {
+    for (const row of rows.parse(text, isLast)) {
       count += 1;
-      columns.see(row);
+      columns.sample(row);
     }
   };
   return {
-    see: (text) => take(rows.push(text)),
+    see: take,
     end: () => {
-      take(rows.end());
-      const reader = (decimal: DecimalSign | undefined) => {
-        columns.settle(decimal);
-        return new CsvReader(table, layout, columns);
+      take('', true);
+      const reader = (decimal: DecimalSeparator | undefined) => {
+        columns.resolveDecimal(decimal);
+        return new CsvItemReader(layout, columns);
       };
       return { kind: 'CSV', count, doubt: doubtIn(columns), notes: straysIn(columns), reader };
     },
@@ -157,7 +153,7 @@ function csvSurvey(table: TableDescription, layout: CsvLayout): Looking {
 
 function doubtIn(columns: Columns): string | undefined {
   try {
-    columns.settle();
+    columns.resolveDecimal();
     return undefined;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
@@ -168,8 +164,8 @@ function doubtIn(columns: Columns): string | undefined {
 /** The first text in each column of numbers, in sentences: it may be a mistake. */
 function straysIn({ all }: Columns): readonly string[] {
   return all.flatMap((column) => {
-    if (column?.stray === undefined) return [];
-    const { line, text } = column.stray;
+    if (column?.outlier === undefined) return [];
+    const { line, text } = column.outlier;
     return [visible(`Line ${line}: ${column.name} is text, ${text.slice(0, 30)}, among numbers.`)];
   });
 }
@@ -177,10 +173,14 @@ function straysIn({ all }: Columns): readonly string[] {
 /** The items of a file that was looked through, a piece at a time. */
 export async function* entriesOf(
   file: Blob,
-  { encoding, reader }: Survey,
-  decimal?: DecimalSign,
+  { encoding, table, reader }: Survey,
+  decimal?: DecimalSeparator,
 ): AsyncGenerator<{ readonly entries: readonly Entry[]; readonly read: number }> {
   const reading = reader(decimal);
-  for await (const { text, read } of textOf(file, encoding)) yield { entries: reading.push(text), read };
-  yield { entries: reading.end(), read: file.size };
+  const checked = (entry: FileEntry): Entry =>
+    'item' in entry
+      ? entryOf(table, entry.line, entry.item)
+      : { line: entry.error.line ?? entry.line, fault: entry.error.reason };
+  for await (const { text, read } of textOf(file, encoding)) yield { entries: reading.push(text).map(checked), read };
+  yield { entries: reading.end().map(checked), read: file.size };
 }

@@ -1,8 +1,6 @@
 // Items as text in the formats that other programs read.
 import type { Item } from '../../../backend/backend.js';
-import { formatJson } from '../../../backend/json.js';
-import { csvCells, csvHeader, exportedItem } from '../../../data/item-files.js';
-import { visible } from '../../../data/plain-json.js';
+import { CSV_LINE_END, csvHeader, csvRow, JsonItemWriter } from '../../../data/item-files.js';
 import { definedTypes, keyFirst, keyNamesOf, type TableDescription } from '../../../data/table.js';
 
 export const FORMATS = { json: 'JSON', lines: 'JSON lines', typed: 'DynamoDB JSON', csv: 'CSV' };
@@ -16,42 +14,13 @@ export interface Writer {
   end(): readonly string[];
 }
 
+const JSON_FORMATS = { json: 'json', lines: 'jsonl', typed: 'dynamodb' } as const;
+
 export function writerOf(format: Format, table: TableDescription): Writer {
   if (format === 'csv') return new CsvWriter(table);
-  if (format === 'json') return new ListWriter();
-  return new LineWriter(format === 'lines' ? exportedItem : (item) => ({ Item: item }));
-}
-
-/** An object a line. DynamoDB's own exports are written so, and its imports read it. */
-class LineWriter implements Writer {
-  readonly #parts: string[] = [];
-  readonly #form: (item: Item) => object;
-
-  constructor(form: (item: Item) => object) {
-    this.#form = form;
-  }
-
-  add(items: readonly Item[]): void {
-    this.#parts.push(items.map((item) => `${visible(formatJson(this.#form(item)))}\n`).join(''));
-  }
-
-  end(): readonly string[] {
-    return this.#parts;
-  }
-}
-
-class ListWriter implements Writer {
-  readonly #parts: string[] = [];
-
-  add(items: readonly Item[]): void {
-    if (items.length === 0) return;
-    const texts = items.map((item) => visible(formatJson(exportedItem(item), 2)).replace(/^/gm, '  '));
-    this.#parts.push(`${this.#parts.length === 0 ? '[' : ','}\n${texts.join(',\n')}`);
-  }
-
-  end(): readonly string[] {
-    return this.#parts.length === 0 ? ['[]\n'] : [...this.#parts, '\n]\n'];
-  }
+  const writer = new JsonItemWriter(JSON_FORMATS[format], 2);
+  const parts: string[] = [];
+  return { add: (items) => void parts.push(writer.write(items)), end: () => [...parts, writer.end()] };
 }
 
 /** Spreadsheets read UTF-8 only where a file begins so. */
@@ -72,14 +41,16 @@ class CsvWriter implements Writer {
     for (const item of items) for (const name of Object.keys(keyFirst(this.#table, item))) this.#names.add(name);
     const names = [...this.#names];
     const types = definedTypes(this.#table);
-    const rows = items.map((item) => csvCells(item, names, types));
+    const rows = items.map((item) => csvRow(item, names, types));
     this.#pages.push({ width: names.length, rows });
   }
 
   end(): readonly string[] {
     return [
-      MARK + csvHeader([...this.#names]),
-      ...this.#pages.map(({ width, rows }) => rows.map((row) => `${row}${','.repeat(this.#names.size - width)}\r\n`).join('')),
+      MARK + csvHeader([...this.#names]) + CSV_LINE_END,
+      ...this.#pages.map(({ width, rows }) =>
+        rows.map((row) => row + ','.repeat(this.#names.size - width) + CSV_LINE_END).join(''),
+      ),
     ];
   }
 }

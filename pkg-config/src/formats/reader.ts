@@ -1,0 +1,24 @@
+// The interface that the readers of all item formats share.
+import type { FileError } from './file-error.js';
+import type { Item } from './item.js';
+
+/** An item, or the error of an invalid record, with the line in which it starts. */
+export type Entry = { readonly line: number } & ({ readonly item: Item } | { readonly error: FileError });
+
+/** A streaming reader. It returns the error of an invalid record and continues. It throws a FileError if it cannot find the next record. */
+export interface ItemReader {
+  /** Returns the records that this chunk completes. */
+  push(chunk: string): Entry[];
+  /** Returns the remaining records. */
+  end(): Entry[];
+}
+
+/** The table that the items are for. */
+export interface TableKeys {
+  /** The names of the key attributes. */
+  readonly keys: readonly string[];
+  /** The table's attribute definitions. */
+  readonly types: ReadonlyMap<string, 'S' | 'N' | 'B'>;
+  /** Attribute names of existing items. A CSV header may spell them differently: `IMDB Rating` matches `imdbRating`. */
+  readonly known?: Iterable<string>;
+}

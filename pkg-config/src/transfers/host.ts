@@ -1,0 +1,24 @@
+// What transfer jobs need from the database.
+import type { Engine } from '../engine/engine.js';
+import type { BucketsOption } from '../storage/bucket.js';
+
+export type UseEngine = <Result>(use: (engine: Engine) => Result) => Result;
+
+export interface TransferHost {
+  /** Calls the engine. @throws DatabaseClosedError once the database is closed */
+  use: UseEngine;
+  /** Like `use`, for calls that change the database. */
+  change: UseEngine;
+  /** Puts the item in one line of a bulk operation. Returns the error, if any, or a promise of it. */
+  putLine(id: string, line: Uint8Array): unknown;
+  /** The time on the database's clock. */
+  now(): number;
+  /** False once the database is closed or its engine has failed. */
+  isOpen(): boolean;
+  readonly buckets: BucketsOption;
+}
+
+/** A job description as the engine serialises it, with timestamps in epoch seconds. */
+export type Serialized<Description> = {
+  [Name in keyof Description]: Description[Name] extends Date | undefined ? number | undefined : Description[Name];
+};
