@@ -217,7 +217,8 @@ async function auditArchive(world, instance, table, { items, ms, backup }) {
     }
   }
   if (backup !== undefined) table.backups.push({ arn: backup, items, at: tick() });
-  if (!table.hasPitr && !world.history) return;
+  // The option `history` enables PITR only at an opening, and a step may have disabled it since.
+  if (!table.hasPitr) return;
   // The database's time is stored with a write. Without one, a clock that is set back could return to this second.
   await new Client(world, instance, table, home).put();
   table.points.push({ ms, items, at: tick() });
