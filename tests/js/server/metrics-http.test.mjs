@@ -230,7 +230,13 @@ test('CBOR is read and written as RFC 8949 has it', async () => {
     [read('f93c00'), read('f97bff'), read('f90001'), read('f9c400'), read('fa47c35000')],
     [1, 65_504, 2 ** -24, -4, 1e5],
   );
-  for (const hex of ['', '18', '61', '8201', '1c', 'ff', '0000', '5f00ff', '1f', '9f', `${'81'.repeat(100)}00`]) {
+  assert.deepEqual(read('5f42010243030405ff'), Uint8Array.of(1, 2, 3, 4, 5));
+  assert.deepEqual([read('1bffffffffffffffff'), read('d82063612f62')], [2 ** 64, 'a/b']);
+  // The limit is on depth: containers that have ended do not count.
+  assert.equal(read(`${'81'.repeat(64)}00`).flat(64)[0], 0);
+  assert.equal(read(`9f${'81a16161809fffc100'.repeat(100)}ff`).length, 300);
+  for (const level of ['81', '9f', 'a16161', 'c0']) assert.throws(() => read(`${level.repeat(65)}00`), /nested more than 64/);
+  for (const hex of ['61ff', '7f', '', '18', '61', '8201', '1c', 'ff', '0000', '5f00ff', '1f', '9f', `${'81'.repeat(100)}00`]) {
     assert.throws(() => read(hex), SyntaxError, hex);
   }
 });
