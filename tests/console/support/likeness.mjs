@@ -1,8 +1,11 @@
 // Compares pictures with references. A reference is a picture with its sixteen most frequent colours: it stays small, can be looked at, and
 // tells the grounds, lines and letters of the page apart. A picture is reduced to the colours of its reference before it is compared.
+import { readFileSync } from 'node:fs';
+
+const pixelmatchUrl = `data:text/javascript;base64,${readFileSync(new URL(import.meta.resolve('pixelmatch')), 'base64')}`;
 
 /** Runs in a page, for a browser can read and write pictures. Pictures are in base64. */
-const inPage = async ({ picture, reference }) => {
+const inPage = async ({ picture, reference, pixelmatchUrl }) => {
   const COLOURS = 16;
   const read = async (text) => {
     const bytes = Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
@@ -52,17 +55,12 @@ const inPage = async ({ picture, reference }) => {
   }
   const expected = await read(reference);
   if (expected.width !== image.width || expected.height !== image.height) return { share: 1 };
-  const wanted = pixelsOf(expected);
-  const reduced = reduce(pixels, frequent(wanted));
-  let count = 0;
-  // What differs is red, on a pale picture.
+  const reduced = reduce(pixels, frequent(pixelsOf(expected)));
   const difference = new ImageData(image.width, image.height);
-  const shown = pixelsOf(difference);
-  for (let at = 0; at < pixels.length; at += 1) {
-    const isSame = reduced[at] === wanted[at];
-    if (!isSame) count += 1;
-    shown[at] = isSame ? (pixels[at] & 0xffffff) | 0x30000000 : 0xff0000ff;
-  }
+  const { default: pixelmatch } = await import(pixelmatchUrl);
+  // The palette already absorbs rendering noise, so every remaining difference counts.
+  const options = { threshold: 0, includeAA: true };
+  const count = pixelmatch(new Uint8Array(reduced.buffer), expected.data, difference.data, image.width, image.height, options);
   return { share: count / pixels.length, difference: count === 0 ? undefined : await write(difference, 'image/png') };
 };
 
@@ -74,7 +72,7 @@ export async function referenceOf(page, picture) {
 
 /** Which share of the pixels differs from the reference, and a picture in which those are red. */
 export async function compare(page, picture, reference) {
-  const given = { picture: picture.toString('base64'), reference: reference.toString('base64') };
+  const given = { picture: picture.toString('base64'), reference: reference.toString('base64'), pixelmatchUrl };
   const { share, difference } = await page.evaluate(inPage, given);
   return { share, difference: difference && Buffer.from(difference, 'base64') };
 }
