@@ -87,6 +87,8 @@ async function bundle(dist) {
     // The command and the test tools use the package as others do; what they take of its modules themselves has no state.
     external: (id) => id.startsWith('node:') || ['snowglobe', 'react'].includes(id),
     platform: 'neutral',
+    // For packages without `exports`.
+    resolve: { mainFields: ['module'] },
     ...(name === 'index.js' && { preserveEntrySignatures: 'allow-extension' }),
     // Test runners that simulate a page leave out some of what every host has.
     transform: { target: 'es2022', inject: { TextDecoder: [hostText, 'TextDecoder'], TextEncoder: [hostText, 'TextEncoder'] } },
