@@ -5,12 +5,12 @@ use super::admin::{Effect, Output};
 use super::consumers::propagator::Propagator;
 use super::consumers::stream::{StreamMessage, boundary};
 use super::message::{
-    ActorId, Ballot, ControlMessage, Envelope, LineageId, Message, PropagatorId, ReplicaId, SweeperId,
+    ActorId, Ballot, ControlMessage, Envelope, Message, PropagatorId, ReplicaId, ShardChainId, SweeperId,
     TransactionMessage,
 };
 use super::router;
 use super::runtime::Runtime;
-use super::runtime::trace::{Detail, DownReason, Happened};
+use super::runtime::trace::{DownReason, EventKind, TraceLevel};
 use crate::replica::{self, Election, Event, Got, Outbox, Reply, RoleName, Timing, ToAdmin, ToLeader};
 use crate::time::{Span, Time};
 
@@ -41,7 +41,7 @@ impl Cluster {
                 }
             },
             ActorId::Propagator(id) => self.tell_propagator(id, from, message),
-            ActorId::Lineage(id) => self.tell_lineage(id, from, message),
+            ActorId::ShardChain(id) => self.tell_lineage(id, from, message),
             ActorId::Sweeper(id) => self.tell_sweeper(id, message),
             ActorId::Admin => self.tell_admin(from, message),
         }
@@ -100,7 +100,7 @@ impl Cluster {
         let Some(propagator) = place else {
             let actor = ActorId::Propagator(id);
             let kind = message.kind();
-            self.runtime.note(actor, Happened::Undeliverable { kind });
+            self.runtime.note(actor, EventKind::Undeliverable { kind });
             return;
         };
         match message {
@@ -121,11 +121,11 @@ impl Cluster {
     }
 
     #[inline(never)]
-    fn tell_lineage(&mut self, id: LineageId, from: ActorId, message: Message) {
-        let actor = ActorId::Lineage(id);
-        let Some(Some(lineage)) = self.lineages.get_mut(id.0 as usize) else {
+    fn tell_lineage(&mut self, id: ShardChainId, from: ActorId, message: Message) {
+        let actor = ActorId::ShardChain(id);
+        let Some(Some(shard_chain)) = self.shard_chains.get_mut(id.0 as usize) else {
             let kind = message.kind();
-            self.runtime.note(actor, Happened::Undeliverable { kind });
+            self.runtime.note(actor, EventKind::Undeliverable { kind });
             if let Message::Stream(StreamMessage::Ask { request, .. }) = message {
                 let gone = Reply::failed(request, 0, Ballot::NONE, router::not_found());
                 self.runtime.send(actor, from, gone.into());
@@ -134,11 +134,11 @@ impl Cluster {
         };
         match message {
             Message::Reply(reply) => {
-                let recorded = lineage.on_reply(reply, &mut self.runtime);
+                let recorded = shard_chain.on_reply(reply, &mut self.runtime);
                 self.recorded = self.recorded.wrapping_add(recorded as u32);
             }
-            Message::Stream(message) => lineage.on_stream(message, &mut self.runtime),
-            Message::Moved(route) => lineage.on_moved(route, &mut self.runtime),
+            Message::Stream(message) => shard_chain.on_stream(message, &mut self.runtime),
+            Message::Moved(route) => shard_chain.on_moved(route, &mut self.runtime),
             Message::Replica(_)
             | Message::Got(_)
             | Message::Control(_)
@@ -202,11 +202,11 @@ impl Cluster {
                 unreachable!("this is not for the admin actor");
             }
         }
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     /// Has actors come and go.
-    pub(super) fn carry_out(&mut self, effects: Vec<Effect>) {
+    pub(super) fn apply_effects(&mut self, effects: Vec<Effect>) {
         let mut down = Vec::new();
         for effect in effects {
             match effect {
@@ -231,17 +231,17 @@ impl Cluster {
                     assert_eq!(id.0 as usize, self.propagators.len(), "and so are propagators");
                     self.propagators.push(Some(Propagator::new(id)));
                 }
-                Effect::Lineage(mut lineage, route) => {
-                    let id = lineage.id();
-                    assert_eq!(id.0 as usize, self.lineages.len(), "and so are lineages");
+                Effect::ShardChain(mut shard_chain, route) => {
+                    let id = shard_chain.id();
+                    assert_eq!(id.0 as usize, self.shard_chains.len(), "and so are lineages");
                     if let Some(route) = route {
-                        boundary::start(self, &mut lineage, route);
+                        boundary::start(self, &mut shard_chain, route);
                     }
-                    self.lineages.push(Some(*lineage));
+                    self.shard_chains.push(Some(*shard_chain));
                 }
-                Effect::EndLineage(end) => boundary::end(self, &end),
+                Effect::EndShardChain(end) => boundary::end(self, &end),
                 Effect::Forget(id) => {
-                    if let Some(place) = self.lineages.get_mut(id.0 as usize) {
+                    if let Some(place) = self.shard_chains.get_mut(id.0 as usize) {
                         *place = None;
                     }
                 }
@@ -295,7 +295,7 @@ impl Outbox for ReplicaOutbox<'_> {
         match self.runtime.network().retransmission() {
             Some(after) => {
                 let actor = ActorId::Replica(self.id);
-                self.runtime.remind(actor, after, ToLeader::Tick.into());
+                self.runtime.set_timer(actor, after, ToLeader::Tick.into());
                 true
             }
             None => false,
@@ -303,7 +303,7 @@ impl Outbox for ReplicaOutbox<'_> {
     }
     fn trace(&mut self, event: Event) {
         let actor = ActorId::Replica(self.id);
-        self.runtime.note(actor, Happened::Replica(event));
+        self.runtime.note(actor, EventKind::Replica(event));
     }
     fn clock(&self) -> Time {
         self.runtime.clock_of(self.id)
@@ -316,10 +316,10 @@ impl Outbox for ReplicaOutbox<'_> {
     }
     fn alarm(&mut self, after: Span, number: u32) {
         let alarm = replica::Message::Election(Box::new(Election::Alarm { number }));
-        self.runtime.remind(ActorId::Replica(self.id), after, alarm.into());
+        self.runtime.set_timer(ActorId::Replica(self.id), after, alarm.into());
     }
     fn shows_logs(&self) -> bool {
-        self.runtime.trace().detail == Detail::Messages
+        self.runtime.trace().detail == TraceLevel::Messages
     }
     fn is_slow(&self) -> bool {
         !self.runtime.is_instant()

@@ -2,7 +2,7 @@
 
 use super::deliver::ReplicaOutbox;
 use super::message::{ActorId, Ballot, ReplicaId};
-use super::runtime::trace::Happened;
+use super::runtime::trace::EventKind;
 use super::{Cluster, router};
 use crate::replica::{Measure, Message, Reply, ToLeader};
 
@@ -27,7 +27,7 @@ impl Cluster {
         }
         let actor = ActorId::Replica(id);
         let kind = message.kind();
-        self.runtime.note(actor, Happened::Undeliverable { kind });
+        self.runtime.note(actor, EventKind::Undeliverable { kind });
         let runtime = &mut self.runtime;
         let mut answer = |reply: Reply| runtime.send(actor, from, reply.into());
         match message {

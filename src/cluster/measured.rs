@@ -5,7 +5,7 @@
 
 use super::Cluster;
 use super::admission::{Claim, End, Kind, end, throttled};
-use super::message::{LineageId, PartitionId, ReplicaId, SequenceNumber};
+use super::message::{PartitionId, ReplicaId, SequenceNumber, ShardChainId};
 use super::topology::TableOrIndex;
 use crate::error::throttling::{Access, Limit};
 use crate::error::{CancellationReason, Error, ThrottlingReason};
@@ -47,7 +47,7 @@ enum Asked {
     /// Several items.
     Many(Vec<Claim>),
     /// Records of a stream.
-    Records(LineageId),
+    Records(ShardChainId),
 }
 
 /// What is done to one item.
@@ -100,7 +100,7 @@ impl Asked {
             Work::Walks(walks) => Asked::all(walks.iter().take(1).map(Claim::walk)),
             // The service's own readers, whose places stay good, are no callers.
             Work::Shard(read) => match read.ask {
-                ShardAsk::Records { from, .. } if from.issued_ms.is_some() => Asked::Records(read.lineage),
+                ShardAsk::Records { from, .. } if from.issued_ms.is_some() => Asked::Records(read.shard_chain),
                 ShardAsk::Records { .. } | ShardAsk::Place(_) => Asked::Nothing,
             },
         }
@@ -251,7 +251,7 @@ impl Cluster {
     fn count_others(&mut self, measured: &Measured, at: Time, outcome: &Outcome, result: &Result<Outcome, Error>) {
         match &measured.asked {
             Asked::Nothing => return,
-            Asked::Records(lineage) => return self.count_records(*lineage, measured, at, outcome),
+            Asked::Records(shard_chain) => return self.count_records(*shard_chain, measured, at, outcome),
             Asked::Page(walk) => {
                 if let Outcome::Walked(page) = outcome {
                     self.count_page(walk, page, at);
@@ -316,12 +316,12 @@ impl Cluster {
             .consume_over(units, &(claim.hash..=last));
     }
 
-    fn count_records(&mut self, lineage: LineageId, measured: &Measured, at: Time, outcome: &Outcome) {
+    fn count_records(&mut self, shard_chain: ShardChainId, measured: &Measured, at: Time, outcome: &Outcome) {
         let Outcome::Shard(ShardTold::Records(read)) = outcome else {
             return;
         };
-        let lineage = self.lineages.get(lineage.0 as usize).and_then(Option::as_ref);
-        let stream = lineage.map(|lineage| lineage.stream());
+        let shard_chain = self.shard_chains.get(shard_chain.0 as usize).and_then(Option::as_ref);
+        let stream = shard_chain.map(|shard_chain| shard_chain.stream());
         let catalog = Rc::clone(self.catalog());
         let stream = catalog.streams().iter().find(|known| Some(known.id) == stream);
         if let Some(table) = stream.and_then(|stream| catalog.get(stream.table_name.as_str())) {

@@ -4,7 +4,7 @@
 use super::consumers::propagator::Start;
 use super::consumers::stream::StreamMessage;
 use super::runtime::trace::SplitReason;
-use super::topology::{Halves, Layout, Route, TableOrIndex};
+use super::topology::{Layout, PartitionSplit, Route, TableOrIndex};
 use crate::error::{Error, Invalid};
 use crate::replica;
 use crate::request::plan::{Control, Get, Outcome, TransactWrite};
@@ -13,7 +13,7 @@ use crate::value::key::PartitionHash;
 use std::rc::Rc;
 
 pub use crate::replica::{
-    ActorId, Ballot, IndexPosition, LineageId, PartitionId, PropagatorId, ReplicaId, RequestId, SequenceNumber,
+    ActorId, Ballot, IndexPosition, PartitionId, PropagatorId, ReplicaId, RequestId, SequenceNumber, ShardChainId,
     SweeperId, TransactionId,
 };
 
@@ -46,7 +46,7 @@ pub enum Message {
     /// From the admin actor to everybody who talks to a partition's leader: there is another one.
     Moved(Route),
     /// From the admin actor to those who write to a partition: two others have taken its place.
-    Halved(Rc<Halves>),
+    Halved(Rc<PartitionSplit>),
 }
 
 /// What the transaction coordinator is told and what it says, beside its talk with replicas.
@@ -80,12 +80,12 @@ pub enum TransactionMessage {
     /// The coordinator asks the admin actor for its ledger, which is made if there is none.
     OpenLedger,
     /// The ledger.
-    Ledger(Box<Opened>),
+    Ledger(Box<OpenedLedger>),
 }
 
 /// The coordinator's ledger, as the admin actor hands it over.
 #[derive(Clone, Debug)]
-pub struct Opened {
+pub struct OpenedLedger {
     /// Its table.
     pub table: Rc<Table>,
     /// The way to its one partition.

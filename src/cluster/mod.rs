@@ -30,32 +30,32 @@ mod topology;
 mod transaction;
 
 pub use admin::{Admin, AdminOptions, REPLICAS};
-pub use admission::{Admission, Asked, Replayed, Trial, replay};
+pub use admission::{Admission, MinuteDemand, Replayed, Trial, replay};
 pub use archive::{Changed, ExportRows, Past, Replaced, Second};
 pub use consumers::propagator::Propagator;
-pub use consumers::stream::{Lineage, RETENTION, Recording, StreamMessage};
+pub use consumers::stream::{RETENTION, Recording, ShardChain, StreamMessage};
 pub use consumers::subscription::Subscription;
 pub use consumers::ttl::{SWEEP_STEP, Sweeper};
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
-pub use faults::{KeyValues, NoLeader, Standing, Target, UnknownTarget, Unsplit};
+pub use faults::{KeyValues, LeaderLookupError, RecoveryStatus, SplitError, Target, UnknownTarget};
 pub use inspect::describe::{Description, PartitionDescription, ReplicaDescription};
-pub use inspect::events::{Chronicle, NoteDescription};
+pub use inspect::events::{EventDescription, EventLog};
 pub use inspect::watch::{
     CutDescription, MessageDescription, NetworkDescription, SenderDescription, SetDescription, TrafficDescription, View,
 };
 pub use measured::Measured;
 pub use message::{
-    ActorId, Ballot, ControlMessage, Envelope, IndexPosition, LineageId, Message, Opened, PartitionId, PropagatorId,
-    ReplicaId, RequestId, SequenceNumber, SweeperId, TransactionId, TransactionMessage,
+    ActorId, Ballot, ControlMessage, Envelope, IndexPosition, Message, OpenedLedger, PartitionId, PropagatorId,
+    ReplicaId, RequestId, SequenceNumber, ShardChainId, SweeperId, TransactionId, TransactionMessage,
 };
 pub use router::{Completion, Router, Ticket};
 pub use runtime::Runtime;
-pub use runtime::network::{BadNetwork, Network};
+pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
-pub use runtime::trace::{Detail, DownReason, Happened, Note, SplitReason, TRACE_NOTES_MAX, Trace};
-pub use runtime::traffic::PassageKind;
+pub use runtime::trace::{DownReason, EventKind, SplitReason, TRACE_EVENTS_MAX, Trace, TraceEvent, TraceLevel};
+pub use runtime::traffic::MessageKind;
 pub use snapshot::{Committed, ImageVersion, Misfit, Restored, Seen};
-pub use topology::{Halves, Layout, Partition, Partitions, Route, TableOrIndex, even_shares};
+pub use topology::{Layout, Partition, PartitionSplit, Partitions, Route, TableOrIndex, even_shares};
 pub use transaction::Coordinator;
 pub use transaction::tokens::{restore_tokens, token_of};
 
@@ -68,7 +68,7 @@ use crate::time::{CallersClock, Span, Time};
 use archive::Archive;
 use faults::Faults;
 use inspect::watch::Shown;
-use runtime::budget::Turn;
+use runtime::budget::CallKind;
 use std::rc::Rc;
 
 /// How a cluster is set up.
@@ -103,7 +103,7 @@ pub struct Cluster {
     /// By identifier.
     propagators: Vec<Option<Propagator>>,
     /// By identifier.
-    lineages: Vec<Option<Lineage>>,
+    shard_chains: Vec<Option<ShardChain>>,
     /// By identifier.
     sweepers: Vec<Option<Sweeper>>,
     /// What is wrong with replicas.
@@ -131,7 +131,7 @@ impl Clone for Cluster {
             coordinator: copied(&self.coordinator),
             replicas: copied(&self.replicas),
             propagators: copied(&self.propagators),
-            lineages: copied(&self.lineages),
+            shard_chains: copied(&self.shard_chains),
             sweepers: copied(&self.sweepers),
             faults: copied(&self.faults),
             archive: copied(&self.archive),
@@ -163,7 +163,7 @@ impl Cluster {
             coordinator: Coordinator::default(),
             replicas: Vec::new(),
             propagators: Vec::new(),
-            lineages: Vec::new(),
+            shard_chains: Vec::new(),
             sweepers: Vec::new(),
             faults: Faults::default(),
             archive: Archive::default(),
@@ -189,8 +189,8 @@ impl Cluster {
     }
     /// The member of a partition, up or down, that has applied most: whatever was acknowledged, it has. That is the leader, unless one was
     /// lost.
-    pub fn fullest(&self, partition: &Partition) -> Option<&Replica> {
-        if !self.is_watched() {
+    pub fn most_advanced(&self, partition: &Partition) -> Option<&Replica> {
+        if !self.has_active_partitions() {
             return self.actor(partition.leader);
         }
         let members = partition.replicas.iter().filter_map(|id| self.actor(*id));
@@ -199,7 +199,7 @@ impl Cluster {
         members.max_by_key(|member| (member.applied(), member.id() == partition.leader))
     }
     /// A partition of a table, of an index or of the coordinator's ledger.
-    pub fn place(&self, id: PartitionId) -> Option<&Partition> {
+    pub fn partition(&self, id: PartitionId) -> Option<&Partition> {
         self.admin.place(id)
     }
     /// The partitions as they are.
@@ -210,9 +210,9 @@ impl Cluster {
     pub fn propagators(&self) -> impl Iterator<Item = &Propagator> {
         self.propagators.iter().flatten()
     }
-    /// The lineages of all streams, in the order of their identifiers.
-    pub fn lineages(&self) -> impl Iterator<Item = &Lineage> {
-        self.lineages.iter().flatten()
+    /// The shard chains of all streams, in the order of their identifiers.
+    pub fn shard_chains(&self) -> impl Iterator<Item = &ShardChain> {
+        self.shard_chains.iter().flatten()
     }
     /// Counts the changes that streams have recorded, and wraps: equal figures mean that there are no new ones.
     pub fn recorded(&self) -> u32 {
@@ -227,9 +227,9 @@ impl Cluster {
         self.runtime.measured()
     }
     /// Sets how much the trace notes.
-    pub fn set_detail(&mut self, detail: Detail) {
+    pub fn set_trace_level(&mut self, detail: TraceLevel) {
         self.part_all();
-        self.runtime.set_detail(detail);
+        self.runtime.set_trace_level(detail);
     }
     /// The network as it is.
     pub fn network(&self) -> &Network {
@@ -250,7 +250,7 @@ impl Cluster {
     fn look_after_messages(&mut self) {
         for replica in self.replicas.iter().flatten() {
             let tick = replica::ToLeader::Tick.into();
-            self.runtime.remind(ActorId::Replica(replica.id()), Span::ZERO, tick);
+            self.runtime.set_timer(ActorId::Replica(replica.id()), Span::ZERO, tick);
         }
         for id in (0..)
             .zip(&self.propagators)
@@ -258,7 +258,7 @@ impl Cluster {
         {
             let tick = ControlMessage::Tick.into();
             self.runtime
-                .remind(ActorId::Propagator(PropagatorId(id)), Span::ZERO, tick);
+                .set_timer(ActorId::Propagator(PropagatorId(id)), Span::ZERO, tick);
         }
     }
 
@@ -286,15 +286,15 @@ impl Cluster {
 
     /// Lets time pass to `now`: every message that arrives by then is delivered.
     pub fn step(&mut self, now: Time) {
-        self.pass(now, Turn::Step);
+        self.pass(now, CallKind::Step);
     }
 
     /// The same while somebody waits for an answer: less is done in the background.
     pub fn catch_up(&mut self, now: Time) {
-        self.pass(now, Turn::Request);
+        self.pass(now, CallKind::Request);
     }
 
-    fn pass(&mut self, now: Time, turn: Turn) {
+    fn pass(&mut self, now: Time, turn: CallKind) {
         self.runtime.begin(turn);
         self.drain(now);
         self.runtime.advance(now);
@@ -344,7 +344,7 @@ impl Cluster {
     }
     /// The replica that leads the transaction coordinator's ledger, once there is one.
     pub fn ledger_leader(&self) -> Option<&Replica> {
-        self.fullest(self.admin.ledger()?)
+        self.most_advanced(self.admin.ledger()?)
     }
     /// The transaction coordinator.
     pub fn coordinator(&self) -> &Coordinator {

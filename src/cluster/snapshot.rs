@@ -9,7 +9,7 @@ use super::admin::Output;
 use super::topology::{Partition, TableOrIndex};
 use super::transaction::ledger::{Progress, Record};
 use crate::btree::Tree;
-use crate::cluster::consumers::stream::Lineage;
+use crate::cluster::consumers::stream::ShardChain;
 use crate::ordered::OrderedMap;
 use crate::replica::{Ballot, Change, Entry, Prepared, Replica, Row, State};
 use crate::request::plan::Source;
@@ -47,13 +47,13 @@ pub struct Committed {
     pub region: RegionRecord,
     /// All tables, with the rows of their partitions in the order of their hashes.
     pub tables: Vec<(Rc<Table>, TableSnapshot)>,
-    /// All streams, those of tables that are gone included, with what their lineages have seen.
+    /// All streams, those of tables that are gone included, with what their shard chains have seen.
     pub streams: Vec<(Rc<ChangeStream>, Vec<Seen>)>,
     /// The transaction ledger, which holds the idempotency tokens.
     pub ledger: TableSnapshot,
 }
 
-/// What a lineage has seen, and what it will see.
+/// What a shard chain has seen, and what it will see.
 #[derive(Clone, Debug)]
 pub struct Seen {
     /// Its shards, and a record of every committed change.
@@ -185,9 +185,11 @@ impl Cluster {
         };
         let tables = self.admin.catalog().after(None).filter(|table| kept(table));
         let streams = self.admin.catalog().streams().iter();
-        let mut lineages: OrderedMap<StreamId, Vec<&Lineage>> = OrderedMap::new();
-        for lineage in self.lineages() {
-            lineages.get_or_insert_with(lineage.stream(), Vec::new).push(lineage);
+        let mut shard_chains: OrderedMap<StreamId, Vec<&ShardChain>> = OrderedMap::new();
+        for shard_chain in self.shard_chains() {
+            shard_chains
+                .get_or_insert_with(shard_chain.stream(), Vec::new)
+                .push(shard_chain);
         }
         Committed {
             catalog: self.admin.catalog().version(),
@@ -208,7 +210,7 @@ impl Cluster {
             tables: tables.map(|table| (Rc::clone(table), self.rows(table))).collect(),
             streams: streams
                 .map(|stream| {
-                    let own = lineages.remove(&stream.id).unwrap_or_default();
+                    let own = shard_chains.remove(&stream.id).unwrap_or_default();
                     (Rc::clone(stream), self.seen(own))
                 })
                 .collect(),
@@ -260,20 +262,23 @@ impl Cluster {
         }
     }
 
-    /// All that the lineages of a stream have seen, and what the leaders have committed that has not reached them.
-    fn seen(&self, lineages: Vec<&Lineage>) -> Vec<Seen> {
-        let mut seen: Vec<Seen> = lineages
+    /// All that the shard chains of a stream have seen, and what the leaders have committed that has not reached them.
+    fn seen(&self, shard_chains: Vec<&ShardChain>) -> Vec<Seen> {
+        let mut seen: Vec<Seen> = shard_chains
             .into_iter()
-            .map(|lineage| {
-                let reads = lineage.subscription().and_then(|subscription| {
-                    let fullest = self.fullest(self.place(subscription.route().partition)?)?;
-                    Some((fullest.committed_after(subscription.received()?), self.ends(fullest)))
+            .map(|shard_chain| {
+                let reads = shard_chain.subscription().and_then(|subscription| {
+                    let most_advanced = self.most_advanced(self.partition(subscription.route().partition)?)?;
+                    Some((
+                        most_advanced.committed_after(subscription.received()?),
+                        self.ends(most_advanced),
+                    ))
                 });
                 let (committed, ends) = reads.unwrap_or_default();
-                let history = lineage.history_with(&committed, self.now());
+                let history = shard_chain.history_with(&committed, self.now());
                 let coming = match ends.as_slice() {
                     [] => Vec::new(),
-                    ends => lineage.records_after(&history, ends, self.now()),
+                    ends => shard_chain.records_after(&history, ends, self.now()),
                 };
                 Seen { history, coming }
             })
@@ -303,7 +308,7 @@ impl Cluster {
     fn shares(&self, of: TableOrIndex, rows: impl Fn(&Replica) -> Tree<Row>) -> TableSnapshot {
         let partitions = self.admin.layout().get(of);
         let partitions = partitions.map(|partitions| partitions.all()).unwrap_or_default();
-        let snapshot = |partition: &Partition| Some((partition.first, rows(self.fullest(partition)?)));
+        let snapshot = |partition: &Partition| Some((partition.first, rows(self.most_advanced(partition)?)));
         TableSnapshot::new(partitions.iter().filter_map(snapshot))
     }
 
@@ -382,7 +387,7 @@ impl Cluster {
             effects: &mut effects,
         };
         self.admin.restore(&table, &shares, &mut out);
-        self.carry_out(effects);
+        self.apply_effects(effects);
         self.drain(self.now());
         Ok(())
     }
@@ -395,7 +400,7 @@ impl Cluster {
             effects: &mut effects,
         };
         self.admin.restore_stream(stream, histories, &mut out);
-        self.carry_out(effects);
+        self.apply_effects(effects);
         self.drain(self.now());
     }
 }

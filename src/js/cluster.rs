@@ -5,7 +5,9 @@
 
 use super::engine::Engine;
 use super::options::{span_of, type_error};
-use crate::cluster::{Cluster, KeyValues, NoLeader, PartitionId, SequenceNumber, Target, UnknownTarget, Unsplit};
+use crate::cluster::{
+    Cluster, KeyValues, LeaderLookupError, PartitionId, SequenceNumber, SplitError, Target, UnknownTarget,
+};
 use crate::value::key::KeyType;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -117,8 +119,8 @@ impl Engine {
     pub fn split(&mut self, partition: u32) -> Result<bool, JsValue> {
         match self.region.cluster_mut().split(PartitionId(partition)) {
             Ok(()) => Ok(true),
-            Err(Unsplit::Unknown) => Ok(false),
-            Err(Unsplit::OneHash) => Err(type_error(&format!(
+            Err(SplitError::Unknown) => Ok(false),
+            Err(SplitError::OneHash) => Err(type_error(&format!(
                 "Partition {partition} cannot be split, because it has no items with different partition keys"
             ))),
         }
@@ -147,8 +149,8 @@ impl Engine {
         });
         match self.region.cluster().leader_of(table, index.as_deref(), key.as_ref()) {
             Ok(leader) => Ok(Some(leader.0)),
-            Err(NoLeader::Place) => Ok(None),
-            Err(NoLeader::Key { name, key_type }) => Err(type_error(&format!(
+            Err(LeaderLookupError::Place) => Ok(None),
+            Err(LeaderLookupError::Key { name, key_type }) => Err(type_error(&format!(
                 "The key needs the attribute {name} of type {key_type:?}"
             ))),
         }

@@ -309,7 +309,7 @@ impl Engine {
     pub fn trace(&self, after: f64) -> Result<JsValue, JsValue> {
         let serializer = serde_wasm_bindgen::Serializer::json_compatible();
         Ok(serde::Serialize::serialize(
-            &self.region.chronicle(after as u64),
+            &self.region.event_log(after as u64),
             &serializer,
         )?)
     }

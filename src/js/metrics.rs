@@ -181,7 +181,7 @@ impl Engine {
         };
         let refused = get(events);
         let minutes = get(consumed(access));
-        let asked = minutes.iter().map(|(at, sample)| cluster::Asked {
+        let asked = minutes.iter().map(|(at, sample)| cluster::MinuteDemand {
             at: *at,
             seconds: now
                 .micros()

@@ -2,7 +2,7 @@
 
 use super::budget::Budget;
 use super::memory::Memory;
-use crate::cluster::{BadNetwork, Network};
+use crate::cluster::{InvalidNetwork, Network};
 use crate::http::{DEFAULT_ACCOUNT, Edge};
 use crate::region::{ClockStart, RegionOptions, Room};
 use crate::sigv4::{Credentials, Secret};
@@ -193,11 +193,13 @@ impl NetworkOptions {
 }
 
 /// A network that was refused, as a JS error.
-pub fn bad_network(reason: BadNetwork) -> JsValue {
+pub fn bad_network(reason: InvalidNetwork) -> JsValue {
     type_error(match reason {
-        BadNetwork::Latency => "network: latencyMs must be [min, max] in milliseconds with 0 <= min <= max <= one day",
-        BadNetwork::Loss => "network: loss must be at least 0 and below 1",
-        BadNetwork::Reorder => "network: reorder must be from 0 to 1",
+        InvalidNetwork::Latency => {
+            "network: latencyMs must be [min, max] in milliseconds with 0 <= min <= max <= one day"
+        }
+        InvalidNetwork::Loss => "network: loss must be at least 0 and below 1",
+        InvalidNetwork::Reorder => "network: reorder must be from 0 to 1",
     })
 }
 

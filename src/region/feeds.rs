@@ -59,19 +59,23 @@ impl Region {
 
     fn feed(&self, stream: &ChangeStream) -> Feed {
         let arn = self.origin.stream(&stream.table_name, stream.label_ms);
-        let lineages = || self.cluster.lineages().filter(|lineage| lineage.stream() == stream.id);
+        let shard_chains = || {
+            self.cluster
+                .shard_chains()
+                .filter(|shard_chain| shard_chain.stream() == stream.id)
+        };
         let table = self.catalog().get(stream.table_name.as_str());
         let destination = table.and_then(|table| table.kinesis.iter().find(|known| known.stream == stream.id));
-        let is_behind = lineages().any(|lineage| {
-            let subscription = lineage.subscription();
+        let is_behind = shard_chains().any(|shard_chain| {
+            let subscription = shard_chain.subscription();
             subscription.is_some_and(|subscription| {
-                let place = self.cluster.place(subscription.route().partition);
-                let fullest = place.and_then(|place| self.cluster.fullest(place));
-                fullest.is_none_or(|fullest| Some(fullest.committed()) > subscription.received())
+                let place = self.cluster.partition(subscription.route().partition);
+                let most_advanced = place.and_then(|place| self.cluster.most_advanced(place));
+                most_advanced.is_none_or(|most_advanced| Some(most_advanced.committed()) > subscription.received())
             })
         });
-        let shards = lineages().flat_map(|lineage| {
-            let history = lineage.history();
+        let shards = shard_chains().flat_map(|shard_chain| {
+            let history = shard_chain.history();
             let arn = &arn;
             history.shards.iter().map(move |shard| {
                 let iterator = |next, horizon| {

@@ -25,8 +25,8 @@ pub use shaken::{Asked, Event, Shaken, Shaking};
 pub use transfers::{ExportLines, ImportLines};
 
 use crate::cluster::{
-    AdminOptions, BadNetwork, Chronicle, Cluster, ClusterOptions, Committed, Completion, Contributions, Description,
-    ImageVersion, Measured, Network, Ticket, Trace,
+    AdminOptions, Cluster, ClusterOptions, Committed, Completion, Contributions, Description, EventLog, ImageVersion,
+    InvalidNetwork, Measured, Network, Ticket, Trace,
 };
 use crate::error::{Error, Unavailable};
 use crate::expression::ExpressionCache;
@@ -549,8 +549,8 @@ impl Region {
         self.cluster.describe()
     }
     /// What was noted after the first `after` notes, as far as it is kept.
-    pub fn chronicle(&self, after: u64) -> Chronicle {
-        self.cluster.chronicle(after)
+    pub fn event_log(&self, after: u64) -> EventLog {
+        self.cluster.event_log(after)
     }
     /// The keys of a table, or of one of its global indexes, that were asked for most; `None` if there is no such table or index.
     pub fn contributors(&self, table: &str, index: Option<&str>) -> Option<Contributions> {
@@ -577,8 +577,8 @@ impl Region {
     /// Changes the network for messages sent from now on.
     ///
     /// # Errors
-    /// [`BadNetwork`], and nothing changes.
-    pub fn set_network(&mut self, latency_ms: [f64; 2], loss: f64, reorder: f64) -> Result<(), BadNetwork> {
+    /// [`InvalidNetwork`], and nothing changes.
+    pub fn set_network(&mut self, latency_ms: [f64; 2], loss: f64, reorder: f64) -> Result<(), InvalidNetwork> {
         self.cluster.set_network(Network::new(latency_ms, loss, reorder)?);
         Ok(())
     }
@@ -586,7 +586,7 @@ impl Region {
     /// An independent region with the same contents, which it shares until one of them changes something. Requests that are
     /// under way take effect in both and are answered here only. It has no faults.
     pub fn fork(&self) -> Region {
-        let mut cluster = self.cluster.mended();
+        let mut cluster = self.cluster.healed_copy();
         // The host moves data for this region only.
         cluster.settle_transfers();
         cluster.forget_regions();

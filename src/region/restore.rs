@@ -202,7 +202,7 @@ impl Sink for Restore {
         }
         self.stream = Some((stream, Vec::new()));
     }
-    fn lineage(&mut self, mut history: History) {
+    fn shard_chain(&mut self, mut history: History) {
         for end in history.shards.iter_mut().filter_map(|shard| shard.end.as_mut()) {
             end.closed_ms = self.past(end.closed_ms);
         }

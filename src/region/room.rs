@@ -168,7 +168,7 @@ fn entries(table: &Table, cluster: &Cluster) -> usize {
 fn rows(table: &Table, cluster: &Cluster) -> (usize, usize) {
     let partitions = cluster.layout().get(TableOrIndex::table(table.id));
     let leaders = partitions.iter().flat_map(|partitions| partitions.all());
-    let trees = leaders.filter_map(|partition| cluster.fullest(partition).map(|leader| leader.rows()));
+    let trees = leaders.filter_map(|partition| cluster.most_advanced(partition).map(|leader| leader.rows()));
     trees.fold((0, 0), |(count, bytes), tree| {
         let weight = usize::try_from(tree.weight()).unwrap_or(usize::MAX);
         (count + tree.len(), bytes.saturating_add(weight))

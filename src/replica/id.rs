@@ -30,7 +30,7 @@ id!(
 );
 
 /// The keeper of one partition's part of a stream: it reads the partition's log.
-pub use crate::table::LineageId;
+pub use crate::table::ShardChainId;
 
 /// A transaction, by the logical timestamp that its coordinator gave it: the coordinator's incarnation, and a count. No two are
 /// equal, and a later one is greater.
@@ -55,7 +55,7 @@ pub enum ActorId {
     /// Feeds an index.
     Propagator(PropagatorId),
     /// Keeps a part of a stream.
-    Lineage(LineageId),
+    ShardChain(ShardChainId),
     /// Finds items that have expired.
     Sweeper(SweeperId),
     /// Sees to it that transactions happen whole or not at all.

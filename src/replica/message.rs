@@ -152,7 +152,7 @@ pub enum ToLeader {
         gets: Rc<Vec<(Part, Get)>>,
     },
 
-    /// Feed the sender from now on: a propagator, a lineage, a sweeper.
+    /// Feed the sender from now on: a propagator, a shard chain, a sweeper.
     Subscribe {
         /// The last entry that it has, if an earlier leader fed it.
         after: Option<SequenceNumber>,

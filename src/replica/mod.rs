@@ -43,7 +43,7 @@ pub use canary::put_in;
 pub use early::{EARLY_MAX, Early};
 pub use election::{Election, Offered};
 pub use id::{
-    ActorId, Ballot, LineageId, Origin, Part, PartitionId, PropagatorId, ReplicaId, RequestId, Seat, SequenceNumber,
+    ActorId, Ballot, Origin, Part, PartitionId, PropagatorId, ReplicaId, RequestId, Seat, SequenceNumber, ShardChainId,
     SweeperId, TransactionId,
 };
 pub use index_write::{IndexChange, IndexPosition, IndexWrite};

@@ -1,7 +1,7 @@
 //! Carries out a plan on a cluster, and mends everything in the end.
 
 use super::plan::{Blow, NETWORKS, Whom};
-use crate::cluster::{Cluster, Network, PartitionId, ReplicaId, TableOrIndex, Target, UnknownTarget, Unsplit};
+use crate::cluster::{Cluster, Network, PartitionId, ReplicaId, SplitError, TableOrIndex, Target, UnknownTarget};
 use crate::time::Span;
 
 /// The networks that a plan can change to.
@@ -19,7 +19,7 @@ pub(super) fn network(number: u32) -> Network {
 
 /// The members of the partition that a request was about, its leader first.
 fn members(cluster: &Cluster, partition: PartitionId) -> Vec<ReplicaId> {
-    let Some(place) = cluster.place(partition) else {
+    let Some(place) = cluster.partition(partition) else {
         return Vec::new();
     };
     let others = place.replicas.iter().filter(|id| **id != place.leader);
@@ -92,7 +92,7 @@ pub(super) fn strike(cluster: &mut Cluster, about: PartitionId, blow: Blow) -> S
         }
         Blow::Split => {
             // One whose rows all have one hash stays whole.
-            let _: Result<(), Unsplit> = cluster.split(about);
+            let _: Result<(), SplitError> = cluster.split(about);
             return wait;
         }
         Blow::LoseCoordinator => {

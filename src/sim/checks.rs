@@ -80,7 +80,10 @@ fn same_entries(
 /// The stream tells every change of every row once, and in order. A partition that was split ends its shards before its halves begin theirs.
 fn streamed(cluster: &Cluster, truth: &Truth) -> Result<(), Finding> {
     let mut told = Truth::new();
-    for record in cluster.lineages().flat_map(|lineage| lineage.history().records.iter()) {
+    for record in cluster
+        .shard_chains()
+        .flat_map(|shard_chain| shard_chain.history().records.iter())
+    {
         let key = key_of(&record.keys).ok_or(Finding::Stream)?;
         told.entry(key)
             .or_default()

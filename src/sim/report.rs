@@ -1,7 +1,7 @@
 //! The settings of a run, its result, and what it can find.
 
 use super::plan::Plan;
-use crate::cluster::{Network, Note, ReplicaId};
+use crate::cluster::{Network, ReplicaId, TraceEvent};
 use crate::error::Error;
 use crate::time::{Span, Time};
 use std::fmt;
@@ -50,7 +50,7 @@ pub struct Report {
     /// Messages that were delivered.
     pub noted: u64,
     /// The last of them.
-    pub notes: Vec<Note>,
+    pub notes: Vec<TraceEvent>,
     /// How long it took, in the cluster's time.
     pub took: Span,
     /// When it ended.

@@ -4,7 +4,7 @@
 //! ballot name one entry, and one replica at most may answer consistent reads.
 
 use super::report::{Finding, Reached};
-use crate::cluster::{Ballot, Cluster, Happened, PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::{Ballot, Cluster, EventKind, PartitionId, ReplicaId, SequenceNumber};
 use crate::replica::{Entry, Event, Likeness, Replica, RoleName};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -103,14 +103,14 @@ impl Witness {
         let skipped = notes.len().saturating_sub(new);
         for note in notes.skip(skipped) {
             let count = match &note.happened {
-                Happened::Replica(Event::AdoptedLog { .. }) => &mut self.reached.logs_adopted,
-                Happened::Replica(Event::GaveUp { .. }) => &mut self.reached.gave_up,
-                Happened::Replica(Event::Recognised { .. }) => &mut self.reached.recognised,
-                Happened::Elected { .. } => &mut self.reached.elections,
-                Happened::Retried { .. } => &mut self.reached.retried,
-                Happened::ReplicaReplaced { .. } => &mut self.reached.replaced,
-                Happened::Split { .. } => &mut self.reached.split,
-                Happened::Calm => &mut self.reached.calmed,
+                EventKind::Replica(Event::AdoptedLog { .. }) => &mut self.reached.logs_adopted,
+                EventKind::Replica(Event::GaveUp { .. }) => &mut self.reached.gave_up,
+                EventKind::Replica(Event::Recognised { .. }) => &mut self.reached.recognised,
+                EventKind::Elected { .. } => &mut self.reached.elections,
+                EventKind::Retried { .. } => &mut self.reached.retried,
+                EventKind::ReplicaReplaced { .. } => &mut self.reached.replaced,
+                EventKind::Split { .. } => &mut self.reached.split,
+                EventKind::Calm => &mut self.reached.calmed,
                 _ => continue,
             };
             *count += 1;

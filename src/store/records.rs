@@ -16,7 +16,7 @@
 //! | 5 delete | table:varint key | a row is gone; the key's attributes, as an item |
 //! | 6 stream | definition | a stream is made, or has become this |
 //! | 7 forgotten | stream:varint | a stream is gone, with its records |
-//! | 8 lineage | stream:varint definition | the shards of one partition's part of a stream |
+//! | 8 shard chain | stream:varint definition | the shards of one partition's part of a stream |
 //! | 9 change | stream:varint change | a stream has recorded a change ([`super::change`]) |
 //! | 10 page | see [`super::page`] | in a catalogue: rows or changes that lie elsewhere |
 //! | 11 opened | group:u64le | a new owner went on after this group: what an earlier one wrote behind it is void |
@@ -89,8 +89,8 @@ pub enum Record {
     Stream(Box<ChangeStream>),
     /// A stream is gone.
     Forgotten(StreamId),
-    /// A lineage without its records.
-    Lineage(StreamId, Box<History>),
+    /// A shard chain without its records.
+    ShardChain(StreamId, Box<History>),
     /// A change that a stream has recorded.
     Change(StreamId, Box<StreamRecord>),
     /// A change that a stream will record, unless a later group says otherwise.
@@ -158,7 +158,7 @@ const PUT: u8 = 4;
 const DELETE: u8 = 5;
 const STREAM: u8 = 6;
 const FORGOTTEN: u8 = 7;
-const LINEAGE: u8 = 8;
+const SHARD_CHAIN: u8 = 8;
 const CHANGE: u8 = 9;
 const PAGE: u8 = 10;
 const OPENED: u8 = 11;
@@ -368,14 +368,14 @@ impl RecordWriter {
         self.kind(FORGOTTEN);
         self.content.varint(stream.0 as usize);
     }
-    /// A lineage without its records.
+    /// A shard chain without its records.
     ///
     /// # Errors
     /// None that data can cause.
-    pub fn lineage(&mut self, stream: StreamId, history: &History) -> Result<(), Corrupt> {
-        self.kind(LINEAGE);
+    pub fn shard_chain(&mut self, stream: StreamId, history: &History) -> Result<(), Corrupt> {
+        self.kind(SHARD_CHAIN);
         self.content.varint(stream.0 as usize);
-        self.definition::<v2::Lineage>(&Stored::of(history.clone()))
+        self.definition::<v2::ShardChain>(&Stored::of(history.clone()))
     }
     /// A change that a stream has recorded.
     pub fn change(&mut self, stream: StreamId, record: &StreamRecord) {
@@ -551,7 +551,7 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
         DELETE => Record::Delete(table(cursor)?, item(cursor)?),
         STREAM => Record::Stream(Box::new(definition::<v2::ChangeStream>(cursor)?.live())),
         FORGOTTEN => Record::Forgotten(stream(cursor)?),
-        LINEAGE => Record::Lineage(stream(cursor)?, Box::new(definition::<v2::Lineage>(cursor)?.live())),
+        SHARD_CHAIN => Record::ShardChain(stream(cursor)?, Box::new(definition::<v2::ShardChain>(cursor)?.live())),
         CHANGE => Record::Change(stream(cursor)?, Box::new(change::read(cursor)?)),
         COMING => Record::Coming(stream(cursor)?, Box::new(change::read(cursor)?)),
         PAGE => Record::Page(PageEntry::read(cursor)?),

@@ -18,7 +18,7 @@ pub struct StreamId(pub u32);
 
 /// The keeper of the shards that one partition's changes go to: an actor's address, new in every process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct LineageId(pub u32);
+pub struct ShardChainId(pub u32);
 
 /// A stream of a table's changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub struct ChangeStream {
     pub status: StreamStatus,
     /// Who reads it.
     pub reader: StreamReader,
-    /// Its shards, parents before their children. What the snapshot's lineages hold, so it is not stored twice.
+    /// Its shards, parents before their children. What the snapshot's shard chains hold, so it is not stored twice.
     pub shards: Vec<Shard>,
 }
 
@@ -131,10 +131,10 @@ impl fmt::Display for ShardId {
     }
 }
 
-/// Lineages of one stream whose records' numbers never meet.
+/// Shard chains of one stream whose records' numbers never meet.
 const LANES: u64 = 100_000;
 
-/// Orders the records of a lineage, and names each of a stream: the lineages count in steps, each in a lane of its own.
+/// Orders the records of a shard chain, and names each of a stream: the shard chains count in steps, each in a lane of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordNumber(u64);
 
@@ -201,7 +201,7 @@ pub struct Shard {
     /// Set once no more records come.
     pub end: Option<ShardEnd>,
     /// Who keeps its records.
-    pub lineage: LineageId,
+    pub shard_chain: ShardChainId,
 }
 
 /// The end of a shard.
@@ -213,7 +213,7 @@ pub struct ShardEnd {
     pub closed_ms: u64,
 }
 
-/// What the lineage of a partition has seen.
+/// What the shard chain of a partition has seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct History {
     /// The first hash of the partition.
@@ -240,7 +240,7 @@ impl History {
         }
     }
 
-    /// Tells the lineages of a stream apart, for good: the lane of its numbers.
+    /// Tells the shard chains of a stream apart, for good: the lane of its numbers.
     pub fn lane(&self) -> u32 {
         self.next.lane()
     }

@@ -2,7 +2,7 @@
 
 use super::door::{ADD_INDEX, Door, TABLE};
 use serde_json::{Value, json};
-use snowglobe::cluster::{Detail, Purpose, Random};
+use snowglobe::cluster::{Purpose, Random, TraceLevel};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation::{self, *};
 
@@ -108,7 +108,7 @@ fn requests_come_to_the_same_with_and_without_messages() {
         for door in &mut doors {
             door.ok(CreateTable, TABLE);
         }
-        doors[1].region.cluster_mut().set_detail(Detail::Messages);
+        doors[1].region.cluster_mut().set_trace_level(TraceLevel::Messages);
         let mut random = Random::new(seed, Purpose::Requests);
         for number in 0..250 {
             match random.below(20) {
@@ -124,7 +124,7 @@ fn requests_come_to_the_same_with_and_without_messages() {
                 }
                 2 => {
                     doors.iter_mut().for_each(|door| door.region = door.region.fork());
-                    doors[1].region.cluster_mut().set_detail(Detail::Messages);
+                    doors[1].region.cluster_mut().set_trace_level(TraceLevel::Messages);
                 }
                 kind => {
                     let (operation, body) = if kind == 3 {
@@ -152,13 +152,13 @@ fn requests_come_to_the_same_with_and_without_messages() {
 fn the_writes_of_a_batch_are_held_against_the_same_size_with_and_without_messages() {
     let put = |n: u32| json!({"PutRequest": {"Item": {"pk": {"S": "a"}, "sk": {"N": n.to_string()}, "text": {"S": "x".repeat(6_000)}}}});
     let body = json!({"RequestItems": {"Limited": [put(1), put(2), put(3)]}}).to_string();
-    let [one, other] = [Detail::Events, Detail::Messages].map(|detail| {
+    let [one, other] = [TraceLevel::Events, TraceLevel::Messages].map(|detail| {
         let mut door = Door::new(RegionOptions {
             collection_bytes: Some(10_000),
             ..RegionOptions::default()
         });
         door.ok(CreateTable, LIMITED);
-        door.region.cluster_mut().set_detail(detail);
+        door.region.cluster_mut().set_trace_level(detail);
         let answer = format!("{:?}", door.call(BatchWriteItem, &body));
         (answer, door.ok(Scan, r#"{"TableName":"Limited"}"#))
     });

@@ -53,7 +53,7 @@ fn record_count(door: &mut Door) -> usize {
 }
 
 /// The records as a consumer reads them that finishes each shard before its children, and otherwise takes the newest shard first.
-fn records_by_lineage(door: &mut Door, arn: &str) -> Vec<Value> {
+fn records_by_shard_chain(door: &mut Door, arn: &str) -> Vec<Value> {
     let (mut shards, all) = (door.shards(arn), door.records(arn));
     let mut records = Vec::new();
     while !shards.is_empty() {
@@ -159,7 +159,7 @@ fn stream_records_survive_restarts_with_other_partitions() {
         }
         owner = owner.reopen(partitions(count));
         let arn = owner.door.stream_arn();
-        let records = records_by_lineage(&mut owner.door, &arn);
+        let records = records_by_shard_chain(&mut owner.door, &arn);
         assert_eq!(records.len(), 60 + 20 * round);
         for number in 0..20 {
             let images = records.iter().map(|record| &record["dynamodb"]["NewImage"]);

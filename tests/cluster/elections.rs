@@ -23,7 +23,7 @@ fn recover(door: &mut Door) {
     door.region.cluster_mut().restart(&Target::All).unwrap();
     door.region.cluster_mut().heal();
     let end = door.now + PATIENCE;
-    while door.region.cluster().is_watched() {
+    while door.region.cluster().has_active_partitions() {
         door.now = door.region.next_deadline().expect("a watched partition has timers");
         assert!(door.now < end, "the cluster comes to rest");
         door.region.step(door.now);

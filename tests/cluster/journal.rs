@@ -195,7 +195,7 @@ impl Sink for Contents {
     fn stream(&mut self, stream: ChangeStream) {
         self.0.push((format!("{stream:?}"), Vec::new()));
     }
-    fn lineage(&mut self, history: History) {
+    fn shard_chain(&mut self, history: History) {
         self.0.push((format!("{history:?}"), Vec::new()));
     }
     /// On a slow network a change is stored before its stream has it: what is stored may have an earlier time.
@@ -359,7 +359,7 @@ fn partitions_that_are_split_and_replicas_that_die_leave_nothing_out() {
                 owner.save();
             }
             let again = owner.reopen(options.clone());
-            if !owner.door.region.cluster().is_watched() {
+            if !owner.door.region.cluster().has_active_partitions() {
                 assert_same(&again, &owner, &format!("seed {seed}, round {round}"));
             }
             // Streams of a region that is at rest may have other shards, but they have the same changes.

@@ -6,7 +6,7 @@ use snowglobe::request::Operation;
 
 /// What happened to tables and indexes.
 fn lives(door: &Door) -> Vec<&'static str> {
-    let notes = door.region.chronicle(0).notes.into_iter();
+    let notes = door.region.event_log(0).notes.into_iter();
     notes
         .filter(|note| note.actor == "admin")
         .map(|note| note.event)
@@ -21,9 +21,9 @@ fn an_old_answer_is_never_given_without_a_stale_read_being_noted() {
     let mut old_answers = 0;
     for number in 0..40 {
         door.ok(Operation::PutItem, &put_body(number, "red"));
-        let before = door.region.chronicle(0).noted;
+        let before = door.region.event_log(0).noted;
         let answer = door.ok(Operation::GetItem, &get_body(number, false));
-        let noted = door.region.chronicle(before).notes;
+        let noted = door.region.event_log(before).notes;
         if answer.get("Item").is_none() {
             old_answers += 1;
             assert_eq!(noted.len(), 1);
@@ -37,10 +37,10 @@ fn an_old_answer_is_never_given_without_a_stale_read_being_noted() {
             assert!(partition.is_some_and(|one| note.id != one.leader.map(|leader| leader.0)));
             assert!(partition.is_some_and(|one| one.replicas.iter().any(|own| Some(own.id) == note.id.map(ReplicaId))));
         }
-        let before = door.region.chronicle(0).noted;
+        let before = door.region.event_log(0).noted;
         door.ok(Operation::GetItem, &get_body(number, true));
         assert_eq!(
-            door.region.chronicle(before).notes,
+            door.region.event_log(before).notes,
             [],
             "a consistent read is not stale"
         );
@@ -58,7 +58,7 @@ fn on_the_default_network_nothing_is_stale_and_tables_and_indexes_are_told() {
     }
     door.ok(Operation::UpdateTable, ADD_INDEX);
     door.settle();
-    let told = door.region.chronicle(0);
+    let told = door.region.event_log(0);
     assert_eq!(told.noted, 2, "{told:?}");
     door.ok(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
     door.settle();
@@ -68,8 +68,8 @@ fn on_the_default_network_nothing_is_stale_and_tables_and_indexes_are_told() {
         (filled.table.as_deref(), filled.index.as_deref()),
         (Some("Things"), Some("by-colour"))
     );
-    let later = door.region.chronicle(told.noted);
+    let later = door.region.event_log(told.noted);
     assert_eq!(later.notes[0].event, "tableDeleted");
-    let after_all = door.region.chronicle(u64::MAX);
+    let after_all = door.region.event_log(u64::MAX);
     assert_eq!((after_all.noted, after_all.notes), (later.noted, Vec::new()));
 }

@@ -180,15 +180,17 @@ fn a_table_goes_with_its_dead_leader() {
     let dead = leader(&door);
     kill(&mut door, dead);
     door.ok(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
-    assert!(!door.region.cluster().is_watched());
-    let lineages = door.region.cluster().lineages();
-    let records: usize = lineages.map(|lineage| lineage.history().records.len()).sum();
+    assert!(!door.region.cluster().has_active_partitions());
+    let shard_chains = door.region.cluster().shard_chains();
+    let records: usize = shard_chains
+        .map(|shard_chain| shard_chain.history().records.len())
+        .sum();
     assert_eq!(records, 1);
     assert!(
         door.region
             .cluster()
-            .lineages()
-            .all(|lineage| !lineage.history().is_open())
+            .shard_chains()
+            .all(|shard_chain| !shard_chain.history().is_open())
     );
 }
 

@@ -2,7 +2,7 @@
 
 use super::door::{Door, INDEXED_TABLE, get_body, network, put_body};
 use serde_json::Value;
-use snowglobe::cluster::{Network, PartitionId, Unsplit};
+use snowglobe::cluster::{Network, PartitionId, SplitError};
 use snowglobe::region::{Answer, RegionOptions};
 use snowglobe::request::Operation;
 use std::collections::BTreeSet;
@@ -100,12 +100,15 @@ fn everything_goes_on_in_both_halves() {
 fn an_item_collection_is_not_cut() {
     let mut door = region(Network::default());
     let partition = partitions(&door, None)[0];
-    assert_eq!(door.region.cluster_mut().split(partition), Err(Unsplit::OneHash));
+    assert_eq!(door.region.cluster_mut().split(partition), Err(SplitError::OneHash));
     for number in 0..5 {
         door.put(number * 10, "red");
     }
-    assert_eq!(door.region.cluster_mut().split(partition), Err(Unsplit::OneHash));
-    assert_eq!(door.region.cluster_mut().split(PartitionId(999)), Err(Unsplit::Unknown));
+    assert_eq!(door.region.cluster_mut().split(partition), Err(SplitError::OneHash));
+    assert_eq!(
+        door.region.cluster_mut().split(PartitionId(999)),
+        Err(SplitError::Unknown)
+    );
 }
 
 /// Two writes at once that depend on what was there, and a transaction, with a split after any number of steps.
@@ -197,7 +200,7 @@ fn a_partition_that_outgrows_its_size_is_split() {
     );
     let splits = door
         .region
-        .chronicle(0)
+        .event_log(0)
         .notes
         .into_iter()
         .filter(|note| note.event == "split");

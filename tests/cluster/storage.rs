@@ -142,7 +142,7 @@ fn a_stream_with_a_row_before_its_table_is_refused() {
             self.0.push(item);
         }
         fn stream(&mut self, _: ChangeStream) {}
-        fn lineage(&mut self, _: History) {}
+        fn shard_chain(&mut self, _: History) {}
         fn change(&mut self, _: StreamRecord) {}
     }
     let mut rows = Rows(Vec::new());

@@ -87,7 +87,7 @@ impl Admin {
         self.next.table = self.next.table.max(backup.rows.0 + 1);
         if let Some(expires_ms) = backup.expires_ms() {
             let left = Time::from_whole_ms(expires_ms).since(out.runtime.now());
-            out.remind(left, Step::BackupExpired(backup.rows));
+            out.set_timer(left, Step::BackupExpired(backup.rows));
         }
         self.catalog.add_backup(backup);
         self.tell_router(out);
@@ -290,7 +290,7 @@ impl Admin {
         let id = table.id;
         self.publish(table, out);
         if self.options.transient_states {
-            out.remind(CREATING, Step::Restored(id));
+            out.set_timer(CREATING, Step::Restored(id));
         } else {
             self.finish_restore(id, out);
         }

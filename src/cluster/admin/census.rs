@@ -2,7 +2,7 @@
 
 use super::{Admin, Output, Step, take};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, RequestId};
-use crate::cluster::topology::statistics::{Census, Then};
+use crate::cluster::topology::statistics::{FollowUp, StatisticsQuery};
 use crate::replica::{self, Measure};
 use crate::table::{Table, TableStatistics};
 use std::rc::Rc;
@@ -10,24 +10,24 @@ use std::rc::Rc;
 impl Admin {
     /// Asks every partition of a table what it holds, and answers with the sum.
     #[inline(never)]
-    pub(super) fn census(&mut self, request: RequestId, table: Rc<Table>, then: Then, out: &mut Output<'_>) {
+    pub(super) fn census(&mut self, request: RequestId, table: Rc<Table>, then: FollowUp, out: &mut Output<'_>) {
         let ticket = take(&mut self.next.census);
-        let census = Census::new(request, table, then, &self.layout);
+        let census = StatisticsQuery::new(request, table, then, &self.layout);
         for (partition, leader) in census.missing() {
             let message = replica::Message::Measure { ticket, partition };
             out.runtime
                 .send(ActorId::Admin, ActorId::Replica(leader), message.into());
         }
-        self.censuses.insert(ticket, census);
+        self.statistics_queries.insert(ticket, census);
     }
 
-    fn finish_census(&mut self, census: Census, out: &mut Output<'_>) {
+    fn finish_census(&mut self, census: StatisticsQuery, out: &mut Output<'_>) {
         let (request, table, then, statistics) = census.into_answer();
         let id = table.id;
         self.answer(request, table, statistics, out);
         match then {
-            Then::Answer => {}
-            Then::AnswerAndRetire => self.retire(id, out),
+            FollowUp::Answer => {}
+            FollowUp::AnswerAndRetire => self.retire(id, out),
         }
     }
 
@@ -61,12 +61,12 @@ impl Admin {
         measure: &Measure,
         out: &mut Output<'_>,
     ) {
-        let Some(census) = self.censuses.get_mut(&ticket) else {
+        let Some(census) = self.statistics_queries.get_mut(&ticket) else {
             return;
         };
         census.count(partition, measure);
         if census.is_complete()
-            && let Some(census) = self.censuses.remove(&ticket)
+            && let Some(census) = self.statistics_queries.remove(&ticket)
         {
             self.finish_census(census, out);
         }
@@ -78,7 +78,7 @@ impl Admin {
         let replica::Message::Measure { ticket, partition } = message else {
             unreachable!("the admin actor asks replicas for figures only");
         };
-        out.remind(out.runtime.timing().retry(), Step::MeasureAgain(ticket, partition));
+        out.set_timer(out.runtime.timing().retry(), Step::MeasureAgain(ticket, partition));
     }
 
     /// Asks any replica of a partition what it holds, in turn.

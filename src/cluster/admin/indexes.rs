@@ -3,7 +3,7 @@
 
 use super::{Admin, BACKFILLING, Output, Step};
 use crate::cluster::message::ActorId;
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::cluster::topology::TableOrIndex;
 use crate::metrics::Metric;
 use crate::table::{IndexId, IndexStatus, Table, TableId, settled};
@@ -49,7 +49,7 @@ impl Admin {
             return;
         }
         if self.options.transient_states {
-            out.remind(BACKFILLING, Step::Filled(table, index));
+            out.set_timer(BACKFILLING, Step::Filled(table, index));
         } else {
             self.activate(table, index, out);
         }
@@ -69,7 +69,8 @@ impl Admin {
             if known == index && *status != IndexStatus::Deleting {
                 *status = IndexStatus::Active;
                 let (table, index) = (own_name.clone(), name.clone());
-                out.runtime.note(ActorId::Admin, Happened::IndexFilled { table, index });
+                out.runtime
+                    .note(ActorId::Admin, EventKind::IndexFilled { table, index });
             }
         }
         let now = out.runtime.now();

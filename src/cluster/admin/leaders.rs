@@ -2,7 +2,7 @@
 
 use super::{Admin, Output};
 use crate::cluster::message::{ActorId, Message, PartitionId};
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::cluster::topology::{Route, TableOrIndex};
 use crate::replica::{ToAdmin, ToLeader};
 use crate::time::Span;
@@ -61,7 +61,7 @@ impl Admin {
         };
         let former = std::mem::replace(&mut place.leader, route.leader);
         place.ballot = route.ballot;
-        let elected = Happened::Elected {
+        let elected = EventKind::Elected {
             former,
             ballot: route.ballot,
             took: silence,

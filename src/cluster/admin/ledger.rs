@@ -2,7 +2,7 @@
 //! coordinator gets the same one.
 
 use super::{Admin, Output};
-use crate::cluster::message::{ActorId, Opened, TransactionMessage};
+use crate::cluster::message::{ActorId, OpenedLedger, TransactionMessage};
 use crate::cluster::topology::Partition;
 use crate::cluster::transaction::ledger;
 use crate::replica::State;
@@ -26,7 +26,7 @@ impl Admin {
             return;
         };
         self.next.coordinator += 1;
-        let opened = Opened {
+        let opened = OpenedLedger {
             table: Rc::clone(table),
             route: partition.route(),
             incarnation: self.next.coordinator,

@@ -19,7 +19,7 @@ mod replicas;
 mod restore;
 mod scaling;
 mod settings;
-mod shard_chain;
+mod shard_succession;
 mod splits;
 mod streams;
 mod tables;
@@ -36,7 +36,7 @@ use splits::Closing;
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, PropagatorId, RequestId, SweeperId};
 use crate::cluster::runtime::random::{Purpose, Random};
 use crate::cluster::runtime::trace::SplitReason;
-use crate::cluster::topology::statistics::{Census, Then};
+use crate::cluster::topology::statistics::{FollowUp, StatisticsQuery};
 use crate::cluster::topology::{Layout, Partition};
 use crate::error::{Error, Missing};
 use crate::ordered::{OrderedMap, OrderedSet};
@@ -126,7 +126,7 @@ pub struct Admin {
     filling: OrderedMap<IndexId, TableId>,
     /// Propagators that have not finished their initial copy.
     copying: Vec<ActorId>,
-    censuses: OrderedMap<u32, Census>,
+    statistics_queries: OrderedMap<u32, StatisticsQuery>,
     /// The transaction coordinator's ledger, once a transaction has needed it. It is in no catalog: nobody can name it.
     ledger: Option<(Rc<Table>, Partition)>,
     /// Those that sweep, and the table of each.
@@ -158,7 +158,7 @@ struct Next {
     replica: u32,
     propagator: u32,
     stream: u32,
-    lineage: u32,
+    shard_chain: u32,
     sweeper: u32,
     census: u32,
     coordinator: u32,
@@ -184,7 +184,7 @@ impl Admin {
             propagators: OrderedMap::new(),
             filling: OrderedMap::new(),
             copying: Vec::new(),
-            censuses: OrderedMap::new(),
+            statistics_queries: OrderedMap::new(),
             ledger: None,
             sweepers: Vec::new(),
             is_expiry_paused: false,
@@ -289,7 +289,7 @@ impl Admin {
             TableAsk::Update(change) => self.update(request, &table, &change, out),
             TableAsk::Replicas(change) => self.change_replicas(request, &table, *change, out),
             TableAsk::Delete => self.delete(request, &table, out),
-            TableAsk::Describe => self.census(request, table, Then::Answer, out),
+            TableAsk::Describe => self.census(request, table, FollowUp::Answer, out),
             TableAsk::TimeToLive(change) => self.change_time_to_live(request, &table, change, out),
             TableAsk::Kinesis(change) => self.change_kinesis(request, &table, &change, out),
             TableAsk::Scale(change) => self.change_scaling(request, &table, &change, out),

@@ -1,11 +1,11 @@
 //! The admin actor's output: messages to other actors, and which actors to start or stop.
 
 use super::{BackUp, Exported, Step};
-use crate::cluster::consumers::stream::boundary::LineageEnd;
-use crate::cluster::consumers::stream::{Lineage, StreamMessage};
+use crate::cluster::consumers::stream::boundary::ShardChainEnd;
+use crate::cluster::consumers::stream::{ShardChain, StreamMessage};
 use crate::cluster::consumers::ttl::Sweeper;
 use crate::cluster::message::{
-    ActorId, Ballot, ControlMessage, LineageId, PartitionId, PropagatorId, ReplicaId, RequestId,
+    ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId, RequestId, ShardChainId,
 };
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Route;
@@ -29,12 +29,12 @@ pub enum Effect {
     Retire(Vec<ReplicaId>),
     /// A replica is not counted any more: its process ends.
     Dismiss(ReplicaId),
-    /// A lineage starts, and reads the log of this partition unless it is closed.
-    Lineage(Box<Lineage>, Option<Route>),
-    /// A lineage records what is committed, and closes.
-    EndLineage(Box<LineageEnd>),
-    /// A lineage is gone, with all its records.
-    Forget(LineageId),
+    /// A shard chain starts, and reads the log of this partition unless it is closed.
+    ShardChain(Box<ShardChain>, Option<Route>),
+    /// A shard chain records what is committed, and closes.
+    EndShardChain(Box<ShardChainEnd>),
+    /// A shard chain is gone, with all its records.
+    Forget(ShardChainId),
     /// A sweeper comes to life.
     Sweeper(Box<Sweeper>),
     /// The rows of a table are backed up.
@@ -66,8 +66,8 @@ impl Output<'_> {
         let answer = Reply::failed(request, 0, Ballot::NONE, error);
         self.runtime.send(ActorId::Admin, ActorId::Router, answer.into());
     }
-    pub(super) fn remind(&mut self, after: Span, step: Step) {
+    pub(super) fn set_timer(&mut self, after: Span, step: Step) {
         self.runtime
-            .remind(ActorId::Admin, after, ControlMessage::Step(step).into());
+            .set_timer(ActorId::Admin, after, ControlMessage::Step(step).into());
     }
 }

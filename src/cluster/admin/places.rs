@@ -152,7 +152,7 @@ impl Admin {
             return;
         };
         for partition in partitions.all() {
-            self.end_lineages(partition, None, &[], out);
+            self.end_shard_chains(partition, None, &[], out);
             self.readers.remove(&partition.id);
             let members = partition.members.iter().map(|member| member.replica);
             let spare = self.repairs.remove(&partition.id).and_then(|repair| repair.spare());

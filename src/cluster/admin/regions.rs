@@ -40,7 +40,7 @@ impl Cluster {
     }
 
     /// Makes the image version change, because versions of rows are to be stored.
-    pub fn count_version_change(&mut self) {
+    pub fn bump_image_version(&mut self) {
         self.changes += 1;
     }
 
@@ -51,23 +51,23 @@ impl Cluster {
     }
 
     /// Takes note of whether another region has a replica.
-    pub fn note_replica(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+    pub fn set_replica(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
         self.with_table(table.as_str(), |admin, id, out| {
-            admin.note_replica(id, region, is_there, out)
+            admin.set_replica(id, region, is_there, out)
         });
     }
 
     /// Takes note of whether another region keeps the latest writes of a table.
-    pub fn note_witness(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+    pub fn set_witness(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
         self.with_table(table.as_str(), |admin, id, out| {
-            admin.note_witness(id, region, is_there, out)
+            admin.set_witness(id, region, is_there, out)
         });
     }
 
     /// Takes note of what the replica in a region has instead of the table's own settings; `None` for this region.
-    pub fn note_overrides(&mut self, table: &TableName, region: Option<&Rc<str>>, overrides: ReplicaOverrides) {
+    pub fn set_overrides(&mut self, table: &TableName, region: Option<&Rc<str>>, overrides: ReplicaOverrides) {
         self.with_table(table.as_str(), |admin, id, out| {
-            admin.note_overrides(id, region, overrides, out)
+            admin.set_overrides(id, region, overrides, out)
         });
     }
 

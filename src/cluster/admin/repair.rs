@@ -5,7 +5,7 @@
 
 use super::{Admin, Effect, Output, REPLICAS, Step, take};
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::cluster::topology::Partition;
 use crate::replica::{Member, Replica, Seat, ToLeader};
 use crate::time::Time;
@@ -125,7 +125,7 @@ impl Admin {
                 // A copy of everything waits: the replica that was lost may have been the only one for a reason that passes.
                 let at = *repair.fill_at.get_or_insert(now + timing.copy());
                 if now < at {
-                    return out.remind(at.since(now), Step::Repair(partition));
+                    return out.set_timer(at.since(now), Step::Repair(partition));
                 }
                 ToLeader::Fill(replica)
             }
@@ -136,7 +136,7 @@ impl Admin {
         };
         out.runtime
             .send(ActorId::Admin, ActorId::Replica(place.leader), ask.into());
-        out.remind(timing.retry(), Step::Repair(partition));
+        out.set_timer(timing.retry(), Step::Repair(partition));
     }
 
     /// A log replica that is to get the rows: one that is alone in its zone.
@@ -166,9 +166,10 @@ impl Admin {
                 out.effects.push(Effect::Dismiss(before.replica));
                 let replaced = before.replica;
                 out.runtime
-                    .note(ActorId::Replica(now.replica), Happened::ReplicaReplaced { replaced });
+                    .note(ActorId::Replica(now.replica), EventKind::ReplicaReplaced { replaced });
             } else if now.has_rows && !before.has_rows {
-                out.runtime.note(ActorId::Replica(now.replica), Happened::ReplicaCopied);
+                out.runtime
+                    .note(ActorId::Replica(now.replica), EventKind::ReplicaCopied);
             }
         }
         if let Some(repair) = self.repairs.get_mut(&partition) {

@@ -175,7 +175,7 @@ impl Admin {
     }
 
     /// Takes note of whether another region has a replica. Without any, the table is a regional one.
-    pub(in crate::cluster) fn note_replica(
+    pub(in crate::cluster) fn set_replica(
         &mut self,
         id: TableId,
         region: &Rc<str>,
@@ -212,7 +212,7 @@ impl Admin {
     }
 
     /// Takes note of whether a region keeps the latest writes of a table.
-    pub(in crate::cluster) fn note_witness(
+    pub(in crate::cluster) fn set_witness(
         &mut self,
         id: TableId,
         region: &Rc<str>,
@@ -238,7 +238,7 @@ impl Admin {
     }
 
     /// Takes note of what the replica in a region has instead of the table's own settings; `None` for this region, which changes them.
-    pub(in crate::cluster) fn note_overrides(
+    pub(in crate::cluster) fn set_overrides(
         &mut self,
         id: TableId,
         region: Option<&Rc<str>>,

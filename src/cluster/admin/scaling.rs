@@ -51,7 +51,7 @@ impl Admin {
             return;
         }
         if table.check_idle().is_err() {
-            return out.remind(PATIENCE, Step::RaiseToMinimum(id));
+            return out.set_timer(PATIENCE, Step::RaiseToMinimum(id));
         }
         self.carry_out(&table, &change, out);
     }
@@ -61,7 +61,7 @@ impl Admin {
         let is_scaled = self.table(id).is_some_and(|table| table.scaled().next().is_some());
         if is_scaled && self.followed.insert(id) {
             let into = out.runtime.now().micros() % MINUTE.micros();
-            out.remind(Span::from_micros(MINUTE.micros() - into), Step::Scale(id));
+            out.set_timer(Span::from_micros(MINUTE.micros() - into), Step::Scale(id));
         }
     }
 

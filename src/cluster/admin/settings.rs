@@ -117,7 +117,7 @@ impl Admin {
         }
         self.publish(next.clone(), out);
         if self.options.transient_states {
-            out.remind(STREAM_SETTLING, Step::Kinesis(id));
+            out.set_timer(STREAM_SETTLING, Step::Kinesis(id));
         } else {
             self.settle_kinesis(id, out);
         }
@@ -157,7 +157,7 @@ impl Admin {
             }
             self.publish(next.clone(), out);
             if matches!(change, Annotation::Insights { .. }) {
-                out.remind(OBSERVING, Step::Observed(table.id));
+                out.set_timer(OBSERVING, Step::Observed(table.id));
             }
         } else {
             self.publish(insights_settled(&next), out);

@@ -6,9 +6,9 @@
 use super::{Admin, Effect, Output, Step};
 use crate::cluster::consumers::propagator::Start;
 use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, PropagatorId, SequenceNumber};
-use crate::cluster::runtime::trace::{Happened, SplitReason};
-use crate::cluster::topology::split_points::Halving;
-use crate::cluster::topology::{Halves, Partition, TableOrIndex};
+use crate::cluster::runtime::trace::{EventKind, SplitReason};
+use crate::cluster::topology::split_points::SplitPoints;
+use crate::cluster::topology::{Partition, PartitionSplit, TableOrIndex};
 use crate::limits;
 use crate::replica::{Member, Replica, State, ToLeader};
 use crate::table::{IndexId, TableId, WarmThroughput};
@@ -29,7 +29,7 @@ const NEW: WarmThroughput = WarmThroughput {
 pub(super) struct Closing {
     pub place: Partition,
     of: TableOrIndex,
-    pub halves: Rc<Halves>,
+    pub halves: Rc<PartitionSplit>,
     /// The last entry of its log.
     pub last: SequenceNumber,
     /// True once its leader says that all readers have consumed its log.
@@ -79,9 +79,9 @@ impl Admin {
             if needed <= NEW.partitions() {
                 continue;
             }
-            let halving = Halving::into_shares(needed.min(WARM_PARTITIONS_MAX));
+            let split_points = SplitPoints::into_shares(needed.min(WARM_PARTITIONS_MAX));
             for (partition, own) in partitions.iter().flat_map(|partitions| partitions.ranges()) {
-                if let Some(at) = halving.cut((*own.start(), *own.end())) {
+                if let Some(at) = split_points.cut((*own.start(), *own.end())) {
                     self.split(partition.id, at, SplitReason::WarmThroughput, out);
                 }
             }
@@ -102,7 +102,7 @@ impl Admin {
                 ToLeader::Split(*at).into(),
             );
         }
-        out.remind(out.runtime.timing().retry(), Step::Split(partition));
+        out.set_timer(out.runtime.timing().retry(), Step::Split(partition));
     }
 
     /// A partition is closed: its halves take its place.
@@ -127,20 +127,20 @@ impl Admin {
         let (Some(first), Some(second)) = (half(place.first, below), half(at, above)) else {
             return;
         };
-        let halves = Rc::new(Halves {
+        let halves = Rc::new(PartitionSplit {
             whole: partition,
             at,
             routes: [first.route(), second.route()],
         });
         let reason = self.splitting.remove(&partition).map(|(_, reason)| reason);
-        let split = Happened::Split {
+        let split = EventKind::Split {
             children: [first.id, second.id],
             at,
-            reason: reason.unwrap_or(SplitReason::Asked),
+            reason: reason.unwrap_or(SplitReason::Manual),
         };
         out.runtime.note(ActorId::Replica(place.leader), split);
         let children = [first, second];
-        self.end_lineages(&place, None, &children, out);
+        self.end_shard_chains(&place, None, &children, out);
         self.layout.split(of, Rc::clone(&halves), children);
         self.tell_of_halves(of, &halves, out);
         if of.index.is_none() {
@@ -159,7 +159,7 @@ impl Admin {
     }
 
     /// Tells those who write to the old partition.
-    fn tell_of_halves(&self, of: TableOrIndex, halves: &Rc<Halves>, out: &mut Output<'_>) {
+    fn tell_of_halves(&self, of: TableOrIndex, halves: &Rc<PartitionSplit>, out: &mut Output<'_>) {
         let propagators = of.index.and_then(|index| self.propagators.get(&index));
         let propagators = propagators.into_iter().flatten().map(|id| ActorId::Propagator(*id));
         for actor in propagators.chain([ActorId::Coordinator]) {

@@ -1,9 +1,9 @@
 //! The admin actor's part in streams: which actors read which partitions, and what happens to their records.
 
-use super::{Admin, Effect, Output, Step, shard_chain, take};
-use crate::cluster::consumers::stream::boundary::LineageEnd;
-use crate::cluster::consumers::stream::{Lineage, RETENTION, Recording, StreamMessage};
-use crate::cluster::message::{ActorId, LineageId};
+use super::{Admin, Effect, Output, Step, shard_succession, take};
+use crate::cluster::consumers::stream::boundary::ShardChainEnd;
+use crate::cluster::consumers::stream::{RETENTION, Recording, ShardChain, StreamMessage};
+use crate::cluster::message::{ActorId, ShardChainId};
 use crate::cluster::topology::{Partition, Route, TableOrIndex};
 use crate::sort;
 use crate::table::{
@@ -13,23 +13,23 @@ use crate::time::{Span, Time};
 use std::rc::Rc;
 
 impl Admin {
-    /// Takes in what a lineage says.
+    /// Takes in what a shard chain says.
     #[inline(never)]
     pub(in crate::cluster) fn on_stream(&mut self, message: StreamMessage, out: &mut Output<'_>) {
         match message {
             StreamMessage::Shards {
                 stream,
-                lineage,
+                shard_chain,
                 shards,
             } => {
-                // An update that was in flight when the lineage ended is stale.
-                if shards.iter().any(|shard| shard.end.is_none()) && !self.has_open_shard(lineage) {
+                // An update that was in flight when the shard chain ended is stale.
+                if shards.iter().any(|shard| shard.end.is_none()) && !self.has_open_shard(shard_chain) {
                     return;
                 }
                 if shards.is_empty() {
-                    out.effects.push(Effect::Forget(lineage));
+                    out.effects.push(Effect::Forget(shard_chain));
                 }
-                self.replace_shards(stream, lineage, shards);
+                self.replace_shards(stream, shard_chain, shards);
                 self.tell_router(out);
             }
             StreamMessage::Begin | StreamMessage::End | StreamMessage::Ask { .. } | StreamMessage::Told { .. } => {
@@ -38,10 +38,10 @@ impl Admin {
         }
     }
 
-    /// Replaces the shards of a lineage. Known shards keep their position in the list, so that parents stay before their children.
-    fn replace_shards(&mut self, stream: StreamId, lineage: LineageId, shards: Vec<Shard>) {
+    /// Replaces the shards of a shard chain. Known shards keep their position in the list, so that parents stay before their children.
+    fn replace_shards(&mut self, stream: StreamId, shard_chain: ShardChainId, shards: Vec<Shard>) {
         let Some(stream) = self.stream_mut(stream) else { return };
-        let last = stream.shards.iter().rposition(|shard| shard.lineage == lineage);
+        let last = stream.shards.iter().rposition(|shard| shard.shard_chain == shard_chain);
         let at = last.map_or(stream.shards.len(), |last| last + 1);
         let new = shards.iter().filter(|shard| stream.shard(shard.id).is_none());
         let new: Vec<Shard> = new.copied().collect();
@@ -49,7 +49,7 @@ impl Admin {
         stream.shards.retain_mut(|listed| {
             let present = shards.iter().find(|shard| shard.id == listed.id);
             *listed = *present.unwrap_or(listed);
-            present.is_some() || listed.lineage != lineage
+            present.is_some() || listed.shard_chain != shard_chain
         });
     }
 
@@ -112,7 +112,7 @@ impl Admin {
         id
     }
 
-    /// Gives every partition of a stream's table a lineage of the stream. Histories go on where they fit the partitions; those
+    /// Gives every partition of a stream's table a shard chain of the stream. Histories go on where they fit the partitions; those
     /// of other partitions end, and the new ones follow on them.
     fn attach(&mut self, id: StreamId, mut histories: Vec<History>, out: &mut Output<'_>) {
         let Some(stream) = self.stream_mut(id).map(|stream| stream.clone()) else {
@@ -124,24 +124,24 @@ impl Admin {
             false => None,
         };
         let partitions: &[Partition] = partitions.as_ref().map_or(&[], |partitions| partitions.all());
-        // After splits, lineages are not in the order of their hashes.
+        // After splits, shard chains are not in the order of their hashes.
         sort::by_key(&mut histories, |history| history.first_hash);
         let firsts = histories.iter().filter(|history| history.is_open());
         let fits = firsts
             .map(|history| history.first_hash)
             .eq(partitions.iter().map(|partition| partition.first));
         if !fits {
-            shard_chain::succeed(id, &mut histories, partitions, now);
+            shard_succession::succeed(id, &mut histories, partitions, now);
         }
         let recording = Recording::of(&stream);
         let mut shards = Vec::new();
-        let mut histories = shard_chain::join_lanes(histories);
-        // The lane of a history without shards counts as free, and a split would give it a second lineage.
+        let mut histories = shard_succession::join_lanes(histories);
+        // The lane of a history without shards counts as free, and a split would give it a second shard chain.
         histories.retain(|history| !history.shards.is_empty());
         for history in histories {
             let own = |partition: &&Partition| history.is_open() && partition.first == history.first_hash;
             let route = partitions.iter().find(own).map(Partition::route);
-            shards.extend(self.start_lineage(&recording, history, route, out).1);
+            shards.extend(self.start_shard_chain(&recording, history, route, out).1);
         }
         let precedes_parent =
             |(at, shard): (usize, &Shard)| shards.iter().skip(at).any(|later| Some(later.id) == shard.parent);
@@ -155,33 +155,33 @@ impl Admin {
         }
     }
 
-    /// Starts a lineage, which reads the log at `route` unless it is closed. Returns it with its shards.
-    fn start_lineage(
+    /// Starts a shard chain, which reads the log at `route` unless it is closed. Returns it with its shards.
+    fn start_shard_chain(
         &mut self,
         recording: &Rc<Recording>,
         history: History,
         route: Option<Route>,
         out: &mut Output<'_>,
-    ) -> (LineageId, Vec<Shard>) {
-        let id = LineageId(take(&mut self.next.lineage));
-        let lineage = Lineage::new(id, Rc::clone(recording), history);
-        let shards = lineage.history().shards.clone();
+    ) -> (ShardChainId, Vec<Shard>) {
+        let id = ShardChainId(take(&mut self.next.shard_chain));
+        let shard_chain = ShardChain::new(id, Rc::clone(recording), history);
+        let shards = shard_chain.history().shards.clone();
         if let Some(route) = route {
-            self.add_reader(route.partition, ActorId::Lineage(id));
+            self.add_reader(route.partition, ActorId::ShardChain(id));
         }
-        out.effects.push(Effect::Lineage(Box::new(lineage), route));
+        out.effects.push(Effect::ShardChain(Box::new(shard_chain), route));
         (id, shards)
     }
 
-    /// True while a lineage adds records.
-    fn has_open_shard(&self, lineage: LineageId) -> bool {
+    /// True while a shard chain adds records.
+    fn has_open_shard(&self, shard_chain: ShardChainId) -> bool {
         let shards = self.catalog.streams().iter().flat_map(|stream| &stream.shards);
-        let mut own = shards.filter(|shard| shard.lineage == lineage);
+        let mut own = shards.filter(|shard| shard.shard_chain == shard_chain);
         own.any(|shard| shard.end.is_none())
     }
 
-    /// Ends the lineages that read a partition's log: those of one stream, or of all. After a split, `children` continue them.
-    pub(super) fn end_lineages(
+    /// Ends the shard chains that read a partition's log: those of one stream, or of all. After a split, `children` continue them.
+    pub(super) fn end_shard_chains(
         &mut self,
         partition: &Partition,
         stream: Option<&ChangeStream>,
@@ -192,13 +192,13 @@ impl Admin {
             return;
         };
         readers.retain(|reader| {
-            let ActorId::Lineage(lineage) = *reader else {
+            let ActorId::ShardChain(shard_chain) = *reader else {
                 return true;
             };
-            let ends = stream.is_none_or(|stream| stream.shards.iter().any(|shard| shard.lineage == lineage));
+            let ends = stream.is_none_or(|stream| stream.shards.iter().any(|shard| shard.shard_chain == shard_chain));
             if ends {
-                out.effects.push(Effect::EndLineage(Box::new(LineageEnd {
-                    lineage,
+                out.effects.push(Effect::EndShardChain(Box::new(ShardChainEnd {
+                    shard_chain,
                     partition: partition.clone(),
                     children: children.to_vec(),
                 })));
@@ -207,16 +207,16 @@ impl Admin {
         });
     }
 
-    /// Lists the closed shards of a lineage, and opens a child shard for each partition that continues it.
-    pub(in crate::cluster) fn on_lineage_ended(
+    /// Lists the closed shards of a shard chain, and opens a child shard for each partition that continues it.
+    pub(in crate::cluster) fn on_shard_chain_ended(
         &mut self,
         id: StreamId,
-        end: &LineageEnd,
+        end: &ShardChainEnd,
         shards: Vec<Shard>,
         out: &mut Output<'_>,
     ) {
         let parent = shards.last().and_then(|shard| Some((shard.id, shard.end?.last)));
-        self.replace_shards(id, end.lineage, shards);
+        self.replace_shards(id, end.shard_chain, shards);
         if let Some((stream, (parent, last))) = self.stream_mut(id).zip(parent) {
             let recording = Recording::of(stream);
             let lanes = stream.shards.iter().map(|shard| shard.first.lane() + 1);
@@ -224,8 +224,8 @@ impl Admin {
             for (lane, child) in (free..).zip(&end.children) {
                 let mut history = History::new(child.first, last.next_of(lane));
                 history.open(id, Some(parent), out.runtime.now().whole_ms());
-                let (lineage, shards) = self.start_lineage(&recording, history, Some(child.route()), out);
-                self.replace_shards(id, lineage, shards);
+                let (shard_chain, shards) = self.start_shard_chain(&recording, history, Some(child.route()), out);
+                self.replace_shards(id, shard_chain, shards);
             }
         }
         self.tell_router(out);
@@ -256,7 +256,7 @@ impl Admin {
         };
         let partitions = self.layout.get(TableOrIndex::table(stream.table)).cloned();
         for partition in partitions.iter().flat_map(|partitions| partitions.all()) {
-            self.end_lineages(partition, Some(&stream), &[], out);
+            self.end_shard_chains(partition, Some(&stream), &[], out);
         }
     }
 
@@ -275,15 +275,15 @@ impl Admin {
     fn expire_stream(&self, id: StreamId, disabled_ms: u64, out: &mut Output<'_>) {
         let expiry = Time::from_whole_ms(disabled_ms) + RETENTION;
         let left = expiry.micros().saturating_sub(out.runtime.now().micros());
-        out.remind(Span::from_micros(left), Step::StreamExpired(id));
+        out.set_timer(Span::from_micros(left), Step::StreamExpired(id));
     }
 
     /// Forgets a stream that was disabled a day ago.
     pub(super) fn forget_stream(&mut self, id: StreamId, out: &mut Output<'_>) {
         let gone = self.catalog.streams().iter().filter(|stream| stream.id == id);
-        let lineages = gone.flat_map(|stream| stream.shards.iter().map(|shard| shard.lineage));
-        for lineage in lineages.collect::<Vec<_>>() {
-            out.effects.push(Effect::Forget(lineage));
+        let shard_chains = gone.flat_map(|stream| stream.shards.iter().map(|shard| shard.shard_chain));
+        for shard_chain in shard_chains.collect::<Vec<_>>() {
+            out.effects.push(Effect::Forget(shard_chain));
         }
         self.catalog.streams_mut().retain(|stream| stream.id != id);
         self.tell_router(out);
@@ -297,7 +297,7 @@ impl Admin {
         self.catalog.streams().iter().find(own).map(|stream| stream.id)
     }
 
-    /// Disables every stream of a deleted table. The lineages end with their partitions, which may still commit writes in flight.
+    /// Disables every stream of a deleted table. The shard chains end with their partitions, which may still commit writes in flight.
     pub(super) fn close_streams(&mut self, table: TableId, out: &mut Output<'_>) {
         let streams = self.catalog.streams().iter();
         let own: Vec<StreamId> = streams

@@ -2,8 +2,8 @@
 
 use super::{Admin, CREATING, DELETING, Output, Step, UPDATING, take};
 use crate::cluster::message::{ActorId, RequestId};
-use crate::cluster::runtime::trace::Happened;
-use crate::cluster::topology::statistics::Then;
+use crate::cluster::runtime::trace::EventKind;
+use crate::cluster::topology::statistics::FollowUp;
 use crate::table::{
     Birth, Changes, IndexId, StreamChange, Table, TableChange, TableId, TableSpec, TableStatistics, TableStatus, Uuid,
     apply_change, settled,
@@ -22,10 +22,10 @@ impl Admin {
         self.build(&table, &[], out);
         self.begin_stream(&mut table, out);
         out.runtime
-            .note(ActorId::Admin, Happened::TableCreated(table.name.clone()));
+            .note(ActorId::Admin, EventKind::TableCreated(table.name.clone()));
         if self.options.transient_states {
             self.publish(table.clone(), out);
-            out.remind(CREATING, Step::Created(table.id));
+            out.set_timer(CREATING, Step::Created(table.id));
         } else {
             self.publish(settled(&table), out);
         }
@@ -67,7 +67,7 @@ impl Admin {
         }
         let updating = self.carry_out(&table, change, out);
         // Partitions are counted for the answer before they are split.
-        self.census(request, Rc::new(updating), Then::Answer, out);
+        self.census(request, Rc::new(updating), FollowUp::Answer, out);
         self.warm_up(table.id, out);
     }
 
@@ -89,7 +89,7 @@ impl Admin {
         if self.options.transient_states {
             self.publish(updating.clone(), out);
             if updating.former.is_some() {
-                out.remind(UPDATING, Step::Updated(id));
+                out.set_timer(UPDATING, Step::Updated(id));
             }
         } else {
             self.settle(&updating, out);
@@ -109,12 +109,12 @@ impl Admin {
         };
         let then = if self.options.transient_states {
             self.publish(deleting.clone(), out);
-            out.remind(DELETING, Step::Deleted(id));
-            Then::Answer
+            out.set_timer(DELETING, Step::Deleted(id));
+            FollowUp::Answer
         } else {
             // Requests stop here; the replicas go once they have been counted for the answer.
             self.forget(id, out);
-            Then::AnswerAndRetire
+            FollowUp::AnswerAndRetire
         };
         self.census(request, Rc::new(deleting), then, out);
     }
@@ -127,7 +127,7 @@ impl Admin {
         if let Some(name) = self.names.remove(&id) {
             self.catalog.remove(name.as_str());
             self.tell_router(out);
-            out.runtime.note(ActorId::Admin, Happened::TableDeleted(name));
+            out.runtime.note(ActorId::Admin, EventKind::TableDeleted(name));
         }
     }
 }

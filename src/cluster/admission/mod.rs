@@ -26,7 +26,7 @@ mod terms;
 use super::message::{ActorId, ControlMessage};
 use super::router::Ticket;
 use super::runtime::Runtime;
-use super::runtime::trace::{Happened, SplitReason};
+use super::runtime::trace::{EventKind, SplitReason};
 use super::topology::{Layout, TableOrIndex};
 use crate::error::Error;
 use crate::error::throttling::Access;
@@ -41,7 +41,7 @@ use door::{Admitted, Door, Verdict};
 use meter::Meter;
 use outcome::told;
 pub(super) use outcome::{End, end, throttled};
-pub use replay::{Asked, Replayed, Trial, replay};
+pub use replay::{MinuteDemand, Replayed, Trial, replay};
 use terms::Terms;
 
 /// The state of admission control.
@@ -111,7 +111,7 @@ impl Admission {
         let mut is_throttled = false;
         for reason in told(result) {
             is_throttled = true;
-            out.note(ActorId::Router, Happened::Throttled(Box::new(reason)));
+            out.note(ActorId::Router, EventKind::Throttled(Box::new(reason)));
         }
         let now = out.now();
         if out.metrics().has_served_more(now) {

@@ -4,7 +4,7 @@
 
 use super::bucket::{Bucket, Flow, HALF_UNIT};
 use super::terms::Terms;
-use crate::cluster::topology::split_points::Halving;
+use crate::cluster::topology::split_points::SplitPoints;
 use crate::error::throttling::Access;
 use crate::table::{
     BillingMode, Consumed, MINUTES_BELOW, ProvisionedThroughput, ScalableTarget, Throughput, starting_warmth,
@@ -16,7 +16,7 @@ const SECOND: Span = Span::from_ms(1_000);
 
 /// What was asked in a minute.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Asked {
+pub struct MinuteDemand {
     /// When it began.
     pub at: Time,
     /// How long it has lasted: the present one is not over.
@@ -47,7 +47,7 @@ pub struct Replayed {
     pub capacity: Option<u64>,
 }
 
-impl Asked {
+impl MinuteDemand {
     /// All requests.
     pub fn requests(&self) -> u64 {
         self.served.saturating_add(self.throttled)
@@ -72,7 +72,7 @@ impl Asked {
 }
 
 /// Plays minutes that follow each other: reads or writes.
-pub fn replay(access: Access, minutes: &[Asked], trial: Trial<'_>) -> Vec<Replayed> {
+pub fn replay(access: Access, minutes: &[MinuteDemand], trial: Trial<'_>) -> Vec<Replayed> {
     let target = match trial {
         Trial::OnDemand => None,
         Trial::Provisioned(target) => Some(target),
@@ -138,7 +138,12 @@ fn flow_of(access: Access, is_provisioned: bool, units: Throughput) -> Flow {
         BillingMode::PayPerRequest
     };
     let warm = starting_warmth(billing, units);
-    let terms = Terms::new(billing, units, None, (warm, Halving::into_shares(warm.partitions())));
+    let terms = Terms::new(
+        billing,
+        units,
+        None,
+        (warm, SplitPoints::into_shares(warm.partitions())),
+    );
     match access {
         Access::Read => terms.read.whole,
         Access::Write => terms.write.whole,
@@ -173,8 +178,8 @@ mod tests {
     }
 
     /// Minutes with so many requests of one unit.
-    fn minutes(requests: &[u64]) -> Vec<Asked> {
-        let minute = |(number, served): (usize, &u64)| Asked {
+    fn minutes(requests: &[u64]) -> Vec<MinuteDemand> {
+        let minute = |(number, served): (usize, &u64)| MinuteDemand {
             at: Time::from_whole_ms(1_893_456_000_000 + 60_000 * number as u64),
             seconds: 60,
             served: *served,

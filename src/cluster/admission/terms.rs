@@ -1,7 +1,7 @@
 //! What a table or an index may consume, by its settings.
 
 use super::bucket::Flow;
-use crate::cluster::topology::split_points::Halving;
+use crate::cluster::topology::split_points::SplitPoints;
 use crate::cluster::topology::{Partitions, TableOrIndex};
 use crate::error::throttling::Limit;
 use crate::limits;
@@ -17,7 +17,7 @@ pub(super) struct Terms {
     /// For writes.
     pub write: Allowance,
     /// Into what all hashes are divided for the warm throughput.
-    pub halving: Halving,
+    pub split_points: SplitPoints,
 }
 
 /// What one kind of requests may consume.
@@ -42,14 +42,14 @@ impl Terms {
             }
         };
         // Each cut that was not made for the sake of warm throughput has given it another partition.
-        let halving = Halving::into_shares(warm.partitions());
+        let split_points = SplitPoints::into_shares(warm.partitions());
         let cuts = partitions.all().iter().map(|partition| partition.first);
-        let added = cuts.filter(|first| halving.share(*first).0 != *first).count() as u64;
+        let added = cuts.filter(|first| split_points.share(*first).0 != *first).count() as u64;
         let warm = WarmThroughput {
             read: warm.read.saturating_add(added * limits::PARTITION_READ_UNITS),
             write: warm.write.saturating_add(added * limits::PARTITION_WRITE_UNITS),
         };
-        Some(Terms::new(table.billing, units, on_demand, (warm, halving)))
+        Some(Terms::new(table.billing, units, on_demand, (warm, split_points)))
     }
 
     /// The terms that follow from settings.
@@ -57,7 +57,7 @@ impl Terms {
         billing: BillingMode,
         units: Throughput,
         on_demand: Option<OnDemandThroughput>,
-        (warm, halving): (WarmThroughput, Halving),
+        (warm, split_points): (WarmThroughput, SplitPoints),
     ) -> Terms {
         let on_demand = on_demand.unwrap_or_default();
         let allowance = |units, ceiling: Option<u64>, warm: u64, account: u64, partition| {
@@ -93,7 +93,7 @@ impl Terms {
                 limits::TABLE_WRITE_UNITS_MAX,
                 limits::PARTITION_WRITE_UNITS,
             ),
-            halving,
+            split_points,
         }
     }
 }
@@ -108,7 +108,7 @@ mod tests {
             read: 12_000,
             write: 50_000,
         };
-        let warm = (warm, Halving::into_shares(50));
+        let warm = (warm, SplitPoints::into_shares(50));
         let ceiling = Some(OnDemandThroughput {
             read_max: Some(7),
             write_max: None,

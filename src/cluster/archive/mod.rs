@@ -207,7 +207,7 @@ impl Cluster {
             effects: &mut effects,
         };
         let done = act(&mut self.admin, &mut out);
-        self.carry_out(effects);
+        self.apply_effects(effects);
         done
     }
 }

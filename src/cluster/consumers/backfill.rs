@@ -1,6 +1,6 @@
 //! The rows that were there when an actor subscribed to a log, a few at a time.
 
-use crate::cluster::runtime::budget::{Pace, ROWS_AT_ONCE};
+use crate::cluster::runtime::budget::{ROWS_AT_ONCE, WorkBudget};
 use crate::rows::{Row, TableSnapshot};
 use crate::value::key::OrderedBytes;
 
@@ -9,7 +9,7 @@ const COPY_ROWS: usize = 128;
 
 /// What was there at the beginning, and how much of it has been taken.
 #[derive(Clone, Debug)]
-pub struct Copying {
+pub struct Backfill {
     rows: TableSnapshot,
     /// The last row copied.
     after: Option<OrderedBytes>,
@@ -18,10 +18,10 @@ pub struct Copying {
     at_once: usize,
 }
 
-impl Copying {
+impl Backfill {
     /// Nothing is taken yet.
     pub fn of(rows: impl Into<TableSnapshot>) -> Self {
-        Copying {
+        Backfill {
             rows: rows.into(),
             after: None,
             step: 0,
@@ -36,10 +36,10 @@ impl Copying {
     }
 
     /// Whether the next step may be taken in the present call.
-    pub fn may_go_on(&mut self, pace: &mut Pace) -> bool {
+    pub fn may_go_on(&mut self, budget: &mut WorkBudget) -> bool {
         let at_once = self.at_once.checked_sub(COPY_ROWS);
         self.at_once = at_once.unwrap_or(0);
-        at_once.is_some() || pace.may_copy(COPY_ROWS)
+        at_once.is_some() || budget.may_copy(COPY_ROWS)
     }
 
     /// The rows that the next step takes; none once all are copied.

@@ -4,7 +4,7 @@
 
 use crate::cluster::Cluster;
 use crate::cluster::message::ReplicaId;
-use crate::cluster::runtime::trace::Detail;
+use crate::cluster::runtime::trace::TraceLevel;
 use crate::replica::{Likeness, Message, Reach, Replica};
 use std::borrow::Cow;
 
@@ -43,7 +43,7 @@ impl Cluster {
 
     /// True while nobody could tell a follower from its leader. The simulator looks at replicas only between messages, and is shown them whole.
     fn may_mirror(&self) -> bool {
-        self.runtime.is_plain() && (self.is_stepped || self.runtime.trace().detail == Detail::Events)
+        self.runtime.is_plain() && (self.is_stepped || self.runtime.trace().detail == TraceLevel::Events)
     }
 
     /// Has the followers of a leader mirror it, if they have what it has.

@@ -3,7 +3,7 @@
 use super::{Condition, Missing, Waiting};
 use crate::cluster::Cluster;
 use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, ReplicaId, SequenceNumber};
-use crate::cluster::runtime::trace::{DownReason, Happened};
+use crate::cluster::runtime::trace::{DownReason, EventKind};
 use crate::replica::{self, Election, Replica, Reply};
 use std::collections::VecDeque;
 
@@ -36,7 +36,7 @@ impl Cluster {
                 if is_request {
                     let after = self.runtime.timing().retry();
                     self.runtime
-                        .remind(ActorId::Replica(id), after, ControlMessage::Tick.into());
+                        .set_timer(ActorId::Replica(id), after, ControlMessage::Tick.into());
                 }
             }
             None => {
@@ -99,8 +99,10 @@ impl Cluster {
         let Some(replica) = self.actor(id).filter(|replica| replica.has_rows()) else {
             return;
         };
-        let fullest = self.place(replica.partition()).and_then(|place| self.fullest(place));
-        let last = fullest.map_or(SequenceNumber::ZERO, Replica::applied);
+        let most_advanced = self
+            .partition(replica.partition())
+            .and_then(|place| self.most_advanced(place));
+        let last = most_advanced.map_or(SequenceNumber::ZERO, Replica::applied);
         let own = replica.applied();
         if own < last {
             let entries = last.0 - own.0;
@@ -114,7 +116,7 @@ impl Cluster {
         };
         if self.actor(id).is_some_and(|replica| replica.applied() >= last) {
             self.faults.behind.remove(&id);
-            let caught_up = Happened::CaughtUp { missed: entries };
+            let caught_up = EventKind::CaughtUp { missed: entries };
             self.runtime.note(ActorId::Replica(id), caught_up);
         }
     }

@@ -5,7 +5,7 @@ use crate::cluster::Cluster;
 use crate::cluster::admin::{Output, REPLICAS};
 use crate::cluster::deliver::ReplicaOutbox;
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId};
-use crate::cluster::runtime::trace::{Cut, DownReason, Happened, SplitReason};
+use crate::cluster::runtime::trace::{Cut, DownReason, EventKind, SplitReason};
 use crate::ordered::OrderedSet;
 use crate::replica::{Replica, split_hash};
 use crate::time::Span;
@@ -27,7 +27,7 @@ pub enum Target {
 
 /// Why a partition is not split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unsplit {
+pub enum SplitError {
     /// There is no such partition.
     Unknown,
     /// All its items have the same partition key, or it has none.
@@ -117,7 +117,7 @@ impl Cluster {
             self.faults.damaged.insert(id);
             let after = self.runtime.timing().patience();
             self.runtime
-                .remind(ActorId::Replica(id), after, ControlMessage::GoOn.into());
+                .set_timer(ActorId::Replica(id), after, ControlMessage::GoOn.into());
         }
         Ok(())
     }
@@ -164,7 +164,7 @@ impl Cluster {
         for zone in zones {
             has_any |= self.admin.restore_zone(zone, &mut out);
         }
-        self.carry_out(effects);
+        self.apply_effects(effects);
         has_any
     }
 
@@ -217,7 +217,7 @@ impl Cluster {
         }
         let between = [from.to_vec(), to.to_vec()];
         let cut = Cut { between, one_way };
-        self.runtime.note(ActorId::Admin, Happened::Cut(Box::new(cut)));
+        self.runtime.note(ActorId::Admin, EventKind::Cut(Box::new(cut)));
         Ok(())
     }
 
@@ -256,7 +256,7 @@ impl Cluster {
     }
 
     fn note_healed(&mut self, ended: &[(ReplicaId, ReplicaId)], between: Option<Box<Cut>>) {
-        self.runtime.note(ActorId::Admin, Happened::Healed(between));
+        self.runtime.note(ActorId::Admin, EventKind::Healed(between));
         let ids: OrderedSet<ReplicaId> = ended.iter().flat_map(|(from, to)| [*from, *to]).collect();
         for id in ids.iter().filter(|id| self.is_up(**id)).copied().collect::<Vec<_>>() {
             self.expect_to_catch_up(id);
@@ -264,9 +264,9 @@ impl Cluster {
     }
 
     /// A copy in which every fault has ended, and that nobody watches.
-    pub fn mended(&self) -> Cluster {
+    pub fn healed_copy(&self) -> Cluster {
         let mut copy = self.clone();
-        if copy.is_watched() {
+        if copy.has_active_partitions() {
             // There are replicas, for one of them is watched.
             let ended = copy
                 .restart(&Target::All)
@@ -333,7 +333,7 @@ impl Cluster {
     /// [`UnknownTarget`], and nothing happens.
     pub fn promote(&mut self, id: ReplicaId) -> Result<(), UnknownTarget> {
         let partition = self.actor(id).ok_or(UnknownTarget)?.partition();
-        let leader = self.place(partition).ok_or(UnknownTarget)?.leader;
+        let leader = self.partition(partition).ok_or(UnknownTarget)?.leader;
         self.touch(&[id]);
         if self.is_up(leader)
             && let Some(Some(replica)) = self.replicas.get_mut(leader.0 as usize)
@@ -348,12 +348,12 @@ impl Cluster {
     /// Splits a partition now, in two halves of nearly as many rows. Item collections stay whole.
     ///
     /// # Errors
-    /// [`Unsplit`], and nothing happens.
-    pub fn split(&mut self, partition: PartitionId) -> Result<(), Unsplit> {
-        let place = self.layout().partition(partition).ok_or(Unsplit::Unknown)?;
-        let rows = self.fullest(place).map(Replica::rows);
-        let at = rows.and_then(split_hash).ok_or(Unsplit::OneHash)?;
-        self.ask_to_split(partition, at, SplitReason::Asked);
+    /// [`SplitError`], and nothing happens.
+    pub fn split(&mut self, partition: PartitionId) -> Result<(), SplitError> {
+        let place = self.layout().partition(partition).ok_or(SplitError::Unknown)?;
+        let rows = self.most_advanced(place).map(Replica::rows);
+        let at = rows.and_then(split_hash).ok_or(SplitError::OneHash)?;
+        self.ask_to_split(partition, at, SplitReason::Manual);
         self.drain(self.now());
         Ok(())
     }
@@ -375,39 +375,39 @@ impl Cluster {
             effects: &mut effects,
         };
         self.admin.split(partition, at, reason, &mut out);
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     pub(super) fn note_down(&mut self, id: ReplicaId, reason: DownReason) {
         self.runtime
-            .note(ActorId::Replica(id), Happened::ReplicaDown { reason });
+            .note(ActorId::Replica(id), EventKind::ReplicaDown { reason });
         if let Some(partition) = self.actor(id).map(Replica::partition) {
             let up = self.count_up(partition);
             if up == 1 {
-                self.note_partition(partition, Happened::Unavailable { up });
+                self.note_partition(partition, EventKind::Unavailable { up });
             }
         }
     }
 
     fn note_up(&mut self, id: ReplicaId) {
-        self.runtime.note(ActorId::Replica(id), Happened::ReplicaUp);
+        self.runtime.note(ActorId::Replica(id), EventKind::ReplicaUp);
         self.expect_to_catch_up(id);
         if let Some(partition) = self.actor(id).map(Replica::partition) {
             let up = self.count_up(partition);
             if up == 2 {
-                self.note_partition(partition, Happened::Available { up });
+                self.note_partition(partition, EventKind::Available { up });
             }
         }
     }
 
     fn count_up(&self, partition: PartitionId) -> u32 {
-        let members = self.place(partition).map_or(&[][..], |place| &place.members);
+        let members = self.partition(partition).map_or(&[][..], |place| &place.members);
         members.iter().filter(|member| self.is_up(member.replica)).count() as u32
     }
 
     /// Notes something about a partition, as its leader's or last leader's.
-    pub(super) fn note_partition(&mut self, partition: PartitionId, happened: Happened) {
-        if let Some(leader) = self.place(partition).map(|place| place.leader) {
+    pub(super) fn note_partition(&mut self, partition: PartitionId, happened: EventKind) {
+        if let Some(leader) = self.partition(partition).map(|place| place.leader) {
             self.runtime.note(ActorId::Replica(leader), happened);
         }
     }

@@ -16,7 +16,7 @@ pub type KeyValues = BTreeMap<String, (KeyType, Vec<u8>)>;
 
 /// Why no leader is found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NoLeader {
+pub enum LeaderLookupError {
     /// There is no such table or index.
     Place,
     /// The key lacks a part of the partition key, or has it in another type.
@@ -30,7 +30,7 @@ pub enum NoLeader {
 
 /// How far a partition has recovered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct RecoveryStatus {
     /// The partition.
     pub partition: PartitionId,
     /// What its leader has committed; `None` while nobody leads.
@@ -55,22 +55,29 @@ impl Cluster {
     /// The replica that leads the partition of a key, or led it last while nobody does. Without a key, that is the first partition.
     ///
     /// # Errors
-    /// [`NoLeader`] if there is no such table, index or key.
-    pub fn leader_of(&self, table: &str, index: Option<&str>, key: Option<&KeyValues>) -> Result<ReplicaId, NoLeader> {
-        let table = self.catalog().get(table).ok_or(NoLeader::Place)?;
-        let (place, attributes) = place_and_key(table, index).ok_or(NoLeader::Place)?;
-        let partitions = self.layout().get(place).ok_or(NoLeader::Place)?;
+    /// [`LeaderLookupError`] if there is no such table, index or key.
+    pub fn leader_of(
+        &self,
+        table: &str,
+        index: Option<&str>,
+        key: Option<&KeyValues>,
+    ) -> Result<ReplicaId, LeaderLookupError> {
+        let table = self.catalog().get(table).ok_or(LeaderLookupError::Place)?;
+        let (place, attributes) = place_and_key(table, index).ok_or(LeaderLookupError::Place)?;
+        let partitions = self.layout().get(place).ok_or(LeaderLookupError::Place)?;
         let partition = match key {
             None => partitions.all().first(),
             Some(values) => partitions.owner(hash_of(&attributes, values)?),
         };
-        partition.map(|partition| partition.leader).ok_or(NoLeader::Place)
+        partition
+            .map(|partition| partition.leader)
+            .ok_or(LeaderLookupError::Place)
     }
 
     /// The reads and writes that wait for the leader of their partition, where there are any.
     pub(in crate::cluster) fn waiting(&self) -> OrderedMap<PartitionId, u32> {
         let has_leader = |id| {
-            let partition = self.place(id);
+            let partition = self.partition(id);
             partition.is_some_and(|partition| self.serving_leader(partition).is_some())
         };
         let mut waiting = self.router.waiting(has_leader);
@@ -78,7 +85,7 @@ impl Cluster {
         for (id, condition) in self.faults.conditions.iter() {
             let Condition::Paused(inbox) = condition else { continue };
             let reads = inbox.iter().filter(|waiting| is_read(&waiting.message)).count() as u32;
-            let place = self.actor(*id).and_then(|replica| self.place(replica.partition()));
+            let place = self.actor(*id).and_then(|replica| self.partition(replica.partition()));
             if let Some(place) = place.filter(|place| place.leader == *id && reads > 0) {
                 *waiting.get_or_insert_with(place.id, || 0) += reads;
             }
@@ -87,13 +94,13 @@ impl Cluster {
     }
 
     /// How far each partition has recovered, that of the coordinator's ledger too.
-    pub fn standings(&self) -> impl Iterator<Item = Standing> {
+    pub fn standings(&self) -> impl Iterator<Item = RecoveryStatus> {
         let ledger = self.admin.ledger().into_iter();
         let partitions = self.layout().iter().flat_map(|(_, partitions)| partitions.all());
         partitions.chain(ledger).map(|partition| self.standing(partition))
     }
 
-    fn standing(&self, partition: &Partition) -> Standing {
+    fn standing(&self, partition: &Partition) -> RecoveryStatus {
         let leader = self.actor(partition.leader);
         let leader = leader.filter(|leader| self.is_up(leader.id()) && leader.serves());
         let applied = partition.members.iter().map(|member| {
@@ -102,7 +109,7 @@ impl Cluster {
         });
         // The least, or none if there is none for one of them.
         let applied: Option<Vec<SequenceNumber>> = applied.collect();
-        Standing {
+        RecoveryStatus {
             partition: partition.id,
             committed: leader.map(Replica::committed),
             applied: applied.and_then(|applied| applied.into_iter().min()),
@@ -130,7 +137,7 @@ fn place_and_key<'a>(table: &'a Table, index: Option<&str>) -> Option<(TableOrIn
     Some((place, index.definition.partition().collect()))
 }
 
-fn hash_of(attributes: &[&KeyAttribute], values: &KeyValues) -> Result<key::PartitionHash, NoLeader> {
+fn hash_of(attributes: &[&KeyAttribute], values: &KeyValues) -> Result<key::PartitionHash, LeaderLookupError> {
     let mut given = Vec::with_capacity(attributes.len());
     for attribute in attributes {
         let (name, key_type) = (attribute.name.as_str(), attribute.key_type);
@@ -142,7 +149,10 @@ fn hash_of(attributes: &[&KeyAttribute], values: &KeyValues) -> Result<key::Part
             KeyType::S | KeyType::B => Some(value.clone()),
         });
         let name = || name.to_owned();
-        given.push((key_type, value.ok_or_else(|| NoLeader::Key { name: name(), key_type })?));
+        given.push((
+            key_type,
+            value.ok_or_else(|| LeaderLookupError::Key { name: name(), key_type })?,
+        ));
     }
     let parts: Vec<KeyPart<'_>> = given.iter().map(part_of).collect();
     Ok(key::hash(&parts))

@@ -9,8 +9,8 @@ mod find;
 mod links;
 mod watch;
 
-pub use control::{Target, UnknownTarget, Unsplit};
-pub use find::{KeyValues, NoLeader, Standing};
+pub use control::{SplitError, Target, UnknownTarget};
+pub use find::{KeyValues, LeaderLookupError, RecoveryStatus};
 pub(super) use links::LinkFaults;
 
 use super::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};

@@ -3,7 +3,7 @@
 use crate::cluster::Cluster;
 use crate::cluster::deliver::ReplicaOutbox;
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::replica::Replica;
 
 impl Cluster {
@@ -37,7 +37,7 @@ impl Cluster {
             out.runtime.forget_upkeep(ActorId::Replica(out.id));
         });
         self.unwatch(partition);
-        self.note_partition(partition, Happened::Calm);
+        self.note_partition(partition, EventKind::Calm);
     }
 
     /// Ends the watch over a partition.
@@ -49,7 +49,7 @@ impl Cluster {
     }
 
     fn is_well(&self, partition: PartitionId) -> bool {
-        let Some(place) = self.place(partition) else {
+        let Some(place) = self.partition(partition) else {
             return false;
         };
         let Some(leader) = self.actor(place.leader) else {
@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     /// True while a fault touches anything, or may have.
-    pub fn is_watched(&self) -> bool {
+    pub fn has_active_partitions(&self) -> bool {
         !self.faults.watched.is_empty()
     }
 }

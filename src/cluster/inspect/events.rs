@@ -3,22 +3,22 @@
 use crate::cluster::Cluster;
 use crate::cluster::faults::Target;
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};
-use crate::cluster::runtime::trace::{Happened, Note};
+use crate::cluster::runtime::trace::{EventKind, TraceEvent};
 use crate::replica::{Event, Replica};
 use serde::Serialize;
 
 /// A part of the trace.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Chronicle {
+pub struct EventLog {
     /// How much was ever noted: where to go on from.
     pub noted: u64,
     /// Notes that are kept, oldest first.
-    pub notes: Vec<NoteDescription>,
+    pub notes: Vec<EventDescription>,
 }
 
 /// A note. Which members there are depends on what happened.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub struct NoteDescription {
+pub struct EventDescription {
     /// What happened.
     pub event: &'static str,
     /// When, in milliseconds since the epoch.
@@ -105,22 +105,22 @@ pub enum TargetDescription {
 
 impl Cluster {
     /// What was noted after the first `after` notes, as far as it is kept.
-    pub fn chronicle(&self, after: u64) -> Chronicle {
+    pub fn event_log(&self, after: u64) -> EventLog {
         let trace = self.trace();
         let noted = trace.noted();
         let kept = trace.notes().len();
         let wanted = usize::try_from(noted.saturating_sub(after)).unwrap_or(usize::MAX);
         let notes = trace.notes().skip(kept.saturating_sub(wanted));
         let notes = notes.filter(|note| helps_callers(&note.happened));
-        Chronicle {
+        EventLog {
             noted,
             notes: notes.map(|note| self.describe_note(note)).collect(),
         }
     }
 
-    fn describe_note(&self, note: &Note) -> NoteDescription {
+    fn describe_note(&self, note: &TraceEvent) -> EventDescription {
         let (actor, id) = match note.happened {
-            Happened::Cut(_) | Happened::Healed(_) => ("network", None),
+            EventKind::Cut(_) | EventKind::Healed(_) => ("network", None),
             _ => name_of(note.actor),
         };
         let replica = match note.actor {
@@ -128,29 +128,29 @@ impl Cluster {
             ActorId::Router
             | ActorId::Admin
             | ActorId::Propagator(_)
-            | ActorId::Lineage(_)
+            | ActorId::ShardChain(_)
             | ActorId::Sweeper(_)
             | ActorId::Coordinator => None,
         };
         let partition = match note.happened {
             // The one that was split is gone.
-            Happened::Split { children, .. } => Some(children[0]),
+            EventKind::Split { children, .. } => Some(children[0]),
             _ => replica.map(Replica::partition),
         };
         // It may have been split since.
-        let heirs = partition.map_or_else(Vec::new, |partition| self.layout().heirs(partition));
-        let place = heirs.first().and_then(|heir| self.place_of(heir.id));
+        let descendants = partition.map_or_else(Vec::new, |partition| self.layout().descendants(partition));
+        let place = descendants.first().and_then(|heir| self.place_of(heir.id));
         let names = place.and_then(|(place, _)| self.names(place));
         let (table, index) = names.map_or((None, None), |(table, index)| (Some(table), index));
         let has_zone = matches!(
             note.happened,
-            Happened::ReplicaDown { .. }
-                | Happened::ReplicaUp
-                | Happened::ReplicaReplaced { .. }
-                | Happened::CaughtUp { .. }
-                | Happened::StaleRead { .. }
+            EventKind::ReplicaDown { .. }
+                | EventKind::ReplicaUp
+                | EventKind::ReplicaReplaced { .. }
+                | EventKind::CaughtUp { .. }
+                | EventKind::StaleRead { .. }
         );
-        let own = NoteDescription {
+        let own = EventDescription {
             event: event_of(&note.happened),
             at: note.at.as_ms(),
             actor,
@@ -159,7 +159,7 @@ impl Cluster {
             table,
             index,
             zone: replica.filter(|_| has_zone).map(|replica| zone_name(replica.zone())),
-            ..NoteDescription::default()
+            ..EventDescription::default()
         };
         add_particulars(own, &note.happened)
     }
@@ -186,14 +186,14 @@ fn name_of(actor: ActorId) -> (&'static str, Option<u32>) {
         ActorId::Coordinator => ("coordinator", None),
         ActorId::Replica(id) => ("replica", Some(id.0)),
         ActorId::Propagator(id) => ("propagator", Some(id.0)),
-        ActorId::Lineage(id) => ("lineage", Some(id.0)),
+        ActorId::ShardChain(id) => ("lineage", Some(id.0)),
         ActorId::Sweeper(id) => ("sweeper", Some(id.0)),
     }
 }
 
 /// False for the steps of an election that only tell its own tests something.
-fn helps_callers(happened: &Happened) -> bool {
-    let Happened::Replica(event) = happened else {
+fn helps_callers(happened: &EventKind) -> bool {
+    let EventKind::Replica(event) = happened else {
         return true;
     };
     !matches!(
@@ -202,60 +202,60 @@ fn helps_callers(happened: &Happened) -> bool {
     )
 }
 
-fn event_of(happened: &Happened) -> &'static str {
+fn event_of(happened: &EventKind) -> &'static str {
     match happened {
-        Happened::Replica(Event::StaleBallot { .. }) => "staleBallot",
-        Happened::Replica(Event::SteppedDown { .. }) => "steppedDown",
-        Happened::Replica(Event::LogGap { .. }) => "logGap",
-        Happened::Replica(Event::IndexGap { .. }) => "indexGap",
-        Happened::Replica(Event::SentAgain { .. }) => "sentAgain",
-        Happened::Replica(Event::LeaderLost { .. }) => "leaderLost",
-        Happened::Replica(Event::AdoptedLog { .. }) => "logAdopted",
-        Happened::Replica(Event::GaveUp { .. }) => "candidateGaveUp",
-        Happened::Replica(Event::Recognised { .. }) => "writeRecognised",
-        Happened::Elected { .. } => "election",
-        Happened::Retried { .. } => "requestRetried",
-        Happened::ReplicaDown { .. } => "replicaDown",
-        Happened::ReplicaUp => "replicaUp",
-        Happened::Unavailable { .. } => "unavailable",
-        Happened::Available { .. } => "available",
-        Happened::Calm => "recovered",
-        Happened::Split { .. } => "split",
-        Happened::ReplicaReplaced { .. } => "replicaReplaced",
-        Happened::ReplicaCopied => "replicaCopied",
-        Happened::CaughtUp { .. } => "caughtUp",
-        Happened::Cut(_) => "cut",
-        Happened::Healed(_) => "healed",
-        Happened::Lost { .. } => "messageLost",
-        Happened::Received { .. } => "messageReceived",
-        Happened::Undeliverable { .. } => "undeliverable",
-        Happened::TableCreated(_) => "tableCreated",
-        Happened::TableDeleted(_) => "tableDeleted",
-        Happened::IndexFilled { .. } => "indexFilled",
-        Happened::StaleRead { .. } => "staleRead",
-        Happened::Throttled(_) => "throttled",
+        EventKind::Replica(Event::StaleBallot { .. }) => "staleBallot",
+        EventKind::Replica(Event::SteppedDown { .. }) => "steppedDown",
+        EventKind::Replica(Event::LogGap { .. }) => "logGap",
+        EventKind::Replica(Event::IndexGap { .. }) => "indexGap",
+        EventKind::Replica(Event::SentAgain { .. }) => "sentAgain",
+        EventKind::Replica(Event::LeaderLost { .. }) => "leaderLost",
+        EventKind::Replica(Event::AdoptedLog { .. }) => "logAdopted",
+        EventKind::Replica(Event::GaveUp { .. }) => "candidateGaveUp",
+        EventKind::Replica(Event::Recognised { .. }) => "writeRecognised",
+        EventKind::Elected { .. } => "election",
+        EventKind::Retried { .. } => "requestRetried",
+        EventKind::ReplicaDown { .. } => "replicaDown",
+        EventKind::ReplicaUp => "replicaUp",
+        EventKind::Unavailable { .. } => "unavailable",
+        EventKind::Available { .. } => "available",
+        EventKind::Calm => "recovered",
+        EventKind::Split { .. } => "split",
+        EventKind::ReplicaReplaced { .. } => "replicaReplaced",
+        EventKind::ReplicaCopied => "replicaCopied",
+        EventKind::CaughtUp { .. } => "caughtUp",
+        EventKind::Cut(_) => "cut",
+        EventKind::Healed(_) => "healed",
+        EventKind::Lost { .. } => "messageLost",
+        EventKind::Received { .. } => "messageReceived",
+        EventKind::Undeliverable { .. } => "undeliverable",
+        EventKind::TableCreated(_) => "tableCreated",
+        EventKind::TableDeleted(_) => "tableDeleted",
+        EventKind::IndexFilled { .. } => "indexFilled",
+        EventKind::StaleRead { .. } => "staleRead",
+        EventKind::Throttled(_) => "throttled",
     }
 }
 
-fn add_particulars(note: NoteDescription, happened: &Happened) -> NoteDescription {
+fn add_particulars(note: EventDescription, happened: &EventKind) -> EventDescription {
     let named = |name: &str| Some(name.to_owned());
     match happened {
-        Happened::Replica(
+        EventKind::Replica(
             Event::StaleBallot { ballot } | Event::SteppedDown { ballot } | Event::LeaderLost { ballot },
-        ) => NoteDescription {
+        ) => EventDescription {
             ballot: Some(ballot.round()),
             ..note
         },
-        Happened::Replica(_)
-        | Happened::ReplicaUp
-        | Happened::ReplicaCopied
-        | Happened::Calm
-        | Happened::Healed(None) => note,
-        Happened::CaughtUp { missed } => NoteDescription {
+        EventKind::Replica(_)
+        | EventKind::ReplicaUp
+        | EventKind::ReplicaCopied
+        | EventKind::Calm
+        | EventKind::Healed(None) => note,
+        EventKind::CaughtUp { missed } => EventDescription {
             missed: Some(*missed),
             ..note
         },
-        Happened::Cut(cut) | Happened::Healed(Some(cut)) => NoteDescription {
+        EventKind::Cut(cut) | EventKind::Healed(Some(cut)) => EventDescription {
             between: Some(
                 cut.between
                     .each_ref()
@@ -264,28 +264,28 @@ fn add_particulars(note: NoteDescription, happened: &Happened) -> NoteDescriptio
             one_way: cut.one_way.then_some(true),
             ..note
         },
-        Happened::Split { children, at, reason } => NoteDescription {
+        EventKind::Split { children, at, reason } => EventDescription {
             children: Some(*children),
             from: Some(format!("{:016x}", at.0)),
             reason: named(reason.name()),
             ..note
         },
-        Happened::ReplicaReplaced { replaced } => NoteDescription {
+        EventKind::ReplicaReplaced { replaced } => EventDescription {
             replaced: Some(*replaced),
             by: note.id.map(ReplicaId),
             ..note
         },
-        Happened::ReplicaDown { reason } => NoteDescription {
+        EventKind::ReplicaDown { reason } => EventDescription {
             reason: named(reason.name()),
             ..note
         },
-        Happened::Unavailable { up } | Happened::Available { up } => NoteDescription { up: Some(*up), ..note },
-        Happened::Elected {
+        EventKind::Unavailable { up } | EventKind::Available { up } => EventDescription { up: Some(*up), ..note },
+        EventKind::Elected {
             former,
             ballot,
             took,
             waited,
-        } => NoteDescription {
+        } => EventDescription {
             waited: Some(*waited),
             leader: note.id.map(ReplicaId),
             former: Some(*former),
@@ -293,33 +293,33 @@ fn add_particulars(note: NoteDescription, happened: &Happened) -> NoteDescriptio
             took_ms: Some(took.as_ms()),
             ..note
         },
-        Happened::Lost { kind }
-        | Happened::Received { kind, .. }
-        | Happened::Undeliverable { kind }
-        | Happened::Retried { kind } => NoteDescription {
+        EventKind::Lost { kind }
+        | EventKind::Received { kind, .. }
+        | EventKind::Undeliverable { kind }
+        | EventKind::Retried { kind } => EventDescription {
             message: Some(kind),
             ..note
         },
-        Happened::TableCreated(table) | Happened::TableDeleted(table) => NoteDescription {
+        EventKind::TableCreated(table) | EventKind::TableDeleted(table) => EventDescription {
             table: named(table.as_str()),
             ..note
         },
-        Happened::IndexFilled { table, index } => NoteDescription {
+        EventKind::IndexFilled { table, index } => EventDescription {
             table: named(table.as_str()),
             index: named(index.as_str()),
             ..note
         },
-        Happened::StaleRead {
+        EventKind::StaleRead {
             leader,
             committed,
             applied,
-        } => NoteDescription {
+        } => EventDescription {
             leader: Some(*leader),
             committed: Some(*committed),
             applied: Some(*applied),
             ..note
         },
-        Happened::Throttled(reason) => NoteDescription {
+        EventKind::Throttled(reason) => EventDescription {
             table: named(&reason.table),
             index: reason.index.clone(),
             reason: Some(reason.name()),

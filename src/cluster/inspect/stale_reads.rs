@@ -5,7 +5,7 @@
 
 use crate::cluster::Cluster;
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId};
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::cluster::topology::TableOrIndex;
 use crate::replica::{Message, Replica, RoleName};
 
@@ -30,7 +30,7 @@ impl Cluster {
         if applied < committed {
             self.runtime.note(
                 ActorId::Replica(id),
-                Happened::StaleRead {
+                EventKind::StaleRead {
                     leader,
                     committed,
                     applied,

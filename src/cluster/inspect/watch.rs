@@ -1,12 +1,12 @@
 //! What somebody who watches the cluster is shown, over and over: `db.cluster.watch()`. Only what is new is described.
 
 use super::describe::PartitionDescription;
-use super::events::{NoteDescription, zone_name};
+use super::events::{EventDescription, zone_name};
 use crate::cluster::Cluster;
 use crate::cluster::admin::REPLICAS;
 use crate::cluster::message::{PartitionId, ReplicaId, SequenceNumber};
 use crate::cluster::runtime::network::Network;
-use crate::cluster::runtime::traffic::{Origin, Passage, PassageKind, Traffic};
+use crate::cluster::runtime::traffic::{MessageKind, MessageRecord, Origin, Traffic};
 use crate::ordered::OrderedSet;
 use crate::replica::Replica;
 use crate::time::Time;
@@ -24,7 +24,7 @@ pub struct View {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<NetworkDescription>,
     /// What happened.
-    pub events: Vec<NoteDescription>,
+    pub events: Vec<EventDescription>,
     /// Messages that were sent.
     pub messages: Vec<MessageDescription>,
     /// Requests by second.
@@ -74,7 +74,7 @@ pub struct SetDescription {
 #[serde(rename_all = "camelCase")]
 pub struct MessageDescription {
     /// What it is about.
-    pub kind: PassageKind,
+    pub kind: MessageKind,
     /// The receiver's partition.
     pub partition: PartitionId,
     /// The sender.
@@ -158,12 +158,12 @@ impl Cluster {
         let shown = self.shown.take().unwrap_or_default();
         let partitions = self.describe().partitions;
         let network = self.describe_network();
-        let chronicle = self.chronicle(shown.noted);
+        let event_log = self.event_log(shown.noted);
         let view = View {
             now: self.now().as_ms(),
             partitions: (whole || partitions != shown.partitions).then(|| partitions.clone()),
             network: (whole || shown.network.as_ref() != Some(&network)).then(|| network.clone()),
-            events: chronicle.notes,
+            events: event_log.notes,
             messages: passages
                 .iter()
                 .filter_map(|passage| self.describe_passage(passage))
@@ -173,20 +173,20 @@ impl Cluster {
         self.shown = Some(Box::new(Shown {
             partitions,
             network: Some(network),
-            noted: chronicle.noted,
+            noted: event_log.noted,
         }));
         view
     }
 
     /// A message between parts that are still there.
-    fn describe_passage(&self, passage: &Passage) -> Option<MessageDescription> {
+    fn describe_passage(&self, passage: &MessageRecord) -> Option<MessageDescription> {
         let partition = self.actor(passage.to)?.partition();
         // The coordinator's ledger is in no description.
         self.layout().partition(partition)?;
         let from = match passage.from {
             Origin::Router => SenderDescription::Named("router"),
             Origin::Replica(id) => SenderDescription::Replica(id),
-            Origin::LogOf(source) => SenderDescription::Replica(self.layout().heirs(source).first()?.leader),
+            Origin::LogOf(source) => SenderDescription::Replica(self.layout().descendants(source).first()?.leader),
         };
         Some(MessageDescription {
             kind: passage.kind,

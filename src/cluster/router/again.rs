@@ -4,11 +4,11 @@
 //! next leader recognises it if it has left a trace. A request that waits for too long is given up; what is said then depends on whether it
 //! may still have happened.
 
-use super::requests::{Asked, Batch, Gathered, Pending, has_part};
+use super::requests::{Batch, Gathered, InFlight, Pending, has_part};
 use super::{Router, by_route, not_found, place_of, route_of, send};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId, RequestId};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::runtime::trace::Happened;
+use crate::cluster::runtime::trace::EventKind;
 use crate::cluster::topology::{Layout, Route, TableOrIndex};
 use crate::error::{Error, Unavailable};
 use crate::ordered::OrderedMap;
@@ -62,7 +62,7 @@ impl Router {
                 writes,
             } => {
                 if let Some(Gathered::BatchWrote(_, asked)) = self.requests.gathered(*request) {
-                    let own = |asked: &&mut Asked<Rc<Batch>>| {
+                    let own = |asked: &&mut InFlight<Rc<Batch>>| {
                         Rc::ptr_eq(&asked.writes, writes) && asked.is_of((ActorId::Replica(from), *ballot))
                     };
                     if let Some(asked) = asked.iter_mut().find(own) {
@@ -94,7 +94,7 @@ impl Router {
         if !self.is_ticking {
             self.is_ticking = true;
             let after = out.timing().retry();
-            out.remind(ActorId::Router, after, ControlMessage::Tick.into());
+            out.set_timer(ActorId::Router, after, ControlMessage::Tick.into());
         }
     }
 
@@ -254,7 +254,7 @@ impl Router {
 /// Notes that writes go to another leader than before. That the same one is asked again says nothing.
 fn note_if_moved(kind: &'static str, former: Route, route: Route, out: &mut Runtime) {
     if route != former {
-        out.note(ActorId::Replica(route.leader), Happened::Retried { kind });
+        out.note(ActorId::Replica(route.leader), EventKind::Retried { kind });
     }
 }
 

@@ -1,4 +1,4 @@
-//! Takes in the answers of replicas, the admin actor, lineages and the transaction coordinator, and completes the requests that
+//! Takes in the answers of replicas, the admin actor, shard chains and the transaction coordinator, and completes the requests that
 //! wait for them.
 
 use super::Router;
@@ -85,7 +85,7 @@ impl Router {
         }
     }
 
-    /// Takes in what a lineage says.
+    /// Takes in what a shard chain says.
     #[inline(never)]
     pub fn on_stream(&mut self, message: StreamMessage, out: &mut Runtime) {
         match message {

@@ -9,7 +9,7 @@ mod again;
 mod answers;
 mod requests;
 
-use requests::{Asked, Batch, Gathered, Parts, Requests, Visiting};
+use requests::{Batch, Gathered, InFlight, Parts, Requests, Visiting};
 
 use crate::cluster::admission::Admission;
 use crate::cluster::consumers::stream::StreamMessage;
@@ -215,7 +215,7 @@ impl Router {
         let Some(route) = self.writer_of(&write) else {
             return self.complete(ticket, Err(not_found()), out);
         };
-        let asked = Asked::new(route, Rc::clone(&write));
+        let asked = InFlight::new(route, Rc::clone(&write));
         let request = self.requests.open(ticket, out.now(), Gathered::Wrote(asked));
         let write = ToLeader::Write {
             ballot: route.ballot,
@@ -248,9 +248,9 @@ impl Router {
         };
         for (route, writes) in batches {
             let writes = Rc::new(writes);
-            asked.push(Asked {
+            asked.push(InFlight {
                 was_taken,
-                ..Asked::new(route, Rc::clone(&writes))
+                ..InFlight::new(route, Rc::clone(&writes))
             });
             let message = ToLeader::WriteMany {
                 ballot: route.ballot,
@@ -304,9 +304,13 @@ impl Router {
 
     #[inline(never)]
     fn submit_shard_read(&mut self, ticket: Ticket, read: Box<ShardRead>, out: &mut Runtime) {
-        let lineage = ActorId::Lineage(read.lineage);
+        let shard_chain = ActorId::ShardChain(read.shard_chain);
         let request = self.requests.open(ticket, out.now(), Gathered::Shard);
-        out.send(ActorId::Router, lineage, StreamMessage::Ask { request, read }.into());
+        out.send(
+            ActorId::Router,
+            shard_chain,
+            StreamMessage::Ask { request, read }.into(),
+        );
     }
 
     /// Hands a transaction to the coordinator, with the partitions as they are now.

@@ -47,9 +47,9 @@ pub(super) enum Gathered {
     /// Items that are there.
     BatchGot(Box<Parts<Item>>),
     /// One write, answered whole.
-    Wrote(Asked<Rc<Write>>),
+    Wrote(InFlight<Rc<Write>>),
     /// What came of writes, and what was asked of each partition.
-    BatchWrote(Box<Parts<Result<Box<Written>, Error>>>, Vec<Asked<Rc<Batch>>>),
+    BatchWrote(Box<Parts<Result<Box<Written>, Error>>>, Vec<InFlight<Rc<Batch>>>),
     /// A page.
     Walk(Box<Visiting>),
     /// An operation on a shard, answered whole.
@@ -91,7 +91,7 @@ pub(super) fn has_part(writes: &Batch, part: Part) -> bool {
 
 /// Writes, kept until they are answered: their leader may die with them.
 #[derive(Clone, Debug)]
-pub(super) struct Asked<W> {
+pub(super) struct InFlight<W> {
     /// Who was asked last.
     pub(super) route: Route,
     pub(super) writes: W,
@@ -101,10 +101,10 @@ pub(super) struct Asked<W> {
     pub(super) was_taken: bool,
 }
 
-impl<W> Asked<W> {
+impl<W> InFlight<W> {
     /// Writes that are sent for the first time.
     pub(super) fn new(route: Route, writes: W) -> Self {
-        Asked {
+        InFlight {
             route,
             writes,
             is_back: false,

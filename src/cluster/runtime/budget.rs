@@ -12,7 +12,7 @@ const ROWS_A_REQUEST: usize = 128;
 
 /// What a call is made for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Turn {
+pub enum CallKind {
     /// Somebody waits for an answer.
     Request,
     /// Time passes.
@@ -21,17 +21,17 @@ pub enum Turn {
 
 /// The rows that the present call may still copy, and who waits for the next call.
 #[derive(Clone, Debug)]
-pub struct Pace {
+pub struct WorkBudget {
     /// False if each call does all there is: a virtual clock stands until everything has happened.
     is_bounded: bool,
     rows: usize,
     postponed: Vec<Envelope>,
 }
 
-impl Pace {
+impl WorkBudget {
     /// The pace of a cluster.
     pub fn new(is_bounded: bool) -> Self {
-        Pace {
+        WorkBudget {
             is_bounded,
             rows: 0,
             postponed: Vec::new(),
@@ -40,13 +40,13 @@ impl Pace {
 
     /// Begins a call. Returns whom it is to remind of their work.
     #[inline]
-    pub fn begin(&mut self, turn: Turn) -> Vec<Envelope> {
+    pub fn begin(&mut self, turn: CallKind) -> Vec<Envelope> {
         if !self.is_bounded {
             return Vec::new();
         }
         self.rows = match turn {
-            Turn::Request => ROWS_A_REQUEST,
-            Turn::Step => ROWS_A_STEP,
+            CallKind::Request => ROWS_A_REQUEST,
+            CallKind::Step => ROWS_A_STEP,
         };
         std::mem::take(&mut self.postponed)
     }

@@ -16,12 +16,12 @@ use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
 use crate::time::{CallersClock, Span, Time};
-use budget::{Pace, Turn};
+use budget::{CallKind, WorkBudget};
 use network::{Links, Network};
 use random::{Purpose, Random};
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
-use trace::{Detail, Happened, Note, Trace};
+use trace::{EventKind, Trace, TraceEvent, TraceLevel};
 use traffic::Flow;
 
 /// Time, queue, network and trace.
@@ -51,7 +51,7 @@ pub struct Runtime {
     random: Random,
     trace: Trace,
     metrics: Metrics,
-    pace: Pace,
+    budget: WorkBudget,
 }
 
 /// A message that arrives now: time does not move on before it is delivered.
@@ -126,24 +126,24 @@ impl Runtime {
             random: Random::new(seed, Purpose::Network),
             trace: Trace::default(),
             metrics: Metrics::default(),
-            pace: Pace::new(is_paced),
+            budget: WorkBudget::new(is_paced),
         }
     }
 
     /// Begins a call: what earlier ones have postponed is due.
     #[inline]
-    pub fn begin(&mut self, turn: Turn) {
-        for envelope in self.pace.begin(turn) {
+    pub fn begin(&mut self, turn: CallKind) {
+        for envelope in self.budget.begin(turn) {
             self.push_due(envelope);
         }
     }
     /// Whether somebody waits for the next call.
     pub fn has_postponed(&self) -> bool {
-        self.pace.has_postponed()
+        self.budget.has_postponed()
     }
     /// How much the present call may copy.
-    pub fn pace(&mut self) -> &mut Pace {
-        &mut self.pace
+    pub fn budget(&mut self) -> &mut WorkBudget {
+        &mut self.budget
     }
 
     /// The present moment of virtual time.
@@ -181,7 +181,7 @@ impl Runtime {
     /// True if every message arrives at once, none is under way, and nobody notes them.
     #[inline]
     pub fn is_unseen(&self) -> bool {
-        self.is_plain && self.due.is_empty() && self.trace.detail == Detail::Events
+        self.is_plain && self.due.is_empty() && self.trace.detail == TraceLevel::Events
     }
     fn look_if_instant(&mut self) {
         self.is_instant = self.network.is_instant() && self.links.len() == 0 && self.faults.is_none();
@@ -272,13 +272,13 @@ impl Runtime {
         &self.metrics
     }
     /// Sets how much is noted.
-    pub fn set_detail(&mut self, detail: Detail) {
+    pub fn set_trace_level(&mut self, detail: TraceLevel) {
         self.trace.detail = detail;
     }
     /// Notes something that happened to an actor.
-    pub fn note(&mut self, actor: ActorId, happened: Happened) {
+    pub fn note(&mut self, actor: ActorId, happened: EventKind) {
         let at = self.now;
-        self.trace.note(Note { at, actor, happened });
+        self.trace.note(TraceEvent { at, actor, happened });
     }
 
     /// Sends a message over the network.
@@ -306,7 +306,7 @@ impl Runtime {
         match arrival {
             None => {
                 let kind = message.kind();
-                self.note(to, Happened::Lost { kind });
+                self.note(to, EventKind::Lost { kind });
             }
             Some(at) => self.deliver_at(at, envelope),
         }
@@ -337,7 +337,7 @@ impl Runtime {
     }
 
     /// Delivers a message to an actor from itself after a span of time, whatever the network.
-    pub fn remind(&mut self, actor: ActorId, after: Span, message: Message) {
+    pub fn set_timer(&mut self, actor: ActorId, after: Span, message: Message) {
         let envelope = Envelope {
             from: actor,
             to: actor,
@@ -417,16 +417,16 @@ impl Runtime {
 
     #[inline]
     fn received(&mut self, envelope: &Envelope) {
-        if self.trace.detail == Detail::Messages {
+        if self.trace.detail == TraceLevel::Messages {
             let kind = envelope.message.kind();
             let from = envelope.from;
-            self.note(envelope.to, Happened::Received { kind, from });
+            self.note(envelope.to, EventKind::Received { kind, from });
         }
     }
 
     /// When the next message arrives.
     pub fn next_arrival(&self) -> Option<Time> {
-        if self.pace.has_postponed() || !self.due.is_empty() {
+        if self.budget.has_postponed() || !self.due.is_empty() {
             return Some(self.now);
         }
         self.later.peek().map(|next| next.place.at)
@@ -462,9 +462,9 @@ mod tests {
     #[test]
     fn time_moves_to_each_arrival_and_not_past_the_limit() {
         let mut runtime = Runtime::new(1, Network::default(), false);
-        runtime.remind(A, Span::from_micros(30), say());
-        runtime.remind(B, Span::from_micros(10), say());
-        runtime.remind(A, Span::from_micros(10), say());
+        runtime.set_timer(A, Span::from_micros(30), say());
+        runtime.set_timer(B, Span::from_micros(10), say());
+        runtime.set_timer(A, Span::from_micros(10), say());
         assert_eq!(runtime.next_arrival(), Some(at(10)));
         assert_eq!(runtime.next(at(20)).map(|envelope| envelope.to), Some(B));
         assert_eq!(runtime.now(), at(10));

@@ -24,7 +24,7 @@ pub struct Network {
 
 /// Why a network is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BadNetwork {
+pub enum InvalidNetwork {
     /// The least latency is above the greatest, or one of them is no length of time.
     Latency,
     /// A loss that is not from 0 up to, and without, 1: a network that loses everything never answers.
@@ -42,18 +42,18 @@ impl Network {
     /// The network of the option `network: { latencyMs: [min, max], loss, reorder }`, loss and reorder as shares of one.
     ///
     /// # Errors
-    /// [`BadNetwork`] when a figure is out of range.
-    pub fn new(latency_ms: [f64; 2], loss: f64, reorder: f64) -> Result<Self, BadNetwork> {
+    /// [`InvalidNetwork`] when a figure is out of range.
+    pub fn new(latency_ms: [f64; 2], loss: f64, reorder: f64) -> Result<Self, InvalidNetwork> {
         let [min, max] = latency_ms;
         let longest = LATENCY_MAX.micros() as f64 / 1000.0;
         if !(min >= 0.0 && min <= max && max <= longest) {
-            return Err(BadNetwork::Latency);
+            return Err(InvalidNetwork::Latency);
         }
         if !(0.0..1.0).contains(&loss) {
-            return Err(BadNetwork::Loss);
+            return Err(InvalidNetwork::Loss);
         }
         if !(0.0..=1.0).contains(&reorder) {
-            return Err(BadNetwork::Reorder);
+            return Err(InvalidNetwork::Reorder);
         }
         let span = |ms: f64| Span::from_micros((ms * 1000.0).round() as u64);
         let millionths = |share: f64| (share * f64::from(MILLION)).round() as u32;
@@ -132,13 +132,16 @@ mod tests {
 
     #[test]
     fn figures_out_of_range_are_refused() {
-        assert_eq!(Network::new([5.0, 1.0], 0.0, 0.0), Err(BadNetwork::Latency));
-        assert_eq!(Network::new([-1.0, 1.0], 0.0, 0.0), Err(BadNetwork::Latency));
-        assert_eq!(Network::new([0.0, f64::INFINITY], 0.0, 0.0), Err(BadNetwork::Latency));
-        assert_eq!(Network::new([f64::NAN, 1.0], 0.0, 0.0), Err(BadNetwork::Latency));
-        assert_eq!(Network::new([0.0, 0.0], 1.0, 0.0), Err(BadNetwork::Loss));
-        assert_eq!(Network::new([0.0, 0.0], f64::NAN, 0.0), Err(BadNetwork::Loss));
-        assert_eq!(Network::new([0.0, 0.0], 0.0, 1.5), Err(BadNetwork::Reorder));
+        assert_eq!(Network::new([5.0, 1.0], 0.0, 0.0), Err(InvalidNetwork::Latency));
+        assert_eq!(Network::new([-1.0, 1.0], 0.0, 0.0), Err(InvalidNetwork::Latency));
+        assert_eq!(
+            Network::new([0.0, f64::INFINITY], 0.0, 0.0),
+            Err(InvalidNetwork::Latency)
+        );
+        assert_eq!(Network::new([f64::NAN, 1.0], 0.0, 0.0), Err(InvalidNetwork::Latency));
+        assert_eq!(Network::new([0.0, 0.0], 1.0, 0.0), Err(InvalidNetwork::Loss));
+        assert_eq!(Network::new([0.0, 0.0], f64::NAN, 0.0), Err(InvalidNetwork::Loss));
+        assert_eq!(Network::new([0.0, 0.0], 0.0, 1.5), Err(InvalidNetwork::Reorder));
         assert!(Network::new([0.0, 0.0], 0.999_999_9, 1.0).is_ok_and(|network| network.loss_millionths < MILLION));
     }
 

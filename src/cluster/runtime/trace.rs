@@ -10,24 +10,24 @@ use crate::value::key::PartitionHash;
 use std::collections::VecDeque;
 
 /// Most notes kept.
-pub const TRACE_NOTES_MAX: usize = 1024;
+pub const TRACE_EVENTS_MAX: usize = 1024;
 
 /// Something that happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Note {
+pub struct TraceEvent {
     /// When.
     pub at: Time,
     /// To whom.
     pub actor: ActorId,
     /// What.
-    pub happened: Happened,
+    pub happened: EventKind,
 }
 
 /// Why a partition is split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SplitReason {
     /// Somebody has asked for it.
-    Asked,
+    Manual,
     /// It holds too much.
     Size,
     /// It is read too often.
@@ -42,7 +42,7 @@ impl SplitReason {
     /// As callers know it.
     pub fn name(self) -> &'static str {
         match self {
-            SplitReason::Asked => "asked",
+            SplitReason::Manual => "asked",
             SplitReason::Size => "size",
             SplitReason::Reads => "reads",
             SplitReason::Writes => "writes",
@@ -87,7 +87,7 @@ pub struct Cut {
 
 /// What can happen.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Happened {
+pub enum EventKind {
     /// A replica noticed something.
     Replica(replica::Event),
     /// The network lost a message on its way to the actor.
@@ -193,7 +193,7 @@ pub enum Happened {
 
 /// How much is noted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Detail {
+pub enum TraceLevel {
     /// What is out of the ordinary.
     #[default]
     Events,
@@ -204,23 +204,23 @@ pub enum Detail {
 /// The ring.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
-    notes: VecDeque<Note>,
+    notes: VecDeque<TraceEvent>,
     /// How much is noted.
-    pub detail: Detail,
+    pub detail: TraceLevel,
     noted: u64,
 }
 
 impl Trace {
     /// Notes something; the oldest note gives way.
-    pub fn note(&mut self, note: Note) {
-        if self.notes.len() == TRACE_NOTES_MAX {
+    pub fn note(&mut self, note: TraceEvent) {
+        if self.notes.len() == TRACE_EVENTS_MAX {
             self.notes.pop_front();
         }
         self.notes.push_back(note);
         self.noted += 1;
     }
     /// What is kept, oldest first.
-    pub fn notes(&self) -> impl ExactSizeIterator<Item = &Note> {
+    pub fn notes(&self) -> impl ExactSizeIterator<Item = &TraceEvent> {
         self.notes.iter()
     }
     /// How much was ever noted.

@@ -22,7 +22,7 @@ const SECONDS_MAX: usize = 600;
 /// What a message is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum PassageKind {
+pub enum MessageKind {
     /// A request that may change something.
     Write,
     /// A request that changes nothing.
@@ -48,9 +48,9 @@ pub enum Origin {
 
 /// A message to a replica, or several on the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Passage {
+pub struct MessageRecord {
     /// What it is about.
-    pub kind: PassageKind,
+    pub kind: MessageKind,
     /// Who sent it.
     pub from: Origin,
     /// Who gets it.
@@ -85,7 +85,7 @@ pub struct Traffic {
 /// What has passed and was not taken yet.
 #[derive(Clone, Debug, Default)]
 pub struct Flow {
-    passages: VecDeque<Passage>,
+    passages: VecDeque<MessageRecord>,
     slot: u64,
     /// Messages that were noted by themselves in this slot.
     singles: usize,
@@ -105,7 +105,7 @@ impl Flow {
             (_, replica::Message::ToLeader(ToLeader::IndexWrite(write))) => Origin::LogOf(write.source),
             _ => Origin::Router,
         };
-        self.note(Passage {
+        self.note(MessageRecord {
             kind,
             from,
             to,
@@ -117,14 +117,14 @@ impl Flow {
         });
     }
 
-    fn note(&mut self, passage: Passage) {
+    fn note(&mut self, passage: MessageRecord) {
         let slot = passage.sent.micros() / SLOT_MICROS;
         if slot != self.slot {
             self.slot = slot;
             self.singles = 0;
             self.recent = 0;
         }
-        let way = |known: &Passage| (known.kind, known.from, known.to, known.is_lost);
+        let way = |known: &MessageRecord| (known.kind, known.from, known.to, known.is_lost);
         if self.singles >= SINGLE_MAX {
             let mut recent = self.passages.iter_mut().rev().take(self.recent);
             if let Some(same) = recent.find(|known| way(known) == way(&passage)) {
@@ -169,7 +169,7 @@ impl Flow {
     }
 
     /// Hands out the messages since the last time, oldest first.
-    pub fn take_passages(&mut self) -> VecDeque<Passage> {
+    pub fn take_passages(&mut self) -> VecDeque<MessageRecord> {
         self.recent = 0;
         std::mem::take(&mut self.passages)
     }
@@ -180,21 +180,21 @@ impl Flow {
 }
 
 /// What a message to a replica is told as, with the last log entry that it carries; `None` for what only keeps the protocols going.
-fn told(message: &replica::Message) -> Option<(PassageKind, Option<SequenceNumber>)> {
+fn told(message: &replica::Message) -> Option<(MessageKind, Option<SequenceNumber>)> {
     match message {
-        replica::Message::Get { .. } | replica::Message::Walk { .. } => Some((PassageKind::Read, None)),
+        replica::Message::Get { .. } | replica::Message::Walk { .. } => Some((MessageKind::Read, None)),
         replica::Message::Append { entries, .. } => {
             let last = entries.as_slice().last()?;
-            Some((PassageKind::Append, Some(last.sequence)))
+            Some((MessageKind::Append, Some(last.sequence)))
         }
-        replica::Message::Install(installed) => Some((PassageKind::Append, Some(installed.log.last()))),
+        replica::Message::Install(installed) => Some((MessageKind::Append, Some(installed.log.last()))),
         replica::Message::ToLeader(message) => match message {
             ToLeader::Write { .. }
             | ToLeader::WriteMany { .. }
             | ToLeader::Prepare { .. }
-            | ToLeader::Decide { .. } => Some((PassageKind::Write, None)),
-            ToLeader::Look { .. } => Some((PassageKind::Read, None)),
-            ToLeader::IndexWrite(write) => Some((PassageKind::Index, Some(write.position.sequence))),
+            | ToLeader::Decide { .. } => Some((MessageKind::Write, None)),
+            ToLeader::Look { .. } => Some((MessageKind::Read, None)),
+            ToLeader::IndexWrite(write) => Some((MessageKind::Index, Some(write.position.sequence))),
             ToLeader::Appended { .. }
             | ToLeader::Subscribe { .. }
             | ToLeader::Readers(_)
@@ -210,10 +210,10 @@ fn told(message: &replica::Message) -> Option<(PassageKind, Option<SequenceNumbe
             | Election::Silent { .. }
             | Election::Campaign { .. }
             | Election::Promised { .. }
-            | Election::Succeed { .. } => Some((PassageKind::Vote, None)),
+            | Election::Succeed { .. } => Some((MessageKind::Vote, None)),
             Election::Committed { ref entries, .. } => {
                 let last = entries.last()?;
-                Some((PassageKind::Append, Some(last.sequence)))
+                Some((MessageKind::Append, Some(last.sequence)))
             }
             Election::Alarm { .. } | Election::Heartbeat { .. } | Election::Heard { .. } => None,
         },
@@ -228,9 +228,9 @@ mod tests {
     use super::*;
     use crate::time::Span;
 
-    fn passage(to: u32, at: Time) -> Passage {
-        Passage {
-            kind: PassageKind::Read,
+    fn passage(to: u32, at: Time) -> MessageRecord {
+        MessageRecord {
+            kind: MessageKind::Read,
             from: Origin::Router,
             to: ReplicaId(to),
             sent: at,

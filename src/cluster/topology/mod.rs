@@ -41,7 +41,7 @@ pub struct Route {
 
 /// A split: a partition, and the two that took its place.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Halves {
+pub struct PartitionSplit {
     /// The partition that there was.
     pub whole: PartitionId,
     /// The first hash of the second half.
@@ -50,7 +50,7 @@ pub struct Halves {
     pub routes: [Route; 2],
 }
 
-impl Halves {
+impl PartitionSplit {
     /// The half that owns a hash, as a position among the routes.
     pub fn half_of(&self, hash: PartitionHash) -> usize {
         usize::from(hash >= self.at)
@@ -133,7 +133,7 @@ pub fn even_shares(count: u32) -> impl Iterator<Item = PartitionHash> {
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
     places: OrderedMap<TableOrIndex, Rc<Partitions>>,
-    halves: Vec<Rc<Halves>>,
+    halves: Vec<Rc<PartitionSplit>>,
 }
 
 impl Layout {
@@ -164,7 +164,7 @@ impl Layout {
         all.find(|(_, partition)| partition.id == id)
     }
     /// Two partitions take the place of one.
-    pub fn split(&mut self, of: TableOrIndex, halves: Rc<Halves>, parts: [Partition; 2]) {
+    pub fn split(&mut self, of: TableOrIndex, halves: Rc<PartitionSplit>, parts: [Partition; 2]) {
         if let Some(partitions) = self.places.get_mut(&of) {
             let known = &mut Rc::make_mut(partitions).0;
             if let Some(at) = known.iter().position(|known| known.id == halves.whole) {
@@ -174,17 +174,17 @@ impl Layout {
         }
     }
     /// Every split that there was, the oldest first.
-    pub fn halves(&self) -> &[Rc<Halves>] {
+    pub fn halves(&self) -> &[Rc<PartitionSplit>] {
         &self.halves
     }
     /// The partitions that hold today what a partition held.
-    pub fn heirs(&self, id: PartitionId) -> Vec<&Partition> {
+    pub fn descendants(&self, id: PartitionId) -> Vec<&Partition> {
         let split = self.halves.iter().find(|halves| halves.whole == id);
         match split {
             Some(halves) => halves
                 .routes
                 .iter()
-                .flat_map(|half| self.heirs(half.partition))
+                .flat_map(|half| self.descendants(half.partition))
                 .collect(),
             None => self.partition(id).into_iter().collect(),
         }

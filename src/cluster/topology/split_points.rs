@@ -9,13 +9,13 @@ pub type HashRange = (PartitionHash, PartitionHash);
 
 /// All hashes, halved so many times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Halving(u32);
+pub struct SplitPoints(u32);
 
-impl Halving {
+impl SplitPoints {
     /// Halves all hashes until there are that many shares at least.
     pub fn into_shares(count: u64) -> Self {
         // More than a hash has bits are never needed.
-        Halving((u64::BITS - count.saturating_sub(1).leading_zeros()).min(u64::BITS - 1))
+        SplitPoints((u64::BITS - count.saturating_sub(1).leading_zeros()).min(u64::BITS - 1))
     }
 
     /// The hashes of the share that owns a hash.
@@ -44,33 +44,33 @@ mod tests {
     const ALL: HashRange = (PartitionHash(0), PartitionHash(u64::MAX));
 
     /// Cuts a range until it lies in one share.
-    fn cut_up(halving: Halving, range: HashRange) -> Vec<HashRange> {
-        let Some(at) = halving.cut(range) else {
+    fn cut_up(split_points: SplitPoints, range: HashRange) -> Vec<HashRange> {
+        let Some(at) = split_points.cut(range) else {
             return vec![range];
         };
         assert!(range.0 < at && at <= range.1);
         let below = (range.0, PartitionHash(at.0 - 1));
-        [cut_up(halving, below), cut_up(halving, (at, range.1))].concat()
+        [cut_up(split_points, below), cut_up(split_points, (at, range.1))].concat()
     }
 
     #[test]
     fn there_are_enough_shares() {
         for (count, shares) in [(0, 1), (1, 1), (2, 2), (3, 4), (4, 4), (5, 8), (200, 256)] {
-            let halving = Halving::into_shares(count);
-            let cut = cut_up(halving, ALL);
+            let split_points = SplitPoints::into_shares(count);
+            let cut = cut_up(split_points, ALL);
             assert_eq!(cut.len(), shares, "{count}");
             for range in cut {
-                assert_eq!(halving.share(range.0), range);
-                assert_eq!(halving.share(range.1), range);
+                assert_eq!(split_points.share(range.0), range);
+                assert_eq!(split_points.share(range.1), range);
             }
         }
-        let finest = Halving::into_shares(u64::MAX);
+        let finest = SplitPoints::into_shares(u64::MAX);
         assert_eq!(finest.share(PartitionHash(7)), (PartitionHash(6), PartitionHash(7)));
     }
 
     #[test]
     fn what_was_cut_elsewhere_is_halved_at_the_same_places() {
-        let quarters = Halving::into_shares(4);
+        let quarters = SplitPoints::into_shares(4);
         let bounds = |from, to| -> Vec<u64> {
             let cut = cut_up(quarters, (PartitionHash(from), PartitionHash(to)));
             cut.iter().map(|(first, _)| first.0).collect()

@@ -8,17 +8,17 @@ use std::rc::Rc;
 
 /// A count that is going on, and the request it is for.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct Census {
+pub(in crate::cluster) struct StatisticsQuery {
     request: RequestId,
     table: Rc<Table>,
-    then: Then,
+    then: FollowUp,
     statistics: TableStatistics,
     missing: Vec<Missing>,
 }
 
 /// What happens once everything is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum Then {
+pub(in crate::cluster) enum FollowUp {
     /// The request is answered.
     Answer,
     /// The request is answered and the table's partitions go.
@@ -34,9 +34,9 @@ struct Missing {
     index: Option<usize>,
 }
 
-impl Census {
+impl StatisticsQuery {
     /// A census of the partitions of a table, none of which has answered.
-    pub(in crate::cluster) fn new(request: RequestId, table: Rc<Table>, then: Then, layout: &Layout) -> Self {
+    pub(in crate::cluster) fn new(request: RequestId, table: Rc<Table>, then: FollowUp, layout: &Layout) -> Self {
         let indexes = table.fed_indexes().enumerate();
         let indexes = indexes.map(|(at, index)| (Some(at), TableOrIndex::index(table.id, index.id)));
         let missing = std::iter::once((None, TableOrIndex::table(table.id)))
@@ -50,7 +50,7 @@ impl Census {
                 })
             })
             .collect();
-        Census {
+        StatisticsQuery {
             request,
             then,
             statistics: TableStatistics::empty(&table),
@@ -88,7 +88,7 @@ impl Census {
     }
 
     /// What was asked, by whom, and the sums.
-    pub(in crate::cluster) fn into_answer(self) -> (RequestId, Rc<Table>, Then, TableStatistics) {
+    pub(in crate::cluster) fn into_answer(self) -> (RequestId, Rc<Table>, FollowUp, TableStatistics) {
         (self.request, self.table, self.then, self.statistics)
     }
 }

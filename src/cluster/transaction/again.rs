@@ -41,7 +41,7 @@ impl Coordinator {
         if !self.is_ticking {
             self.is_ticking = true;
             let after = out.timing().retry();
-            out.remind(ActorId::Coordinator, after, ControlMessage::Tick.into());
+            out.set_timer(ActorId::Coordinator, after, ControlMessage::Tick.into());
         }
     }
 

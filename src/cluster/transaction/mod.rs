@@ -17,9 +17,9 @@ mod split;
 pub mod tokens;
 mod write;
 
-use super::message::{ActorId, Opened, PartitionId, RequestId, TransactionId, TransactionMessage};
+use super::message::{ActorId, OpenedLedger, PartitionId, RequestId, TransactionId, TransactionMessage};
 use super::runtime::Runtime;
-use super::topology::{Halves, Layout, Partition, Route, TableOrIndex};
+use super::topology::{Layout, Partition, PartitionSplit, Route, TableOrIndex};
 use crate::error::Error;
 use crate::limits;
 use crate::ordered::OrderedMap;
@@ -49,7 +49,7 @@ pub struct Coordinator {
     /// The leaders of partitions, as far as the admin actor has told.
     routes: OrderedMap<PartitionId, Route>,
     /// The splits that there were, with the present ways to the halves. The router's layout may be older than they are.
-    halves: Vec<Rc<Halves>>,
+    halves: Vec<Rc<PartitionSplit>>,
     /// True while a timer is set.
     is_ticking: bool,
     /// The identifier given last.
@@ -208,8 +208,8 @@ impl Coordinator {
 
 /// Opening the ledger, recovery, and the sweeping of what has expired.
 impl Coordinator {
-    fn on_ledger(&mut self, opened: Opened, out: &mut Runtime) {
-        let Opened {
+    fn on_ledger(&mut self, opened: OpenedLedger, out: &mut Runtime) {
+        let OpenedLedger {
             table,
             route,
             incarnation,
@@ -298,7 +298,7 @@ impl Coordinator {
         let partitions = record
             .participants
             .iter()
-            .flat_map(|partition| layout.heirs(*partition));
+            .flat_map(|partition| layout.descendants(*partition));
         let participants = partitions.map(|partition| Participant {
             route: self.route(partition),
             actions: Vec::new(),

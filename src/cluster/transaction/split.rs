@@ -3,7 +3,7 @@
 use super::live::{Live, Participant};
 use super::read::Reading;
 use super::{Coordinator, Runtime};
-use crate::cluster::topology::Halves;
+use crate::cluster::topology::PartitionSplit;
 use crate::replica::{Part, Prepare};
 use crate::request::plan::Write;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ impl Coordinator {
     /// Two partitions have taken the place of one.
     #[cold]
     #[inline(never)]
-    pub(in crate::cluster) fn on_split(&mut self, halves: Rc<Halves>, out: &mut Runtime) {
+    pub(in crate::cluster) fn on_split(&mut self, halves: Rc<PartitionSplit>, out: &mut Runtime) {
         for route in halves.routes {
             self.routes.insert(route.partition, route);
         }
@@ -29,7 +29,7 @@ impl Coordinator {
 
 impl Live {
     /// The halves of a partition take part in its place.
-    pub(super) fn split(&mut self, halves: &Halves) {
+    pub(super) fn split(&mut self, halves: &PartitionSplit) {
         let is_whole = |known: &Participant| known.route.partition == halves.whole;
         if let Some(at) = self.participants.iter().position(is_whole) {
             let parts = self.participants.remove(at).split(halves);
@@ -40,7 +40,7 @@ impl Live {
 
 impl Participant {
     /// The halves, but for one that has nothing to do with the transaction. Of what was found in the ledger nobody knows that.
-    fn split(self, halves: &Halves) -> Vec<Participant> {
+    fn split(self, halves: &PartitionSplit) -> Vec<Participant> {
         let part = |at: usize| {
             let own = |(_, write): &&(Part, Write)| halves.half_of(write.key.hash) == at;
             let owned =
@@ -74,7 +74,7 @@ impl Participant {
 
 impl Reading {
     /// Each half is asked for the items that it has.
-    pub(super) fn split(&mut self, halves: &Halves) {
+    pub(super) fn split(&mut self, halves: &PartitionSplit) {
         let Some(at) = self.gets.iter().position(|(route, _)| route.partition == halves.whole) else {
             return;
         };

@@ -315,7 +315,7 @@ impl Link<'_> {
             copy::create_replica(self.local, table, self.remote);
         }
         self.peer().transitions.remove(&table.id);
-        self.local.cluster.note_replica(&self.name, &self.there, true);
+        self.local.cluster.set_replica(&self.name, &self.there, true);
         self.set_unconfirmed(Some(Membership::Create));
     }
 
@@ -340,7 +340,7 @@ impl Link<'_> {
         peer.replicas.remove(&table.id);
         peer.leaving.remove(&table.name);
         peer.released.remove(&table.id);
-        self.local.cluster.note_replica(&self.name, &self.there, false);
+        self.local.cluster.set_replica(&self.name, &self.there, false);
     }
 
     /// Looks after a replica that the local table lists as active.
@@ -350,7 +350,7 @@ impl Link<'_> {
             if theirs.is_some_and(|theirs| {
                 is_newcomer((table, &self.here), (theirs, &self.there)) && have_common_replica(table, theirs)
             }) {
-                self.remote.cluster.note_replica(&self.name, &self.here, true);
+                self.remote.cluster.set_replica(&self.name, &self.here, true);
             } else if self.stored_replica().is_none() {
                 self.forget(table);
             }
@@ -418,7 +418,7 @@ impl Link<'_> {
             if let Some(peer) = self.local.global.peers.peers.get_mut(&witness.region) {
                 peer.transitions.remove(&table.id);
             }
-            self.local.cluster.note_witness(&self.name, &witness.region, is_there);
+            self.local.cluster.set_witness(&self.name, &witness.region, is_there);
         }
     }
 }

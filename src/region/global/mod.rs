@@ -220,7 +220,7 @@ impl Region {
         if oldest.is_some() {
             // A version can change while its row stays the same.
             let is_seen = self.global.seen == Some(self.image_version());
-            self.cluster.count_version_change();
+            self.cluster.bump_image_version();
             self.global.seen = is_seen.then(|| self.image_version());
         }
         let (latest, durability) = (self.cluster.latest_catalog(), &mut self.global.durability);

@@ -205,9 +205,9 @@ fn apply(link: &mut Link<'_>, replica: &Table, number: u64, change: &SharedChang
                 let is_active = table.replica_status(region) == Some(RegionReplicaStatus::Active);
                 if other.is_some() && is_active && replica.replica_status(region).is_none() {
                     // That replica is new, and has not announced itself there yet.
-                    cluster.note_replica(&link.name, region, true);
+                    cluster.set_replica(&link.name, region, true);
                 }
-                return Some(is_idle.map(|()| cluster.note_overrides(&link.name, other, overrides.clone())));
+                return Some(is_idle.map(|()| cluster.set_overrides(&link.name, other, overrides.clone())));
             }
         };
         let sharing = Sharing::Receive(Rc::clone(&link.here), number);

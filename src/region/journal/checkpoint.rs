@@ -246,7 +246,7 @@ impl Checkpoint {
         };
         catalogue.stream(&work.stream)?;
         for history in &work.histories {
-            catalogue.lineage(work.stream.id, history)?;
+            catalogue.shard_chain(work.stream.id, history)?;
         }
         for page in &work.pages {
             catalogue.page(page);
@@ -352,7 +352,7 @@ impl TableWork {
 impl StreamWork {
     fn new(stored: &StoredStream, seen: Vec<Seen>, now: Time) -> Self {
         let is_kept = |page: &&PageEntry| page.newest + RETENTION > now;
-        // An idle lineage still has its expired records. In a page they would stay as long as its newest record.
+        // An idle shard chain still has its expired records. In a page they would stay as long as its newest record.
         let trim = |Seen { mut history, .. }| {
             let expired = history.records.iter().take_while(|record| record.at + RETENTION <= now);
             history.trimmed = expired.last().map_or(history.trimmed, |record| record.number);

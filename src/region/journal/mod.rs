@@ -76,12 +76,12 @@ struct StoredTable {
 #[derive(Debug)]
 struct StoredStream {
     stream: Rc<ChangeStream>,
-    /// Its lineages, without their records: whoever holds those makes the next write copy them all.
+    /// Its shard chains, without their records: whoever holds those makes the next write copy them all.
     histories: Vec<History>,
     /// What it will record of transactions that have happened.
     coming: Vec<StreamRecord>,
     pages: Vec<PageEntry>,
-    /// By lineage, the number of the first change that is in no page.
+    /// By shard chain, the number of the first change that is in no page.
     paged: Vec<(u32, RecordNumber)>,
 }
 
@@ -305,7 +305,7 @@ impl Journal {
             // Whoever reads the changes back knows the number after the last.
             let next = new.clone().last().map_or(stored_up_to, |record| record.number.next());
             if known.is_none_or(|known| known.shards != history.shards) || next != history.next {
-                out.lineage(id, history)?;
+                out.shard_chain(id, history)?;
             }
             for record in new {
                 out.change(id, record);
@@ -366,7 +366,7 @@ impl StoredStream {
         }
     }
 
-    /// Takes what its lineages have seen for stored.
+    /// Takes what its shard chains have seen for stored.
     fn follow(&mut self, seen: Vec<Seen>) {
         self.coming = seen.iter().flat_map(|seen| seen.coming.iter().cloned()).collect();
         self.histories = seen.into_iter().map(|seen| without_records(seen.history)).collect();
@@ -380,7 +380,7 @@ fn without_records(history: History) -> History {
     }
 }
 
-/// Whether two states of a stream are stored alike. Their shards are stored with its lineages.
+/// Whether two states of a stream are stored alike. Their shards are stored with its shard chains.
 fn is_same(stored: &Rc<ChangeStream>, stream: &Rc<ChangeStream>) -> bool {
     Rc::ptr_eq(stored, stream)
         || ChangeStream {

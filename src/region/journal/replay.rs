@@ -249,7 +249,7 @@ impl Replay {
             self.restore.stream(ChangeStream::clone(&stored.stream));
             // What was coming has come now, and the next group has to say so.
             for history in std::mem::replace(&mut stored.histories, firm) {
-                self.restore.lineage(history);
+                self.restore.shard_chain(history);
             }
             journal.streams.insert(id, stored);
         }
@@ -283,7 +283,7 @@ impl Replay {
             }
             Record::Stream(stream) => self.stream(*stream),
             Record::Forgotten(id) => drop(self.streams.remove(&id)),
-            Record::Lineage(id, history) => self.streams.get_mut(&id).ok_or(Corrupt::Undecodable)?.replace(*history),
+            Record::ShardChain(id, history) => self.streams.get_mut(&id).ok_or(Corrupt::Undecodable)?.replace(*history),
             Record::Change(id, change) => self.streams.get_mut(&id).ok_or(Corrupt::Undecodable)?.push(*change)?,
             Record::Coming(id, change) => self
                 .streams
@@ -474,7 +474,7 @@ fn record_of(own: Option<TableId>, record: Record) -> Result<Record, Corrupt> {
 }
 
 impl StoredStream {
-    /// Takes in the shards of a lineage. Its records stay.
+    /// Takes in the shards of a shard chain. Its records stay.
     fn replace(&mut self, mut history: History) {
         match self.histories.iter_mut().find(|known| known.lane() == history.lane()) {
             Some(known) => {

@@ -110,7 +110,10 @@ impl StoredState {
             let indexes = table.local_indexes.len() + table.fed_indexes().count();
             indexes.saturating_mul(rows.count())
         });
-        let records = live.cluster.lineages().map(|lineage| lineage.history().records.len());
+        let records = live
+            .cluster
+            .shard_chains()
+            .map(|shard_chain| shard_chain.history().records.len());
         let count = entries.chain(records).fold(0, usize::saturating_add);
         count.saturating_mul(ENTRY_BYTES)
     }
@@ -133,7 +136,7 @@ impl TableState {
     }
 }
 
-/// A stored lineage with those of its present records that it had then.
+/// A stored shard chain with those of its present records that it had then.
 fn with_records(stored: &History, present: &[&History]) -> History {
     let mut history = stored.clone();
     if let Some(present) = present.iter().find(|present| present.lane() == stored.lane()) {

@@ -83,7 +83,12 @@ impl Subscriptions {
         let positions = Rc::make_mut(positions);
         if positions.insert(shard, handled.next()).is_none() {
             // Only a new shard adds an entry, so this keeps their number at that of the shards.
-            let shards = || region.cluster.lineages().flat_map(|lineage| &lineage.history().shards);
+            let shards = || {
+                region
+                    .cluster
+                    .shard_chains()
+                    .flat_map(|shard_chain| &shard_chain.history().shards)
+            };
             positions.retain(|id, _| shards().any(|shard| shard.id == *id));
         }
         self.revision += 1;

@@ -1,4 +1,4 @@
-//! Feeds the readers of the log (propagators, lineages, sweepers): keeps how far each one is, and sends what comes next.
+//! Feeds the readers of the log (propagators, shard chains, sweepers): keeps how far each one is, and sends what comes next.
 
 use super::Leader;
 use crate::replica::core::Core;

@@ -149,7 +149,7 @@ fn check_parameters(input: &GetShardIterator<'_>) -> Result<(), Error> {
 
 fn read(shard: &Shard, ask: ShardAsk) -> Work {
     Work::Shard(Box::new(ShardRead {
-        lineage: shard.lineage,
+        shard_chain: shard.shard_chain,
         shard: shard.id,
         ask,
     }))

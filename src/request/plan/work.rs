@@ -6,8 +6,8 @@ use crate::expression::{Condition, Update, Updated};
 use crate::limits;
 use crate::request::token::Token;
 use crate::table::{
-    Annotation, AttributeName, Author, Backup, Expiry, IndexId, KinesisChange, LineageId, Origin, RecordNumber,
-    RecoveryWindow, ReplicaChange, RowKey, ScalingChange, ShardId, SharedChange, StreamRecord, Table, TableChange,
+    Annotation, AttributeName, Author, Backup, Expiry, IndexId, KinesisChange, Origin, RecordNumber, RecoveryWindow,
+    ReplicaChange, RowKey, ScalingChange, ShardChainId, ShardId, SharedChange, StreamRecord, Table, TableChange,
     TableId, TableName, TableSpec, TableStatistics, TimeToLiveChange, Transfer, TransferId,
 };
 use crate::value::Item;
@@ -290,7 +290,7 @@ impl Walked {
 #[derive(Clone, Debug)]
 pub struct ShardRead {
     /// Who keeps its records.
-    pub lineage: LineageId,
+    pub shard_chain: ShardChainId,
     /// The shard.
     pub shard: ShardId,
     /// What is asked.

@@ -10,7 +10,9 @@ use super::report::{Finding, Report, SimOptions};
 use super::table::{TABLE, table_spec};
 use super::witness::Witness;
 use super::{blows, checks};
-use crate::cluster::{ActorId, AdminOptions, Cluster, ClusterOptions, Detail, PartitionId, Purpose, Random, Ticket};
+use crate::cluster::{
+    ActorId, AdminOptions, Cluster, ClusterOptions, PartitionId, Purpose, Random, Ticket, TraceLevel,
+};
 use crate::request::plan::{Control, Source, Work};
 use crate::table::Table;
 use crate::time::{Span, Time};
@@ -121,7 +123,7 @@ impl Run {
             split_bytes: options.split_bytes,
             collection_bytes: None,
         });
-        cluster.set_detail(Detail::Messages);
+        cluster.set_trace_level(TraceLevel::Messages);
         cluster.step_by_message();
         Run {
             random: Random::new(options.seed, Purpose::Workload),
@@ -231,7 +233,7 @@ impl Run {
             ActorId::Admin
             | ActorId::Coordinator
             | ActorId::Propagator(_)
-            | ActorId::Lineage(_)
+            | ActorId::ShardChain(_)
             | ActorId::Sweeper(_) => {}
         }
         Ok(true)
@@ -280,7 +282,10 @@ impl Run {
             });
         }
         let next = self.cluster.next_deadline().map(|next| next.since(self.now));
-        let (is_watched, transactions) = (self.cluster.is_watched(), self.cluster.coordinator().pending());
+        let (is_watched, transactions) = (
+            self.cluster.has_active_partitions(),
+            self.cluster.coordinator().pending(),
+        );
         if next.is_some() || is_watched || transactions > 0 {
             let notes = self.cluster.trace().notes();
             let skipped = notes.len().saturating_sub(12);

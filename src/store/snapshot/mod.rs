@@ -66,12 +66,12 @@ pub struct RegionImage {
 pub struct StreamImage {
     /// The stream.
     pub stream: Rc<ChangeStream>,
-    /// What its lineages have seen, in the order of their partitions' hashes.
+    /// What its shard chains have seen, in the order of their partitions' hashes.
     pub histories: Vec<History>,
 }
 
 /// Receives a snapshot's contents in order: the region, then each table followed by its rows in key order, then each stream
-/// followed by its lineages, each followed by its records.
+/// followed by its shard chains, each followed by its records.
 pub trait Sink {
     /// Called once, first.
     fn region(&mut self, region: RegionRecord);
@@ -83,9 +83,9 @@ pub trait Sink {
     fn row(&mut self, item: Item);
     /// Called for each stream.
     fn stream(&mut self, stream: ChangeStream);
-    /// Called for each lineage of the last stream, without its records.
-    fn lineage(&mut self, history: History);
-    /// Called for each record of the last lineage.
+    /// Called for each shard chain of the last stream, without its records.
+    fn shard_chain(&mut self, history: History);
+    /// Called for each record of the last shard chain.
     fn change(&mut self, record: StreamRecord);
 }
 

@@ -25,7 +25,7 @@ enum Section {
     #[default]
     Tables,
     Streams,
-    Lineages,
+    ShardChains,
 }
 
 impl SnapshotReader {
@@ -71,15 +71,15 @@ impl SnapshotReader {
                     self.place = Section::Streams;
                     sink.stream(stream.live());
                 }
-                Record::Lineage(lineage) => {
+                Record::ShardChain(shard_chain) => {
                     if self.place == Section::Tables {
                         return Err(Corrupt::Undecodable);
                     }
-                    self.place = Section::Lineages;
-                    sink.lineage(lineage.live());
+                    self.place = Section::ShardChains;
+                    sink.shard_chain(shard_chain.live());
                 }
                 Record::Changes(bytes) => {
-                    if self.place != Section::Lineages {
+                    if self.place != Section::ShardChains {
                         return Err(Corrupt::Undecodable);
                     }
                     let mut cursor = Cursor::new(&bytes);

@@ -93,7 +93,7 @@ fn table(name: &str) -> Table {
     }
 }
 
-/// A stream whose first lineage has enough records for several frames, and whose second has none.
+/// A stream whose first shard chain has enough records for several frames, and whose second has none.
 fn stream() -> StreamImage {
     let id = StreamId(5);
     let histories = (0..2).map(|lane| {
@@ -116,7 +116,7 @@ fn stream() -> StreamImage {
             parent: None,
             first: RecordNumber::first_of(lane),
             end: None,
-            lineage: LineageId::default(),
+            shard_chain: ShardChainId::default(),
         });
         history.records = Rc::new(records);
         history
@@ -183,7 +183,7 @@ impl Sink for Collected {
     fn stream(&mut self, stream: ChangeStream) {
         self.streams.push((stream, Vec::new()));
     }
-    fn lineage(&mut self, history: History) {
+    fn shard_chain(&mut self, history: History) {
         self.streams.last_mut().unwrap().1.push(history);
     }
     fn change(&mut self, record: StreamRecord) {

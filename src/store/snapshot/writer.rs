@@ -17,9 +17,9 @@ pub struct SnapshotWriter {
     /// Of the last table written.
     scaling: Option<Scaling>,
     streams: VecDeque<StreamImage>,
-    /// Lineages of the last stream written.
+    /// Shard chains of the last stream written.
     histories: VecDeque<History>,
-    /// The last lineage written, and how many of its records have been.
+    /// The last shard chain written, and how many of its records have been.
     changes: Option<(History, usize)>,
     tables_written: u32,
     rows_written: u64,
@@ -71,7 +71,7 @@ impl SnapshotWriter {
         } else if let Some((history, written)) = self.changes.take() {
             self.next_changes(history, written)
         } else if let Some(history) = self.histories.pop_front() {
-            let record = Record::Lineage(Stored::of(history.clone()));
+            let record = Record::ShardChain(Stored::of(history.clone()));
             self.changes = (!history.records.is_empty()).then_some((history, 0));
             record
         } else if let Some(image) = self.streams.pop_front() {

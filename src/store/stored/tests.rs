@@ -31,7 +31,7 @@ fn a_snapshot_of_format_2_keeps_its_bytes() {
                 }))
             }
             Record::Stream(stream) => Record::Stream(Box::new(again::<ChangeStream, _>(*stream))),
-            Record::Lineage(lineage) => Record::Lineage(again::<History, _>(lineage)),
+            Record::ShardChain(shard_chain) => Record::ShardChain(again::<History, _>(shard_chain)),
             Record::Rows(_) | Record::Changes(_) | Record::End { .. } => record,
         };
         write_frame(&mut written, &record).unwrap();

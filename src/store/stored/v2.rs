@@ -19,9 +19,9 @@ pub enum Record {
         rows: u64,
     },
     Stream(Box<ChangeStream>),
-    /// A lineage of the last stream named.
-    Lineage(Lineage),
-    /// Records of the last lineage, one after another ([`crate::store::change`]).
+    /// A shard chain of the last stream named.
+    ShardChain(ShardChain),
+    /// Records of the last shard chain, one after another ([`crate::store::change`]).
     Changes(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
@@ -321,9 +321,9 @@ pub enum StreamStatus {
     Disabled(u64),
 }
 
-/// What the lineage of a partition has seen, without its records.
+/// What the shard chain of a partition has seen, without its records.
 #[derive(Serialize, Deserialize)]
-pub struct Lineage {
+pub struct ShardChain {
     pub first_hash: u64,
     pub shards: Vec<Shard>,
     pub next: u64,

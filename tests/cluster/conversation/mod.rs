@@ -5,7 +5,7 @@ mod transcript;
 
 use snowglobe::error::Error;
 use snowglobe::replica::{
-    ActorId, Ballot, Entries, LOG_ENTRIES_MAX, LineageId, Message, Progress, RoleName, SequenceNumber, SweeperId,
+    ActorId, Ballot, Entries, LOG_ENTRIES_MAX, Message, Progress, RoleName, SequenceNumber, ShardChainId, SweeperId,
     ToLeader,
 };
 use transcript::{LEADER, ONE, TWO, Transcript, append, appended, delete, follower, leader, put, table};
@@ -206,8 +206,8 @@ fn a_network_that_loses_messages_has_them_sent_again() {
 #[test]
 fn an_added_subscriber_is_fed_until_it_unsubscribes() {
     let (table, mut leader, mut out) = (table(), leader(), Transcript::default());
-    let lineage = ActorId::Lineage(LineageId(0));
-    leader.add_subscriber(Ballot::FIRST, lineage, SequenceNumber::ZERO);
+    let shard_chain = ActorId::ShardChain(ShardChainId(0));
+    leader.add_subscriber(Ballot::FIRST, shard_chain, SequenceNumber::ZERO);
     for number in 1..=2 {
         leader.handle(ActorId::Router, put(&table, number), &mut out);
         leader.handle(ONE, appended(number, 0), &mut out);
@@ -224,8 +224,8 @@ fn an_added_subscriber_is_fed_until_it_unsubscribes() {
         position: SequenceNumber(1),
         missing: None,
     };
-    leader.handle(lineage, fed_up_to.into(), &mut out);
-    leader.handle(lineage, ToLeader::Unsubscribe.into(), &mut out);
+    leader.handle(shard_chain, fed_up_to.into(), &mut out);
+    leader.handle(shard_chain, ToLeader::Unsubscribe.into(), &mut out);
     leader.handle(ActorId::Router, put(&table, 3), &mut out);
     leader.handle(ONE, appended(3, 3), &mut out);
     assert_eq!(fed(&out.take()), Vec::<String>::new());
@@ -235,7 +235,7 @@ fn an_added_subscriber_is_fed_until_it_unsubscribes() {
 fn a_leader_whose_partition_is_dropped_rejects_uncommitted_writes() {
     let (table, mut leader, mut out) = (table(), leader(), Transcript::default());
     leader.handle(
-        ActorId::Lineage(LineageId(0)),
+        ActorId::ShardChain(ShardChainId(0)),
         ToLeader::Subscribe { after: None }.into(),
         &mut out,
     );

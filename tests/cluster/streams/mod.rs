@@ -138,8 +138,8 @@ fn on_a_slow_network_records_appear_later() {
     let mut behind = 0;
     for number in 0..20 {
         door.put(number, "red");
-        let lineages = door.region.cluster().lineages();
-        let recorded: usize = lineages.map(|own| own.history().records.len()).sum();
+        let shard_chains = door.region.cluster().shard_chains();
+        let recorded: usize = shard_chains.map(|own| own.history().records.len()).sum();
         behind += usize::from(recorded <= number as usize);
     }
     assert!(behind > 0, "some answers were faster than the stream");
@@ -176,7 +176,7 @@ fn what_was_written_before_a_stream_is_disabled_is_in_it() {
         door.advance_ms(25 * HOUR_MS);
         assert_eq!(door.ok(Operation::ListStreams, "{}")["Streams"], json!([]));
         assert!(door.call(Operation::DescribeStream, &body).is_err());
-        assert_eq!(door.region.cluster().lineages().count(), 0);
+        assert_eq!(door.region.cluster().shard_chains().count(), 0);
     }
 }
 

@@ -36,7 +36,7 @@ fn a_stream_goes_on_after_a_restart() {
     let shards = door.shards(&arn);
     let iterator = door.iterator(&arn, &shards[0], "TRIM_HORIZON");
     door.put(100, "red");
-    // Some records have not reached the lineages when the snapshot is taken.
+    // Some records have not reached the shard chains when the snapshot is taken.
     let bytes = snapshot(&door);
     door.settle();
     let before = door.records(&arn);
@@ -168,7 +168,7 @@ fn a_kinesis_destination_goes_on_after_a_restart() {
     );
 }
 
-/// Hands a snapshot on with its lineages as the first release wrote them: it placed keys by another hash.
+/// Hands a snapshot on with its shard chains as the first release wrote them: it placed keys by another hash.
 struct PlacedOtherwise(Restore);
 
 impl Sink for PlacedOtherwise {
@@ -187,9 +187,9 @@ impl Sink for PlacedOtherwise {
     fn stream(&mut self, stream: ChangeStream) {
         self.0.stream(stream);
     }
-    fn lineage(&mut self, mut history: History) {
+    fn shard_chain(&mut self, mut history: History) {
         history.first_hash.0 = history.first_hash.0.saturating_sub(1);
-        self.0.lineage(history);
+        self.0.shard_chain(history);
     }
     fn change(&mut self, record: StreamRecord) {
         self.0.change(record);

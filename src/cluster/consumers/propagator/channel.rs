@@ -4,7 +4,7 @@
 use super::Target;
 use crate::cluster::message::{ActorId, IndexPosition, PartitionId, SequenceNumber};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::topology::{Halves, Route};
+use crate::cluster::topology::{PartitionSplit, Route};
 use crate::replica::{IndexChange, IndexWrite, ToLeader};
 use crate::value::key::PartitionHash;
 use std::collections::VecDeque;
@@ -59,7 +59,7 @@ impl Channel {
     }
 
     /// The channels to the halves of the partition. Each gets the changes that it owns, at the same positions.
-    pub fn split(self, halves: &Halves) -> [Channel; 2] {
+    pub fn split(self, halves: &PartitionSplit) -> [Channel; 2] {
         let part = |at: usize| {
             let owned = |changes: &[IndexChange]| -> Vec<IndexChange> {
                 let own = |change: &&IndexChange| change.hash().map(|hash| halves.half_of(hash)) == Some(at);

@@ -8,10 +8,10 @@
 mod channel;
 mod measured;
 
-use super::backfill::Copying;
+use super::backfill::Backfill;
 use crate::cluster::message::{ActorId, ControlMessage, IndexPosition, PropagatorId, SequenceNumber};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::topology::{Halves, Route};
+use crate::cluster::topology::{PartitionSplit, Route};
 use crate::replica::{Early, Entries, Entry, Feed, IndexChange, Reply, Row, RowChange, Subscribed, ToLeader};
 use crate::table::{FedIndex, Table};
 use crate::value::Item;
@@ -65,7 +65,7 @@ struct Work {
     /// Every entry up to here has been turned into changes.
     received: SequenceNumber,
     early: Early<SequenceNumber, Rc<Entry>>,
-    copy: Option<Copying>,
+    copy: Option<Backfill>,
     /// Entries that arrived during the copy. The leader's window bounds them.
     held: VecDeque<Rc<Entry>>,
     channels: Vec<Channel>,
@@ -139,7 +139,7 @@ impl Propagator {
     }
 
     /// A partition of the index was split.
-    pub fn on_split(&mut self, halves: &Halves, out: &mut Runtime) {
+    pub fn on_split(&mut self, halves: &PartitionSplit, out: &mut Runtime) {
         if let Some(work) = &mut self.work {
             work.on_split(ActorId::Propagator(self.id), halves, out);
         }
@@ -193,12 +193,12 @@ impl Work {
         assert!(self.began.is_none(), "a propagator begins once");
         self.began = Some(position);
         self.received = position;
-        self.copy = Some(Copying::of(rows));
+        self.copy = Some(Backfill::of(rows));
         self.go_on(id, out);
     }
 
     /// A partition of the index was split: two channels take the place of one.
-    fn on_split(&mut self, id: ActorId, halves: &Halves, out: &mut Runtime) {
+    fn on_split(&mut self, id: ActorId, halves: &PartitionSplit, out: &mut Runtime) {
         let is_whole = |channel: &Channel| channel.partition() == halves.whole;
         if let Some(at) = self.channels.iter().position(is_whole) {
             let parts = self.channels.remove(at).split(halves);
@@ -276,9 +276,9 @@ impl Work {
                 break;
             }
             let Some(began) = self.began else { break };
-            if !copy.may_go_on(out.pace()) {
+            if !copy.may_go_on(out.budget()) {
                 if !std::mem::replace(&mut self.is_paused, true) {
-                    out.pace().postpone(id, ControlMessage::GoOn.into());
+                    out.budget().postpone(id, ControlMessage::GoOn.into());
                 }
                 break;
             }
@@ -393,7 +393,7 @@ impl Work {
             && self.channels.iter().any(|channel| channel.under_way() > 0)
         {
             self.ticking = true;
-            out.remind(id, after, ControlMessage::Tick.into());
+            out.set_timer(id, after, ControlMessage::Tick.into());
         }
     }
 

@@ -1,4 +1,4 @@
-//! A lineage keeps one partition's part of a stream: its shards, one after another, and their records.
+//! A shard chain keeps one partition's part of a stream: its shards, one after another, and their records.
 //!
 //! It reads the partition's committed log like a propagator, and turns each change into a record, once and in order. It owns the
 //! records and decides where shards begin and end. It tells the admin actor about the shards, and answers readers. Records are
@@ -9,7 +9,7 @@ mod read;
 mod record;
 
 use crate::cluster::consumers::subscription::Subscription;
-use crate::cluster::message::{ActorId, Ballot, LineageId, Message, RequestId};
+use crate::cluster::message::{ActorId, Ballot, Message, RequestId, ShardChainId};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Route;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
@@ -25,7 +25,7 @@ const ITERATOR_LIFE_MS: u64 = 15 * 60 * 1000;
 /// A shard that has records is followed by another after this long.
 const SHARD_LIFE_MS: u64 = 4 * 60 * 60 * 1000;
 
-/// What a lineage hears and says, beside the words of replicas.
+/// What a shard chain hears and says, beside the words of replicas.
 #[derive(Clone, Debug)]
 pub enum StreamMessage {
     /// From the admin actor to a sweeper: start reading the log.
@@ -37,7 +37,7 @@ pub enum StreamMessage {
         /// The stream.
         stream: StreamId,
         /// Who has them.
-        lineage: LineageId,
+        shard_chain: ShardChainId,
         /// All of them, oldest first.
         shards: Vec<Shard>,
     },
@@ -57,7 +57,7 @@ pub enum StreamMessage {
     },
 }
 
-/// What a lineage records, and for which stream.
+/// What a shard chain records, and for which stream.
 #[derive(Clone, Debug)]
 pub struct Recording {
     /// The stream.
@@ -79,33 +79,33 @@ impl Recording {
     }
 }
 
-/// The lineage actor.
+/// The shard chain actor.
 #[derive(Clone, Debug)]
-pub struct Lineage {
-    id: LineageId,
+pub struct ShardChain {
+    id: ShardChainId,
     recording: Rc<Recording>,
     history: History,
     /// None once no more changes come.
     subscription: Option<Subscription>,
 }
 
-impl Lineage {
-    /// A lineage with a history, its open shard last. It reads no log until [`boundary::start`] subscribes it.
-    pub fn new(id: LineageId, recording: Rc<Recording>, history: History) -> Self {
-        let mut lineage = Lineage {
+impl ShardChain {
+    /// A shard chain with a history, its open shard last. It reads no log until [`boundary::start`] subscribes it.
+    pub fn new(id: ShardChainId, recording: Rc<Recording>, history: History) -> Self {
+        let mut shard_chain = ShardChain {
             id,
             recording,
             history,
             subscription: None,
         };
-        for shard in &mut lineage.history.shards {
-            shard.lineage = id;
+        for shard in &mut shard_chain.history.shards {
+            shard.shard_chain = id;
         }
-        lineage
+        shard_chain
     }
 
     /// Its address.
-    pub fn id(&self) -> LineageId {
+    pub fn id(&self) -> ShardChainId {
         self.id
     }
     /// The stream that it is a part of.
@@ -144,7 +144,7 @@ impl Lineage {
 
     /// Handles a request from the router.
     pub fn on_stream(&mut self, message: StreamMessage, out: &mut Runtime) {
-        let own = ActorId::Lineage(self.id);
+        let own = ActorId::ShardChain(self.id);
         match message {
             StreamMessage::Ask { request, read } => {
                 self.trim(out);
@@ -162,7 +162,7 @@ impl Lineage {
 
     /// The partition has another leader.
     pub fn on_moved(&mut self, route: Route, out: &mut Runtime) {
-        let own = ActorId::Lineage(self.id);
+        let own = ActorId::ShardChain(self.id);
         match &mut self.subscription {
             Some(subscription) => subscription.follow(own, route, out),
             None => out.send(own, ActorId::Replica(route.leader), ToLeader::Unsubscribe.into()),
@@ -171,7 +171,7 @@ impl Lineage {
 
     /// Takes in what the partition's leader says. Returns how many changes were recorded.
     pub fn on_reply(&mut self, reply: Reply, out: &mut Runtime) -> usize {
-        let own = ActorId::Lineage(self.id);
+        let own = ActorId::ShardChain(self.id);
         let now = out.now();
         let (history, recording) = (&mut self.history, &self.recording);
         let before = (history.records.len(), history.shards.len());
@@ -200,7 +200,7 @@ impl Lineage {
         self.history.close(out.now());
         self.history.trim(out.now());
         if let Some(subscription) = self.subscription.take() {
-            subscription.send(ActorId::Lineage(self.id), ToLeader::Unsubscribe, out);
+            subscription.send(ActorId::ShardChain(self.id), ToLeader::Unsubscribe, out);
         }
         recorded
     }
@@ -214,9 +214,9 @@ impl Lineage {
     fn tell_shards(&self, out: &mut Runtime) {
         let shards = StreamMessage::Shards {
             stream: self.recording.stream,
-            lineage: self.id,
+            shard_chain: self.id,
             shards: self.history.shards.clone(),
         };
-        out.send(ActorId::Lineage(self.id), ActorId::Admin, shards.into());
+        out.send(ActorId::ShardChain(self.id), ActorId::Admin, shards.into());
     }
 }

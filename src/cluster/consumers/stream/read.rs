@@ -1,4 +1,4 @@
-//! Reads a lineage: where a reader may start in a shard, and the records after a place.
+//! Reads a shard chain: where a reader may start in a shard, and the records after a place.
 
 use super::{ITERATOR_LIFE_MS, RETENTION};
 use crate::error::stream::StreamFault;

@@ -1,7 +1,7 @@
 //! Records changes: begins and ends shards, and drops what is too old.
 
 use super::{RETENTION, Recording, SHARD_LIFE_MS};
-use crate::cluster::message::LineageId;
+use crate::cluster::message::ShardChainId;
 use crate::replica::{self, Entry, RowChange};
 use crate::table::{ChangeKind, History, Shard, ShardEnd, ShardId, StreamId, StreamRecord};
 use crate::time::Time;
@@ -68,7 +68,10 @@ impl History {
             parent,
             first: self.next,
             end: None,
-            lineage: self.shards.last().map_or(LineageId::default(), |last| last.lineage),
+            shard_chain: self
+                .shards
+                .last()
+                .map_or(ShardChainId::default(), |last| last.shard_chain),
         });
     }
 

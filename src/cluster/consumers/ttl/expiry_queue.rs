@@ -11,7 +11,7 @@ use crate::value::key::{OrderedBytes, PartitionHash};
 
 /// Rows by when they expire.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct Expiring {
+pub(in crate::cluster) struct ExpiryQueue {
     attribute: AttributeName,
     /// By their expiry's big-endian bytes and their key.
     rows: Tree<Row>,
@@ -32,10 +32,10 @@ pub(in crate::cluster) struct Due {
 
 const EXPIRY_BYTES: usize = size_of::<u64>();
 
-impl Expiring {
+impl ExpiryQueue {
     /// No rows yet; `attribute` says when they expire.
     pub fn by(attribute: AttributeName) -> Self {
-        Expiring {
+        ExpiryQueue {
             attribute,
             rows: Tree::new(),
             converted: Tree::new(),

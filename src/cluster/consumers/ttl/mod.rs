@@ -7,10 +7,10 @@
 
 mod expiry_queue;
 
-use super::backfill::Copying;
+use super::backfill::Backfill;
 use super::stream::StreamMessage;
 use super::subscription::Subscription;
-use super::ttl::expiry_queue::Expiring;
+use super::ttl::expiry_queue::ExpiryQueue;
 use crate::cluster::message::{ActorId, ControlMessage, RequestId, SweeperId};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{Route, TableOrIndex};
@@ -33,9 +33,9 @@ pub struct Sweeper {
     id: SweeperId,
     table: Rc<Table>,
     subscription: Subscription,
-    expiring: Expiring,
+    expiring: ExpiryQueue,
     /// The rows that were there at the beginning, until all are noted, and what has happened since.
-    noting: Option<(Copying, Vec<Rc<Entry>>)>,
+    noting: Option<(Backfill, Vec<Rc<Entry>>)>,
     /// When the timer that was set last goes off.
     alarm: Option<Time>,
     sweeps: u32,
@@ -48,7 +48,7 @@ impl Sweeper {
             id,
             table,
             subscription: Subscription::new(route),
-            expiring: Expiring::by(attribute),
+            expiring: ExpiryQueue::by(attribute),
             noting: None,
             alarm: None,
             sweeps: 0,
@@ -107,7 +107,7 @@ impl Sweeper {
                 let mut later = Vec::new();
                 self.subscription
                     .on_subscribed(position, &mut |entry| later.push(Rc::clone(entry)));
-                self.noting = Some((Copying::of(rows), later));
+                self.noting = Some((Backfill::of(rows), later));
                 return self.note_rows(out);
             }
             Reply::Feed(Feed::Entries(entries)) => self.subscription.on_feed(own, &entries, out, &mut take),
@@ -128,8 +128,8 @@ impl Sweeper {
     fn note_rows(&mut self, out: &mut Runtime) {
         let (now, clock) = (out.now(), out.callers_clock());
         while let Some((copying, later)) = &mut self.noting {
-            if !copying.may_go_on(out.pace()) {
-                out.pace()
+            if !copying.may_go_on(out.budget()) {
+                out.budget()
                     .postpone(ActorId::Sweeper(self.id), ControlMessage::GoOn.into());
                 return;
             }
@@ -193,7 +193,7 @@ impl Sweeper {
         if self.alarm.is_none_or(|set| alarm < set) {
             self.alarm = Some(alarm);
             let after = Span::from_micros(alarm.micros() - out.now().micros());
-            out.remind(ActorId::Sweeper(self.id), after, ControlMessage::Tick.into());
+            out.set_timer(ActorId::Sweeper(self.id), after, ControlMessage::Tick.into());
         }
     }
 }

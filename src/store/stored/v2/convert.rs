@@ -64,10 +64,10 @@ plain! {
     u64 = table::RecordNumber, |number: table::RecordNumber| number.as_u64(), table::RecordNumber::from_u64;
 }
 
-/// The first hash of a lineage's partition, as it is stored: the one after it, but for the first of all.
+/// The first hash of a shard chain's partition, as it is stored: the one after it, but for the first of all.
 ///
-/// The first release placed keys by another hash, and stored the first hash itself. So its lineages fit no partition of
-/// today, nor today's lineages one of its own: they end, and others follow on them. One that has all hashes goes on, whatever
+/// The first release placed keys by another hash, and stored the first hash itself. So its shard chains fit no partition of
+/// today, nor today's shard chains one of its own: they end, and others follow on them. One that has all hashes goes on, whatever
 /// placed its keys.
 fn first_hash_stored(first: PartitionHash) -> u64 {
     if first.0 == 0 { 0 } else { first.0.saturating_add(1) }
@@ -127,8 +127,8 @@ structures! {
     KinesisDestination = table::KinesisDestination { arn, status, precision, stream }
     Stream = table::Stream { view, enabled_ms }
     ChangeStream = table::ChangeStream { id, table, table_name, schema, view, label_ms, status, reader; but shards }
-    Lineage = table::History { first_hash, shards, next, trimmed; but records }
-    Shard = table::Shard { id, parent, first, end; but lineage }
+    ShardChain = table::History { first_hash, shards, next, trimmed; but records }
+    Shard = table::Shard { id, parent, first, end; but shard_chain }
     ShardEnd = table::ShardEnd { last, closed_ms }
 }
 

@@ -1,4 +1,4 @@
-//! Continues a stream whose stored lineages do not match the partitions of its table, as after a snapshot of a split table.
+//! Continues a stream whose stored shard chains do not match the partitions of its table, as after a snapshot of a split table.
 
 use crate::cluster::topology::Partition;
 use crate::sort;
@@ -38,7 +38,7 @@ pub(super) fn succeed(stream: StreamId, histories: &mut Vec<History>, partitions
     }
 }
 
-/// Joins the histories that share a lane. The journal identifies a lineage by its lane, so each lane must have one.
+/// Joins the histories that share a lane. The journal identifies a shard chain by its lane, so each lane must have one.
 pub(super) fn join_lanes(histories: Vec<History>) -> Vec<History> {
     let mut joined: Vec<History> = Vec::new();
     for mut history in histories {
