@@ -1,11 +1,12 @@
-// The `$metadata` of each answer. The request id is computed only when somebody reads it.
+// The `$metadata` of each response. The request id is computed lazily.
 
 import type { ErrorMetadata } from './errors.js';
+import { splitmix32 } from './random.js';
 import { isWorkerd } from './workerd.js';
 
-const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
+const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 
-/** An answer's `$metadata`, shaped as the AWS SDK's. */
+/** The `$metadata` of a response, in the shape of the AWS SDK. */
 export class ResponseMetadata {
   readonly httpStatusCode: number;
   readonly attempts = 1;
@@ -19,20 +20,13 @@ export class ResponseMetadata {
     this.#sequence = sequence;
   }
 
-  /** 52 letters and digits, as AWS's, that follow from the database's seed and the number of the request. */
+  /** 52 letters and digits, as on AWS, derived from the database's seed and the request's sequence number. */
   get requestId(): string {
-    let state = (this.#seed ^ Math.imul(this.#sequence, 0x9e37_79b9)) >>> 0;
-    let id = '';
-    for (let i = 0; i < 52; i++) {
-      state = (state + 0x9e37_79b9) >>> 0;
-      let mixed = Math.imul(state ^ (state >>> 16), 0x21f0_aaad);
-      mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a_2d97);
-      id += letters[((mixed ^ (mixed >>> 15)) >>> 0) % letters.length];
-    }
-    return id;
+    const random = splitmix32((this.#seed ^ Math.imul(this.#sequence, 0x9e37_79b9)) >>> 0);
+    return Array.from({ length: 52 }, () => ALPHABET[random() % ALPHABET.length]).join('');
   }
 
-  /** What Node and Deno print. */
+  /** Customises the output of `console.log` in Node and Deno. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
     return this.toJSON();
   }

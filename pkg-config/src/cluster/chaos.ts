@@ -4,6 +4,7 @@
 // its patience ends, and none fails but transactions whose coordinator is lost.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { type Random, splitmix32 } from '../base/random.js';
 import type { PartitionDescription } from '../types/cluster.js';
 import type { Cluster } from './cluster.js';
 
@@ -154,20 +155,15 @@ class Shaker {
 
 /** Numbers that follow from a seed. */
 class Dice {
-  private state: number;
+  private readonly random: Random;
 
   constructor(seed: number) {
-    this.state = (seed ^ Math.floor(seed / 2 ** 32)) | 0;
+    this.random = splitmix32(seed);
   }
 
   /** From 0 to below `end`. */
   below(end: number): number {
-    // A counter, mixed until each of its bits changes half of the others (splitmix32).
-    this.state = (this.state + 0x9e3779b9) | 0;
-    let mixed = this.state;
-    mixed = Math.imul(mixed ^ (mixed >>> 16), 0x21f0aaad);
-    mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97);
-    return ((mixed ^ (mixed >>> 15)) >>> 0) % end;
+    return this.random() % end;
   }
 
   /** From `min` to `max`. */

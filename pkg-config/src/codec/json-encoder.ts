@@ -1,5 +1,6 @@
 // Writes requests whose attribute values are in DynamoDB JSON (`{ S: 'text' }`) as flat bytes. A value in another form is sent as
 // the plain structure it is. So the engine sees what AWS would see, and answers as AWS does.
+import { isRecord } from '../base/checks.js';
 import { binaryBytes } from './binary.js';
 import { DocumentEncoder } from './encoder.js';
 import { Tag } from './layout.js';
@@ -134,8 +135,4 @@ export class JsonEncoder extends DocumentEncoder {
 function bytesOf(value: unknown): Uint8Array | undefined {
   if (typeof value === 'string') return utf8.encode(value);
   return typeof value === 'object' && value !== null ? binaryBytes(value) : undefined;
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,5 @@
 // The network between regions: messages take time, arrive in order, and wait where the way is cut.
+import { type Random, xorshift32 } from '../base/random.js';
 import type { JointClock } from './joint-clock.js';
 import { MessageQueue } from './message-queue.js';
 
@@ -17,12 +18,11 @@ export class RegionNetwork {
   readonly #clock: JointClock;
   readonly #ways = new Map<string, Way>();
   #latencyMs: readonly [number, number] = [0, 0];
-  #random: number;
+  readonly #random: Random;
 
   constructor(clock: JointClock, seed: number) {
     this.#clock = clock;
-    // Without the factor, the first numbers of all small seeds would be small.
-    this.#random = Math.imul((seed % 0xffff_fffe) + 1, 0x9e37_79b1) >>> 0;
+    this.#random = xorshift32(seed);
   }
 
   setLatency(latencyMs: readonly [number, number]): void {
@@ -42,7 +42,7 @@ export class RegionNetwork {
   send(from: string, to: string, oldest: number, deliver: () => void): void {
     const way = this.#way(from, to);
     const [least, most] = this.#latencyMs;
-    const due = this.#clock.now() + least + this.#draw() * (most - least);
+    const due = this.#clock.now() + least + (this.#random() / 2 ** 32) * (most - least);
     // No message overtakes another one.
     way.messages.push({ due: Math.max(due, way.messages.last?.due ?? 0), oldest, deliver });
     this.#arrive(way, false);
@@ -87,15 +87,5 @@ export class RegionNetwork {
     while (!way.isCut && messages.first !== undefined && messages.first.due <= this.#clock.now()) messages.shift()!.deliver();
     if (way.isCut || messages.first === undefined) this.#clock.cancel(way);
     else this.#clock.meet(way, messages.first.due, needed, () => this.#arrive(way, needed));
-  }
-
-  /** The next random number from 0 to below 1: a seed gives the same ones. */
-  #draw(): number {
-    let x = this.#random;
-    x ^= x << 13;
-    x ^= x >>> 17;
-    x ^= x << 5;
-    this.#random = x >>> 0;
-    return this.#random / 2 ** 32;
   }
 }

@@ -1,19 +1,13 @@
 // Random numbers that follow from a seed, and how they choose among keys.
+import { splitmix32 } from '../base/random.js';
 import type { Spread } from './plan.js';
 
 /** Draws numbers from 0 to below 1. */
 export type Draw = () => number;
 
-/** A counter, mixed until each of its bits changes half of the others (splitmix32). */
 export function drawFrom(seed: number): Draw {
-  let state = (seed ^ Math.floor(seed / 2 ** 32)) | 0;
-  return () => {
-    state = (state + 0x9e3779b9) | 0;
-    let mixed = state;
-    mixed = Math.imul(mixed ^ (mixed >>> 16), 0x21f0aaad);
-    mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97);
-    return ((mixed ^ (mixed >>> 15)) >>> 0) / 2 ** 32;
-  };
+  const random = splitmix32(seed);
+  return () => random() / 2 ** 32;
 }
 
 /** Chooses a key among the first `count`. */
