@@ -171,7 +171,7 @@ describe('the packed package', () => {
     t.after(kill);
     const [line] = await once(createInterface({ input: owner.stdout }), 'line');
     assert.equal(line, 'RESULT "held"');
-    assert.match(await result(command, ...args, attempt), /^busy: the database folder .* is in use by process \d+/);
+    assert.match(await result(command, ...args, attempt), /^busy: the database directory .* is in use by process \d+/);
     kill();
     await ended;
     assert.equal(await result(command, ...args, attempt), null);
@@ -218,8 +218,14 @@ describe('the packed package', () => {
     assert.deepEqual(await result(least.deno, ...folder, 'life.mjs'), inFolder);
 
     const told = (...args) => result(older, ...args).then(String, ({ stderr }) => stderr);
-    assert.match(await told(...inMemory, 'run.mjs'), /Deno 2\.0\.0 has to read .* --allow-read, or use Deno 2\.6 or later/);
-    assert.match(await told(...folder, 'try.mjs'), /Deno 2\.0\.0 cannot lock the database folder .*: use Deno 2\.7 or later/);
+    assert.match(
+      await told(...inMemory, 'run.mjs'),
+      /Deno 2\.0\.0 needs read access .* --allow-read, or use Deno 2\.6 or later/,
+    );
+    assert.match(
+      await told(...folder, 'try.mjs'),
+      /Deno 2\.0\.0 cannot lock the database directory .*: use Deno 2\.7 or later/,
+    );
   });
 
   test('Deno: its key-value store survives the process', async () => {
@@ -245,7 +251,7 @@ describe('the packed package', () => {
       Deno.exit();`,
     );
     const [name, batch, value] = await result(...deno, '--unstable-kv', 'kv-limits.mjs');
-    assert.match(name, /^StorageError: the name of the database is too long for Deno KV: it makes a key of 21\d\d bytes/);
+    assert.match(name, /^StorageError: the database name is too long for Deno KV: it produces a key of 21\d\d bytes/);
     assert.match(batch, /^StorageError: Deno KV cannot be used: .*max 1000/);
     assert.match(value, /^StorageError: Deno KV cannot be used: Value too large/);
   });

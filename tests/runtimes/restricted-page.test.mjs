@@ -58,7 +58,7 @@ describe('a page', () => {
 
   const isDenied = ({ message, ...error }) => {
     assert.deepEqual(error, { name: 'StorageError', reason: 'denied', isStorageError: true });
-    assert.match(message, /lets this page store nothing.*storage: 'memory'/);
+    assert.match(message, /denies storage to this page.*storage: 'memory'/);
   };
 
   test('in a sandboxed frame is told that it may store nothing, and may do without', async () => {

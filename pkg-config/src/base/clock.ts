@@ -114,7 +114,7 @@ function isTime(value: unknown): value is number {
 function timeOf(clock: () => number): number {
   const time: unknown = clock();
   if (isTime(time)) return time;
-  throw new TypeError(`The clock function returned ${String(time)}; it must return milliseconds since 1970`);
+  throw new TypeError(`The clock function returned ${String(time)}; it must return epoch milliseconds`);
 }
 
 const wholeSeconds = (ms: number): number => Math.floor(ms / 1000);
@@ -190,7 +190,7 @@ class TimerClock implements Clock {
   }
 
   advanceTo(): void {
-    throw new Error("cluster.advance() needs a database opened with clock: 'virtual'");
+    throw new Error("cluster.advance() requires a database opened with clock: 'virtual'");
   }
 
   fork(): Clock {

@@ -334,7 +334,7 @@ export class DatabaseClosedError extends Error {
   readonly code = 'DatabaseClosedError';
 
   constructor() {
-    super('The database is closed: open it again with Snowglobe.open()');
+    super('The database is closed: reopen it with Snowglobe.open()');
   }
 }
 
@@ -345,7 +345,7 @@ export class EngineFailedError extends Error {
 
   constructor(cause: unknown) {
     super(
-      `The engine has failed and refuses further calls (${cause instanceof Error ? cause.message : String(cause)}). This is a bug in snowglobe, please report it. Open the database again to go on from what is stored`,
+      `The engine has failed and rejects further requests (${cause instanceof Error ? cause.message : String(cause)}). This is a bug in snowglobe, please report it. Reopen the database to continue from the persisted state`,
       { cause },
     );
   }

@@ -28,15 +28,15 @@ export class StorageError extends Error {
 
 /** What a failure of a host's own store means, by the codes of systems and the names that browsers and Deno give. */
 const MEANINGS: readonly (readonly [StorageErrorReason, string, readonly string[]])[] = [
-  ['full', 'has no room left', ['ENOSPC', 'EDQUOT', 'QuotaExceededError']],
+  ['full', 'is full', ['ENOSPC', 'EDQUOT', 'QuotaExceededError']],
   [
     'denied',
-    'may not be used by this program',
+    'is not accessible to this program',
     ['EACCES', 'EPERM', 'EROFS', 'ERR_ACCESS_DENIED', 'NotCapable', 'PermissionDenied', 'SecurityError'],
   ],
   ['busy', 'is in use', ['EBUSY']],
   ['damaged', 'cannot be read', ['SyntaxError']],
-  ['newer', 'was made by a later release', ['VersionError']],
+  ['newer', 'was written by a newer release', ['VersionError']],
 ];
 
 /** The error for a failure of a host's own store. `store` names it for people, such as "the database folder /data". */

@@ -11,22 +11,22 @@ import { accessKey, integer, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe copy TABLE... --from URL (--data DIR | --to URL | --file FILE) [options]
 
-Copies tables with their indexes, settings and items. Nothing is written to the source. After an interruption, the same command goes on where it was.
-A name may have a *, as in 'shop-*'.
+Copy tables with their indexes, settings and items. The source is never modified.
+Rerun the same command to resume an interrupted copy. Table names can contain *, as in 'shop-*'.
 
-  --from URL        copy from this address, or from 'aws'
-  --data DIR        copy into the database in this folder
-  --name NAME       the database's name in the folder (default snowglobe)
-  --to URL          copy to this address, such as http://127.0.0.1:8000
-  --access-key ID:SECRET   the key for --to, if it needs one
-  --file FILE       write a file that Snowglobe.restore() reads
-  --region NAME     the source's region (default AWS_REGION)
-  --limit N         copy at most this many items of each table
-  --filter TEXT     copy only items of which this holds: "year > 2000 and begins_with(title, 'The')"
-  --keys FILE       copy only the items with the keys in this file (JSON or CSV)
-  --segments N      read this many parts of a table side by side (default 4)
-  --read-units N    use at most this many read units a second
-  -h, --help        print this text
+  --from URL              source endpoint, or 'aws'
+  --data DIR              copy to the database in this directory
+  --name NAME             database name within the directory (default snowglobe)
+  --to URL                copy to this endpoint, such as http://127.0.0.1:8000
+  --access-key ID:SECRET  credentials for --to, if it requires them
+  --file FILE             write a snapshot for Snowglobe.restore()
+  --region NAME           source region (default AWS_REGION)
+  --limit N               maximum number of items to copy per table
+  --filter TEXT           copy only matching items: "year > 2000 and begins_with(title, 'The')"
+  --keys FILE             copy only the items whose keys are in this file (JSON or CSV)
+  --segments N            parallel scan segments per table (default 4)
+  --read-units N          maximum read capacity units per second
+  -h, --help              show this help
 `;
 
 export async function copyTables(args: string[]): Promise<void> {
@@ -54,12 +54,12 @@ export async function copyTables(args: string[]): Promise<void> {
     return;
   }
   const { from, to, data, file, limit, filter, keys } = values;
-  if (from === undefined) throw new UsageError('--from is missing: it takes an address, or aws');
+  if (from === undefined) throw new UsageError('--from is required: an endpoint URL, or aws');
   if ([to, data, file].filter((place) => place !== undefined).length !== 1) {
-    throw new UsageError('Say where the copy is to be: --data DIR, --to URL or --file FILE');
+    throw new UsageError('A destination is required: --data DIR, --to URL or --file FILE');
   }
   if (keys !== undefined && (filter !== undefined || limit !== undefined))
-    throw new UsageError('--keys needs no --filter and no --limit');
+    throw new UsageError('--keys cannot be combined with --filter or --limit');
   const units = values['read-units'];
   const part: Part = {
     limit: limit === undefined ? Number.POSITIVE_INFINITY : integer('--limit', limit, Number.MAX_SAFE_INTEGER, 1),
@@ -79,7 +79,7 @@ export async function copyTables(args: string[]): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
     process.once(signal, () => {
       copy.stop();
-      console.error('Stopping after the pages that are under way');
+      console.error('Stopping after the pages in flight');
     });
   try {
     for (const table of await copy.find(names)) await copy.table(table);
@@ -89,7 +89,7 @@ export async function copyTables(args: string[]): Promise<void> {
     // The keys that are still to be copied are in their file.
     if (keys === undefined && Object.keys(state.tables).length > 0) await state.save();
     if (!(error instanceof Interrupted)) throw error;
-    throw new Error('Interrupted. The same command goes on from here');
+    throw new Error('Interrupted. Rerun the same command to resume');
   } finally {
     await target.close();
   }
@@ -120,7 +120,7 @@ async function targetOf(source: Endpoint, { data, name, to, file, 'access-key': 
 export function refuseTarget(source: URL, to: string): void {
   const url = URL.canParse(to) ? new URL(to) : undefined;
   if (to === 'aws' || (url !== undefined && isAws(url.hostname))) throw new UsageError('--to: copy does not write to AWS');
-  if (url?.origin === source.origin) throw new UsageError('--to and --from are the same address');
+  if (url?.origin === source.origin) throw new UsageError('--to and --from are the same endpoint');
 }
 
 /** A region that can only be asked. */
@@ -128,7 +128,7 @@ function readOnly(region: Region): Region {
   return {
     call(operation, input) {
       if (!/^(?:Describe|List)|^(?:Scan|BatchGetItem)$/.test(operation))
-        throw new Error(`${operation} would change the source`);
+        throw new Error(`${operation} would modify the source`);
       return region.call(operation, input);
     },
     flush: () => region.flush(),
@@ -139,5 +139,5 @@ function readOnly(region: Region): Region {
 async function writeSnapshot({ db }: OwnRegion, file: string): Promise<void> {
   await writeFile(`${file}.new`, await db.snapshot());
   await rename(`${file}.new`, file);
-  console.log(`${file} is written`);
+  console.log(`Wrote ${file}`);
 }

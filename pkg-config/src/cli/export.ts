@@ -15,11 +15,11 @@ import { count, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe export --table TABLE [options]
 
-Writes the items of a table into a file, or to the standard output.
+Write a table's items to a file or to stdout.
 
-${targetHelp}  --out FILE        write into this file
-  --format FORMAT   json, jsonl (an item a line), dynamodb (as AWS exports) or csv (default: by the file's name, else jsonl)
-  -h, --help        print this text
+${targetHelp}  --out FILE        output file (default stdout)
+  --format FORMAT   json, jsonl, dynamodb (AWS's export format) or csv (default: from the extension, or jsonl)
+  -h, --help        show this help
 `;
 
 type Format = JsonOutputFormat | 'csv';
@@ -40,7 +40,7 @@ export async function exportItems(args: string[]): Promise<void> {
     return;
   }
   const { out, format = formatOf(out) } = values;
-  if (!FORMATS.includes(format)) throw new UsageError(`--format takes json, jsonl, dynamodb or csv, not '${format}'`);
+  if (!FORMATS.includes(format)) throw new UsageError(`--format must be json, jsonl, dynamodb or csv, not '${format}'`);
   await withTable(values, async (target) => {
     const progress = new Progress(target.table);
     let done = 0;
@@ -58,7 +58,7 @@ export async function exportItems(args: string[]): Promise<void> {
       if (out !== undefined || error.code !== 'EPIPE') throw error;
     });
     progress.end();
-    if (out !== undefined) console.log(`${count(done)} of ${target.table} ${done === 1 ? 'is' : 'are'} in ${out}`);
+    if (out !== undefined) console.log(`Exported ${count(done)} from ${target.table} to ${out}`);
   });
 }
 

@@ -37,7 +37,7 @@ export function filterOf(expression: string): Filter {
   while (TOKEN.lastIndex < expression.length) {
     const at = TOKEN.lastIndex;
     const match = TOKEN.exec(expression);
-    if (match === null) throw new UsageError(`--filter: ${expression.slice(at, at + 20)} cannot stand there`);
+    if (match === null) throw new UsageError(`--filter: syntax error at ${expression.slice(at, at + 20)}`);
     const [token] = match;
     const { text: single, other, quoted, number, word } = match.groups!;
     if (single !== undefined) text += valueFor({ S: single.replaceAll("''", "'") });

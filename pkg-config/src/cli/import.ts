@@ -14,15 +14,15 @@ import { BatchWriter, RefusedItem } from './writer.js';
 
 const help = `Usage: snowglobe import FILE... --table TABLE [options]
 
-Writes the items of files into a table. Items with the same key are replaced. A file has JSON (a list, or a value a line), DynamoDB JSON, or
-separated values (CSV), and may be packed with gzip. '-' reads the standard input.
+Load items from files into a table, replacing items with the same key. Files can be JSON,
+JSON Lines, DynamoDB JSON or CSV, optionally compressed with gzip. '-' reads stdin.
 
-${targetHelp}  --format FORMAT   json, dynamodb or csv, where the file's content does not show it
-  --encoding NAME   encoding of the file, such as windows-1252 (default UTF-8 or UTF-16)
-  --columns A,B,C   names of the columns of a CSV file without a header
-  --types A=T       what a column of a CSV file has: S (text), N (number) or B; may be given several times
-  --decimal SIGN    sign before the decimals in a CSV file: . or ,
-  -h, --help        print this text
+${targetHelp}  --format FORMAT   json, dynamodb or csv (default: detected)
+  --encoding NAME   character encoding, such as windows-1252 (default UTF-8 or UTF-16)
+  --columns A,B,C   column names for a CSV file without a header
+  --types A=T       type of a CSV column: S (string), N (number) or B (binary) (repeatable)
+  --decimal SIGN    decimal separator in a CSV file: . or ,
+  -h, --help        show this help
 `;
 
 const FORMS = ['json', 'dynamodb', 'csv'];
@@ -46,7 +46,7 @@ export async function importItems(args: string[]): Promise<void> {
     process.stdout.write(help);
     return;
   }
-  if (files.length === 0) throw new UsageError('The file is missing: snowglobe import FILE --table TABLE');
+  if (files.length === 0) throw new UsageError('An input file is required: snowglobe import FILE --table TABLE');
   const options = readOptions(values);
   await withTable(values, async (found) => {
     const target = { ...found, known: await namesIn(found) };
@@ -70,17 +70,17 @@ interface Given {
 
 function readOptions({ format, encoding, columns, types, decimal }: Given): ReadOptions {
   if (format !== undefined && !FORMS.includes(format))
-    throw new UsageError(`--format takes json, dynamodb or csv, not '${format}'`);
+    throw new UsageError(`--format must be json, dynamodb or csv, not '${format}'`);
   if (decimal !== undefined && decimal !== '.' && decimal !== ',')
-    throw new UsageError(`--decimal takes . or , and not '${decimal}'`);
+    throw new UsageError(`--decimal must be . or , and not '${decimal}'`);
   const named = types.flatMap((text) => text.split(',')).map((text) => assignment('--types', text));
   const wrong = named.find(([, type]) => !TYPES.includes(type));
-  if (wrong !== undefined) throw new UsageError(`--types takes S, N or B for a column, not '${wrong[1]}'`);
+  if (wrong !== undefined) throw new UsageError(`--types: a column type must be S, N or B, not '${wrong[1]}'`);
   if (encoding !== undefined) {
     try {
       new TextDecoder(encoding);
     } catch {
-      throw new UsageError(`--encoding: there is no encoding '${encoding}'`);
+      throw new UsageError(`--encoding: unknown encoding '${encoding}'`);
     }
   }
   return {
@@ -116,7 +116,7 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
   const lines: { first: number; lines: number[] }[] = [];
   const onColumns = (columns: readonly Column[]): void => {
     const numeric = columns.filter(({ type, isNumeric }) => type === 'N' || (type === undefined && isNumeric));
-    if (numeric.length > 0) console.log(`columns with numbers: ${numeric.map(({ name }) => name).join(', ')}`);
+    if (numeric.length > 0) console.log(`numeric columns: ${numeric.map(({ name }) => name).join(', ')}`);
   };
   const onOutlier: ReadOptions['onOutlier'] = (name, { line, text }) => {
     progress.end();
@@ -142,17 +142,15 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
     throw new Error(`${file}: line ${part?.lines[error.place - part.first] ?? '?'}: ${error.message}`);
   }
   progress.end();
-  console.log(
-    `${count(writer.count)} from ${file === '-' ? 'the standard input' : file} ${writer.count === 1 ? 'is' : 'are'} in ${table}`,
-  );
+  console.log(`Imported ${count(writer.count)} from ${file === '-' ? 'stdin' : file} into ${table}`);
 }
 
 function before(items: number): string {
-  return items === 0 ? 'Nothing of the file was imported' : `The ${count(items)} before were imported`;
+  return items === 0 ? 'No items were imported from this file' : `Imported ${count(items)} before the error`;
 }
 
 function refuse(file: string): never {
-  throw new UsageError(`There is no file ${file}`);
+  throw new UsageError(`File not found: ${file}`);
 }
 
 /** The bytes of a file, unpacked. `seen` is told of the bytes as they are in the file. */

@@ -37,7 +37,7 @@ export async function identityFor(needsKeys: boolean, region: string | undefined
 }
 
 function askRegion(): never {
-  throw new UsageError('The region is missing: use --region, or set AWS_REGION');
+  throw new UsageError('A region is required: use --region, or set AWS_REGION');
 }
 
 interface SdkConfig {
@@ -52,7 +52,7 @@ async function sdkClient(region: string | undefined): Promise<SdkConfig> {
     path = createRequire(join(process.cwd(), 'package.json')).resolve('@aws-sdk/client-dynamodb');
   } catch {
     throw new UsageError(
-      'There are no keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or install @aws-sdk/client-dynamodb, which reads profiles',
+      'No credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or install @aws-sdk/client-dynamodb, which reads profiles',
     );
   }
   const sdk = await import(pathToFileURL(path).href);

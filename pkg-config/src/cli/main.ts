@@ -8,17 +8,17 @@ import { rehearseLoad } from './rehearse.js';
 import { serveDatabase, serveHelp } from './serve.js';
 import { UsageError } from './usage.js';
 
-const help = `snowglobe: a whole DynamoDB region in one process
+const help = `snowglobe: a DynamoDB-compatible database and emulator
 
-  snowglobe serve    serves a database over HTTP
-  snowglobe import   writes the items of files into a table
-  snowglobe export   writes the items of a table into a file
-  snowglobe copy     copies tables from AWS, or from another DynamoDB
-  snowglobe rehearse plays a day of traffic, and tells what it would do and cost
+  snowglobe serve     serve a database over HTTP
+  snowglobe import    load items from files into a table
+  snowglobe export    write a table's items to a file
+  snowglobe copy      copy tables from AWS or another DynamoDB endpoint
+  snowglobe rehearse  simulate a day of traffic and report throttling and cost
 
-Each command explains itself: snowglobe import --help
+Run 'snowglobe COMMAND --help' for the options of a command.
 
-${serveHelp}  -v, --version     print the package's version
+${serveHelp}  -v, --version           show the package version
 `;
 
 const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {

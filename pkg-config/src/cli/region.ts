@@ -120,7 +120,7 @@ export class Endpoint implements Region {
         const isTransient = error instanceof ServiceError ? error.isTransient : error instanceof TypeError;
         if (isTransient && attempt < ATTEMPTS_MAX && !isRefused(error)) await backOff(attempt);
         else if (error instanceof ServiceError) throw error;
-        else throw new Error(`${this.url.origin} does not answer: ${reasonOf(error)}`);
+        else throw new Error(`${this.url.origin} is unreachable: ${reasonOf(error)}`);
       }
     }
   }
@@ -153,7 +153,7 @@ function reasonOf(error: unknown): string {
 function urlOf(option: string, address: string): URL {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol)) {
-    throw new UsageError(`${option} takes an address such as http://127.0.0.1:8000, not '${address}'`);
+    throw new UsageError(`${option} must be a URL such as http://127.0.0.1:8000, not '${address}'`);
   }
   return url;
 }

@@ -13,13 +13,13 @@ import { integer, UsageError } from './usage.js';
 const help = `Usage: snowglobe rehearse PLAN [options]
        snowglobe rehearse --record URL > PLAN
 
-Plays the load that a plan describes against its tables, in memory. Reports which keys turn hot, what is throttled, and what AWS would charge.
+Simulate a plan's load against its tables, in memory. Report hot keys, throttling and AWS cost.
 
-  --requests N      play at most this many requests of each design (default 1000000)
+  --requests N      maximum number of requests to simulate per design (default 1000000)
   --json            print the report as JSON
-  --html FILE       write the report as a page, too
-  --record URL      print a plan of what the region at this address was asked in the last three hours
-  -h, --help        print this text
+  --html FILE       also write the report as an HTML page
+  --record URL      print a plan derived from this endpoint's traffic in the last three hours
+  -h, --help        show this help
 `;
 
 type Rehearsal = typeof import('../rehearsal/rehearsal.js');
@@ -43,14 +43,14 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
   }
   const [file] = positionals;
   if (values.record !== undefined) {
-    if (file !== undefined) throw new UsageError('--record makes a plan, and takes none');
+    if (file !== undefined) throw new UsageError('--record cannot be combined with a plan file');
     const { recordedPlan } = await load();
     process.stdout.write(`${planText(await recordedPlan(await servedRegion(values.record)))}\n`);
     return;
   }
-  if (file === undefined || positionals.length > 1) throw new UsageError('rehearse takes the file of one plan');
+  if (file === undefined || positionals.length > 1) throw new UsageError('rehearse requires exactly one plan file');
   const { requests, html } = values;
-  if (html === '') throw new UsageError('--html takes the name of a file');
+  if (html === '') throw new UsageError('--html requires a file name');
   const limit = requests === undefined ? {} : { requests: integer('--requests', requests, Number.MAX_SAFE_INTEGER, 1) };
   const plan = await readPlan(file);
   if (html !== undefined) await checkPlace(html);
@@ -66,7 +66,7 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
   process.stdout.write(values.json ? `${JSON.stringify(report, undefined, 2)}\n` : reportText(report));
   if (html !== undefined) {
     await writeFile(html, reportPage(report));
-    console.error(`${html} is written`);
+    console.error(`Wrote ${html}`);
   }
 }
 
@@ -75,14 +75,11 @@ async function servedRegion(address: string): Promise<Recorded> {
   const endpoint = await Endpoint.open('--record', address);
   const ask = async (method: string, ...given: object[]): Promise<unknown> => {
     const response = await endpoint.post(`/_snowglobe/metrics/${method}`, JSON.stringify(given)).catch((error: Error) => {
-      throw new Error(
-        `${endpoint.url.origin} does not answer: ${(error.cause as Error | undefined)?.message ?? error.message}`,
-      );
+      throw new Error(`${endpoint.url.origin} is unreachable: ${(error.cause as Error | undefined)?.message ?? error.message}`);
     });
     if (response.status === 401)
-      throw new UsageError('--record needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
-    if (!response.ok)
-      throw new UsageError(`--record needs a region that snowglobe serves, which ${endpoint.url.origin} is not`);
+      throw new UsageError('--record requires an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
+    if (!response.ok) throw new UsageError(`--record requires a Snowglobe server, and ${endpoint.url.origin} is not one`);
     return response.json();
   };
   return {

@@ -12,27 +12,29 @@ import { accessKey, assignment, integer, UsageError } from './usage.js';
 
 export const serveHelp = `Usage: snowglobe serve [options]
 
-  --port N          listen on this port (default 8000; 0 takes a free one)
-  --host HOST       listen on this address (default 127.0.0.1)
-  --data DIR        keep the database in this folder
-  --name NAME       the database's name in the folder, as in Snowglobe.open() (default snowglobe)
-  --memory          keep the database in memory, as without --data
-  --region NAME     region in ARNs, for requests that name none (default local-1)
-  --regions A,B     serve these regions at once: a request goes to the one that its signature names
-  --region-latency A-B   simulated latency between regions, in milliseconds: 80 or 60-90
-  --seed N          start all generated ids and random choices from this number
-  --latency A-B     simulated latency between replicas, in milliseconds: 5 or 1-20
-  --throttling      refuse requests above the capacity of a table, an index or a partition, as AWS does
-  --faults SEED     kill, stop and cut off replicas at random; the same seed draws the same faults
-  --control         let programs on this machine do the same over HTTP, and ask for events
-  --console DIR     serve the console's page from this folder ('none' serves no page)
-  --template PATH   create the tables of a template of CloudFormation, SAM, CDK or Terraform that are missing
-  --parameter NAME=VALUE   say what the template leaves open; may be given several times
-  --buckets DIR     export tables to the folders in this one, and import from there: each is a bucket
-  --access-key ID:SECRET   accept only requests signed with this key; may be given several times
-  --private         serve web pages on this machine only; with access keys, require one on every route
-  --cors ORIGINS    serve only web pages of these origins: https://a.example,http://localhost:5173
-  -h, --help        print this text
+Serve a database and its console over HTTP.
+
+  --port N                port to listen on (default 8000; 0 picks a free port)
+  --host HOST             address to listen on (default 127.0.0.1)
+  --data DIR              persist the database in this directory
+  --name NAME             database name within the directory (default snowglobe)
+  --memory                keep the database in memory (the default without --data)
+  --region NAME           region in ARNs, for requests that specify none (default local-1)
+  --regions A,B           serve multiple regions; requests are routed by the region in their signature
+  --region-latency A-B    simulated latency between regions, in milliseconds: 80 or 60-90
+  --seed N                seed for all generated IDs and random choices
+  --latency A-B           simulated latency between replicas, in milliseconds: 5 or 1-20
+  --throttling            throttle requests that exceed table, index or partition capacity
+  --faults SEED           inject random replica crashes, pauses and network partitions from this seed
+  --control               let local programs inject faults and read cluster events over HTTP
+  --console DIR           serve the console from this directory ('none' disables it)
+  --template PATH         create missing tables from a CloudFormation, SAM, CDK or Terraform template
+  --parameter NAME=VALUE  set a template parameter (repeatable)
+  --buckets DIR           use each subdirectory as an S3 bucket for import and export
+  --access-key ID:SECRET  require requests to be signed with this key (repeatable)
+  --private               allow only loopback origins; with --access-key, require a key on every route
+  --cors ORIGINS          allow only these origins: https://a.example,http://localhost:5173
+  -h, --help              show this help
 `;
 
 interface Command {
@@ -88,13 +90,13 @@ function parse(args: string[]): Command | 'help' | 'version' {
   });
   if (values.help) return 'help';
   if (values.version) return 'version';
-  if (positionals.length === 0) throw new UsageError("A command is missing: use 'snowglobe serve' with these options");
+  if (positionals.length === 0) throw new UsageError("A command is required: use 'snowglobe serve' with these options");
   if (positionals.length !== 1 || positionals[0] !== 'serve')
-    throw new UsageError(`There is no command '${positionals.join(' ')}'`);
-  if (values.memory && values.data !== undefined) throw new UsageError('--memory and --data exclude each other');
-  if (values.data === '') throw new UsageError('--data takes the name of a folder');
-  if (values.name === '') throw new UsageError('--name takes the name of a database');
-  if (values.parameter.length > 0 && values.template === undefined) throw new UsageError('--parameter belongs to --template');
+    throw new UsageError(`Unknown command '${positionals.join(' ')}'`);
+  if (values.memory && values.data !== undefined) throw new UsageError('--memory and --data are mutually exclusive');
+  if (values.data === '') throw new UsageError('--data requires a directory');
+  if (values.name === '') throw new UsageError('--name requires a database name');
+  if (values.parameter.length > 0 && values.template === undefined) throw new UsageError('--parameter requires --template');
   const open: OpenOptions = {
     region: values.region ?? 'local-1',
     storage: values.data === undefined ? 'memory' : { directory: values.data },
@@ -130,13 +132,13 @@ function parse(args: string[]): Command | 'help' | 'version' {
 function regionsOf(values: { region?: string; regions?: string; 'region-latency'?: string }): Command['regions'] {
   const { region, regions, 'region-latency': between } = values;
   if (regions === undefined) {
-    if (between !== undefined) throw new UsageError('--region-latency belongs to --regions');
+    if (between !== undefined) throw new UsageError('--region-latency requires --regions');
     return undefined;
   }
-  if (region !== undefined) throw new UsageError('--region and --regions exclude each other');
+  if (region !== undefined) throw new UsageError('--region and --regions are mutually exclusive');
   const names = regions.split(',').map((name) => name.trim());
   const areNames = names.every((name) => /^[a-z0-9-]+$/.test(name)) && new Set(names).size === names.length;
-  if (!areNames) throw new UsageError(`--regions takes different names such as eu-west-1,us-east-1, not '${regions}'`);
+  if (!areNames) throw new UsageError(`--regions must be distinct names such as eu-west-1,us-east-1, not '${regions}'`);
   return { names, network: between === undefined ? {} : { latencyMs: latency('--region-latency', between) } };
 }
 
@@ -146,7 +148,7 @@ function origin(given: string): string {
   if (text === '*') return text;
   const url = /^[a-z][\w+.-]*:\/\/[^/?#@*]+\/?$/i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined)
-    throw new UsageError(`--cors takes origins such as https://app.example,http://localhost:5173, not '${text}'`);
+    throw new UsageError(`--cors must be origins such as https://app.example,http://localhost:5173, not '${text}'`);
   // `url.origin` is 'null' for the schemes of extensions and mobile apps.
   return `${url.protocol}//${url.host}`;
 }
@@ -155,13 +157,13 @@ function latency(option: string, text: string): [number, number] {
   const [, from, to] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
   const range: [number, number] = [Number(from), Number(to ?? from)];
   if (from === undefined || range[0] > range[1])
-    throw new UsageError(`${option} takes milliseconds such as 5 or 1-20, not '${text}'`);
+    throw new UsageError(`${option} must be milliseconds such as 5 or 1-20, not '${text}'`);
   return range;
 }
 
 /** The folders in a folder, also those that come later. */
 function bucketsIn(folder: string): ServedBuckets {
-  if (!existsSync(folder)) throw new UsageError(`--buckets: there is no folder ${folder}`);
+  if (!existsSync(folder)) throw new UsageError(`--buckets: directory not found: ${folder}`);
   return {
     folder,
     names: async () => {
@@ -188,7 +190,7 @@ function isBucketName(name: string): boolean {
 function consoleFolder(given: string | undefined): string | undefined {
   if (given === 'none') return undefined;
   if (given !== undefined) {
-    if (!existsSync(given)) throw new UsageError(`--console: there is no folder ${given}`);
+    if (!existsSync(given)) throw new UsageError(`--console: directory not found: ${given}`);
     return given;
   }
   const own = fileURLToPath(new URL('../console', import.meta.url));
@@ -234,7 +236,8 @@ async function run(command: Command): Promise<void> {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
   });
   const lines = [`listening on ${server.url}`];
-  if (command.isUndecided) lines.push('The data is in memory and is lost when this process ends; --data DIR keeps it.');
+  if (command.isUndecided)
+    lines.push('The data is in memory and is lost when this process exits; use --data DIR to persist it.');
   if (server.openRoutes.length > 0) {
     lines.push(`These routes need no access key: ${server.openRoutes.join(', ')}. --private requires one on all of them.`);
   }
@@ -248,8 +251,8 @@ async function run(command: Command): Promise<void> {
 
 function warnOfOrigin(origin: string): void {
   console.error(
-    `snowglobe: a web page of ${origin} has sent a request. Pages of every site can use this database: ` +
-      '--cors ORIGINS allows only those that you list, and --private only those on this machine.',
+    `snowglobe: received a cross-origin request from ${origin}. Any website can use this database: ` +
+      '--cors ORIGINS allows only the listed origins, and --private only loopback origins.',
   );
 }
 
@@ -277,7 +280,7 @@ async function createTables(db: Snowglobe, template: string, parameters: Record<
   const created = tables.filter(({ state }) => state === 'created').map(({ TableName }) => TableName);
   if (created.length > 0) console.log(`created ${created.join(', ')}`);
   for (const { TableName, differences } of tables.filter(({ state }) => state === 'different')) {
-    console.error(`snowglobe: the table ${TableName} was there, and differs from the template:`);
+    console.error(`snowglobe: the table ${TableName} already exists and differs from the template:`);
     for (const difference of differences) console.error(`  ${difference}`);
   }
 }
@@ -286,11 +289,12 @@ async function createTables(db: Snowglobe, template: string, parameters: Record<
 async function causeFaults(db: Snowglobe, first: number): Promise<void> {
   const say = (text: string): void => console.error(`${new Date().toISOString()} ${text}`);
   for (let seed = first; ; seed = (seed + 1) % Number.MAX_SAFE_INTEGER) {
-    say(`faults of seed ${seed}`);
+    say(`injecting faults with seed ${seed}`);
     try {
       await db.cluster.shake({ seed, onFault: say });
     } catch (error) {
-      if (!(error instanceof DatabaseClosedError)) say(`no more faults: ${error instanceof Error ? error.message : error}`);
+      if (!(error instanceof DatabaseClosedError))
+        say(`fault injection stopped: ${error instanceof Error ? error.message : error}`);
       return;
     }
   }

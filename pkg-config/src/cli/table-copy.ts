@@ -49,8 +49,8 @@ export class TableCopy {
       names.push(...(page['TableNames'] as string[]));
       start = page['LastEvaluatedTableName'];
     } while (start !== undefined);
-    const there = names.length === 0 ? 'there are none' : `there are ${names.join(', ')}`;
-    if (wanted.length === 0) throw new UsageError(`Say which tables to copy; ${there}`);
+    const there = names.length === 0 ? 'available: none' : `available: ${names.join(', ')}`;
+    if (wanted.length === 0) throw new UsageError(`Specify the tables to copy; ${there}`);
     const found = wanted.flatMap((name) => {
       // Only the star means something else than itself.
       const text = name.replaceAll(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll('*', '.*');
@@ -73,7 +73,7 @@ export class TableCopy {
     if (state === undefined || state.id !== id) {
       state = { id, copied: 0, isDone: false, segments: Array.from({ length: this.part.segments }, () => null) };
       this.state.tables[name] = state;
-    } else if (!state.isDone) console.log(`${name}: goes on behind ${count(state.copied)}`);
+    } else if (!state.isDone) console.log(`${name}: resuming after ${count(state.copied)}`);
     const progress = new Progress(name);
     const total = Math.min(Number(description['ItemCount']), this.part.limit);
     const shown = (): void => progress.show(state.copied, total === 0 ? undefined : state.copied / total);
@@ -88,7 +88,7 @@ export class TableCopy {
     state.isDone = true;
     console.log(`${name}: ${count(state.copied)} copied`);
     if (state.copied === 0 && comparesNames(this.part.filter)) {
-      console.error(`${name}: --filter compares two attributes. Texts stand in quotes: status = 'new'`);
+      console.error(`${name}: --filter compares two attributes. Quote string values: status = 'new'`);
     }
   }
 
@@ -100,9 +100,9 @@ export class TableCopy {
     const made = await createTable({ call, wait: () => sleep(200) }, { ...definition, create });
     const key = made.differences.find((difference) => difference.startsWith('key'));
     if (key !== undefined)
-      throw new Error(`${name} is there already, with another key: ${key.replace('in the template', 'in the source')}`);
+      throw new Error(`${name} already exists with a different key: ${key.replace('in the template', 'in the source')}`);
     for (const difference of made.differences) {
-      console.error(`${name} was there, and is left as it is: ${difference.replace('in the template', 'in the source')}`);
+      console.error(`${name} already exists and keeps its settings: ${difference.replace('in the template', 'in the source')}`);
     }
   }
 

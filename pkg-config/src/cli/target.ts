@@ -12,11 +12,11 @@ export const targetOptions = {
   region: { type: 'string' },
 } as const;
 
-export const targetHelp = `  --table TABLE     the table
-  --data DIR        the table is in the database in this folder
-  --name NAME       the database's name in the folder (default snowglobe)
-  --endpoint URL    the table is at this address, such as http://127.0.0.1:8000, or 'aws'
-  --region NAME     region to sign requests for (default AWS_REGION)
+export const targetHelp = `  --table TABLE     table name
+  --data DIR        use the database in this directory
+  --name NAME       database name within the directory (default snowglobe)
+  --endpoint URL    use this endpoint, such as http://127.0.0.1:8000, or 'aws'
+  --region NAME     region used to sign requests (default AWS_REGION)
 `;
 
 interface Given {
@@ -37,11 +37,10 @@ export interface Target extends TableKeys {
 /** Opens the region, hands the table to `work`, and closes the region. */
 export async function withTable<Result>(given: Given, work: (target: Target) => Promise<Result>): Promise<Result> {
   const { table, data, name, endpoint } = given;
-  if (table === undefined) throw new UsageError('--table is missing');
-  if (data === undefined && endpoint === undefined)
-    throw new UsageError('Say where the table is: --data DIR or --endpoint URL');
-  if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint exclude each other');
-  if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: there is no folder ${data}`);
+  if (table === undefined) throw new UsageError('--table is required');
+  if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
+  if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
+  if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
   const region =
     data === undefined
       ? await Endpoint.open('--endpoint', endpoint!, given.region)
@@ -58,7 +57,7 @@ async function described(region: Region, table: string): Promise<TableKeys & { i
     if (!(error instanceof ServiceError) || error.name !== 'ResourceNotFoundException') throw error;
     const { TableNames } = await region.call('ListTables', {});
     const names = (TableNames as string[]).join(', ');
-    throw new Error(`There is no table ${table}; ${names === '' ? 'there are none at all' : `there are ${names}`}`);
+    throw new Error(`Table ${table} does not exist; available: ${names === '' ? 'none' : names}`);
   });
   return { ...keysOf(answer['Table'] as Document), itemCount: Number((answer['Table'] as Document)['ItemCount']) };
 }

@@ -35,15 +35,15 @@ const unmarshallNames: Record<keyof UnmarshallOptions, 0> = { wrapNumbers: 0, wr
  * @throws TypeError that names the option
  */
 export function checkClientOptions(options: DocumentClientOptions): void {
-  if (!isRecord(options)) throw new TypeError(`The options of a document client are ${shown(options)}; they must be an object`);
+  if (!isRecord(options)) throw new TypeError(`The document client options are ${shown(options)}; they must be an object`);
   const { marshallOptions, unmarshallOptions, convertEmptyValues, wrapNumbers, params, instanceOf, ...others } = options;
   checkGroup('marshallOptions', marshallOptions, marshallNames);
   checkGroup('unmarshallOptions', unmarshallOptions, unmarshallNames);
   checkValue('convertEmptyValues', convertEmptyValues);
   checkValue('wrapNumbers', wrapNumbers);
   for (const name of Object.keys(others)) {
-    if (Object.hasOwn(marshallNames, name)) throw new TypeError(`${name} is a member of marshallOptions`);
-    if (Object.hasOwn(unmarshallNames, name)) throw new TypeError(`${name} is a member of unmarshallOptions`);
+    if (Object.hasOwn(marshallNames, name)) throw new TypeError(`${name} belongs in marshallOptions`);
+    if (Object.hasOwn(unmarshallNames, name)) throw new TypeError(`${name} belongs in unmarshallOptions`);
   }
   if (params !== undefined && !isRecord(params)) throw new TypeError(`params is ${shown(params)}; it must be an object`);
   if (instanceOf !== undefined && !isRecord((instanceOf as { prototype?: unknown } | null)?.prototype)) {
@@ -69,7 +69,7 @@ function checkValue(name: string, value: unknown): void {
 }
 
 function shown(value: unknown): string {
-  return typeof value === 'string' ? `'${value}'` : Array.isArray(value) ? 'a list' : String(value);
+  return typeof value === 'string' ? `'${value}'` : Array.isArray(value) ? 'an array' : String(value);
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

@@ -35,7 +35,7 @@ interface SdkCommand {
  */
 export function parseCommand(command: unknown): ParsedCommand {
   if (typeof command !== 'object' || command === null || !('input' in command)) {
-    throw new TypeError('send() takes a command of @aws-sdk/lib-dynamodb or @aws-sdk/client-dynamodb');
+    throw new TypeError('send() expects a command from @aws-sdk/lib-dynamodb or @aws-sdk/client-dynamodb');
   }
   const { clientCommand, schema } = command as SdkCommand;
   const className = command.constructor.name;
@@ -44,6 +44,6 @@ export function parseCommand(command: unknown): ParsedCommand {
   const fromSchema = (clientCommand?.schema ?? schema)?.[2];
   if (typeof fromSchema === 'string') return { operation: fromSchema, native };
   if (named !== undefined) return { operation: named, native };
-  if (!className.endsWith('Command')) throw new TypeError(`send() does not know the command ${className}`);
+  if (!className.endsWith('Command')) throw new TypeError(`send() does not support the command ${className}`);
   return { operation: className.slice(0, -'Command'.length), native };
 }

@@ -74,7 +74,7 @@ export class DocumentClient {
   constructor(session: Session, config: ClientConfig, options: DocumentClientOptions = {}) {
     // In version 2 of the SDK this is how one is made.
     if ((session as Session | undefined)?.window === undefined) {
-      throw new TypeError('A document client is made with `db.documentClient()`');
+      throw new TypeError('Create a document client with `db.documentClient()`');
     }
     checkClientOptions(options);
     this.params = options.params;

@@ -46,9 +46,9 @@ export function openLive(
   handler: (result: never) => void,
   failed: LiveErrorHandler | undefined,
 ): () => void {
-  if (typeof handler !== 'function') throw new TypeError('live() takes a function that is called with each result');
+  if (typeof handler !== 'function') throw new TypeError('live() expects a handler function');
   if (failed !== undefined && typeof failed !== 'function') {
-    throw new TypeError('The third argument of live() is a function that is called with an error');
+    throw new TypeError('The third argument of live() must be an error handler function');
   }
   const operation: Operation = caller.operation(liveOperation(request));
   const isCount = (request as { Select?: unknown } | undefined)?.Select === 'COUNT';

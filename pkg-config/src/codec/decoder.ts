@@ -396,5 +396,5 @@ function define(into: Members, name: string, value: unknown): void {
 }
 
 function malformed(tag: number | undefined): Error {
-  return new Error(`The engine answered with bytes that are not a value (tag ${tag}). This is a bug in snowglobe.`);
+  return new Error(`The engine returned an invalid value (tag ${tag}). This is a bug in snowglobe.`);
 }

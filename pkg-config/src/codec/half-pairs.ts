@@ -12,7 +12,7 @@ export function refuseHalfPairs(text: string): void {
     if (unit > 0xdbff || !(next >= 0xdc00 && next <= 0xdfff)) {
       const before = [...text.slice(0, i)].slice(-20).join('');
       throw new HalfPairError(
-        `A text has half of a surrogate pair, which stands for no character, behind ${JSON.stringify(before)}`,
+        `A string contains a lone surrogate, which is not valid Unicode, after ${JSON.stringify(before)}`,
       );
     }
     i++;

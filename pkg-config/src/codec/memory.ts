@@ -88,7 +88,7 @@ export class MemoryWindow {
     if (read === text.length) return written;
     // Bun 1.1 stops at one.
     refuseHalfPairs(text);
-    throw new Error(`This host has written ${read} of a text's ${text.length} characters, so the request was not sent`);
+    throw new Error(`The host encoded only ${read} of a string's ${text.length} characters, so the request was not sent`);
   }
 
   /** Reads UTF-8. */

@@ -16,7 +16,7 @@ function read() {
   try {
     return Deno.readFileSync(new URL('../snowglobe_wasm_bg.wasm', import.meta.url));
   } catch (cause) {
-    const message = `Deno ${Deno.version.deno} has to read snowglobe's wasm module: allow it by --allow-read, or use Deno 2.6 or later`;
+    const message = `Deno ${Deno.version.deno} needs read access to snowglobe's wasm module: pass --allow-read, or use Deno 2.6 or later`;
     throw new Error(message, { cause });
   }
 }

@@ -177,12 +177,12 @@ export function settingsOf(options: OpenOptions = {}): Settings {
   expect(isRecord(options), 'options', options, 'an object');
   refuseUnknown('option', options, known);
   const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
-  expect(typeof name === 'string' && name !== '', 'name', name, 'a text that is not empty');
+  expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   expect(durability === 'strict' || durability === 'relaxed', 'durability', durability, "'strict' or 'relaxed'");
   expect(typeof region === 'string' && /^[a-z0-9-]{1,64}$/.test(region), 'region', region, 'a name such as us-east-1');
   const { account } = options;
   const isAccount = account === undefined || (typeof account === 'string' && /^\d{12}$/.test(account));
-  expect(isAccount, 'account', account, 'a text of twelve digits');
+  expect(isAccount, 'account', account, 'a string of 12 digits');
   const seed = options.seed ?? randomSeed();
   expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
   const wantedClock =
@@ -190,7 +190,7 @@ export function settingsOf(options: OpenOptions = {}): Settings {
   expect(isClock(clock), 'clock', clock, wantedClock);
   const { history, memoryLimitBytes } = options;
   const isDays = history === undefined || (Number.isInteger(history) && history >= 1 && history <= HISTORY_DAYS_MAX);
-  expect(isDays, 'history', history, `a whole number of days from 1 to ${HISTORY_DAYS_MAX}`);
+  expect(isDays, 'history', history, `an integer number of days from 1 to ${HISTORY_DAYS_MAX}`);
   const isLimit =
     memoryLimitBytes === undefined || (memoryLimitBytes >= MEMORY_BYTES_MIN && memoryLimitBytes <= MEMORY_BYTES_MAX);
   expect(isLimit, 'memoryLimitBytes', memoryLimitBytes, `a number of bytes from ${MEMORY_BYTES_MIN} to ${MEMORY_BYTES_MAX}`);
@@ -254,7 +254,7 @@ function storageOf(storage: StorageOption = 'auto'): StorageOption {
 
 function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
   if (typeof buckets === 'function') return buckets;
-  expect(isRecord(buckets), 'buckets', buckets, 'an object with a bucket for each name, or a function');
+  expect(isRecord(buckets), 'buckets', buckets, 'an object that maps names to buckets, or a function');
   for (const [name, bucket] of Object.entries(buckets)) {
     const wanted = '{ directory }, or an object with get, put and list';
     expect(isFolder(bucket) || isBucket(bucket), `buckets.${name}`, bucket, wanted);
@@ -280,16 +280,16 @@ function faultOf(key: unknown): string | false {
   if (key === undefined || key === null) return String(key);
   if (key instanceof Promise) return 'a promise';
   const { algorithm, usages = [] } = key as Partial<CryptoKey>;
-  if (algorithm === undefined) return typeof key === 'string' ? 'a text' : `no key, but of the type ${typeof key}`;
+  if (algorithm === undefined) return typeof key === 'string' ? 'a string' : `of type ${typeof key}`;
   if (algorithm.name !== 'AES-GCM') return `a CryptoKey for ${algorithm.name}`;
   // What is encrypted with it could never be read.
   const missing = (['encrypt', 'decrypt'] as const).find((usage) => !usages.includes(usage));
-  return missing !== undefined && `a CryptoKey whose usages lack '${missing}'`;
+  return missing !== undefined && `a CryptoKey without the '${missing}' usage`;
 }
 
 function credentialsOf(credentials: Credentials | undefined): Credentials | undefined {
   if (credentials === undefined) return undefined;
-  const wanted = 'a map from access key id to secret access key, such as { AKIAEXAMPLE: secret }';
+  const wanted = 'a map from access key ID to secret access key, such as { AKIAEXAMPLE: secret }';
   expect(isRecord(credentials), 'credentials', '(hidden)', wanted);
   const ids = Object.keys(credentials);
   // The AWS SDK's credentials are of another shape, which would pass for two keys of these names.
@@ -300,13 +300,13 @@ function credentialsOf(credentials: Credentials | undefined): Credentials | unde
 
 function checkSecret(secret: string | KeySecret): void {
   const key: Partial<KeySecret> = typeof secret === 'string' ? { secretAccessKey: secret } : secret;
-  expect(isRecord(key), 'a secret in credentials', '(hidden)', 'a text or an object');
+  expect(isRecord(key), 'a secret in credentials', '(hidden)', 'a string or an object');
   const { secretAccessKey, sessionToken, principal, ...others } = key;
-  refuseUnknown("member of a key's secret", others, ['secretAccessKey', 'sessionToken', 'principal']);
+  refuseUnknown('credentials field', others, ['secretAccessKey', 'sessionToken', 'principal']);
   const isText = typeof secretAccessKey === 'string' && secretAccessKey !== '';
-  expect(isText, 'credentials.secretAccessKey', '(hidden)', 'a text that is not empty');
+  expect(isText, 'credentials.secretAccessKey', '(hidden)', 'a non-empty string');
   const isToken = sessionToken === undefined || (typeof sessionToken === 'string' && sessionToken !== '');
-  expect(isToken, 'credentials.sessionToken', '(hidden)', 'a text that is not empty');
+  expect(isToken, 'credentials.sessionToken', '(hidden)', 'a non-empty string');
   const isArn =
     principal === undefined || (typeof principal === 'string' && /^arn:[\w-]+:(?:iam|sts)::\d{12}:.+$/.test(principal));
   expect(isArn, 'credentials.principal', principal, 'an ARN such as arn:aws:iam::123456789012:user/alice');
@@ -316,7 +316,12 @@ function checkCluster(cluster: ClusterOptions): void {
   expect(isRecord(cluster), 'cluster', cluster, 'an object');
   refuseUnknown('cluster option', cluster, knownCluster);
   const { zones, network, throttling, transientStates, thresholds } = cluster;
-  expect(zones === undefined || zones === 3, 'cluster.zones', zones, '3: every partition has a replica in each of three zones');
+  expect(
+    zones === undefined || zones === 3,
+    'cluster.zones',
+    zones,
+    '3: every partition has one replica in each of three zones',
+  );
   expect(throttling === undefined || typeof throttling === 'boolean', 'cluster.throttling', throttling, 'true or false');
   expect(
     transientStates === undefined || typeof transientStates === 'boolean',
@@ -363,9 +368,9 @@ export function checkNetwork(network: NetworkOptions): void {
       latencyMs[0] >= 0 &&
       latencyMs[1] >= latencyMs[0] &&
       latencyMs[1] <= DAY_MS);
-  expect(isRange, 'cluster.network.latencyMs', latencyMs, '[min, max] in milliseconds, a day at most');
-  expect(isShare(loss) && loss !== 1, 'cluster.network.loss', loss, 'a share from 0 to below 1');
-  expect(isShare(reorder), 'cluster.network.reorder', reorder, 'a share from 0 to 1');
+  expect(isRange, 'cluster.network.latencyMs', latencyMs, '[min, max] in milliseconds, at most one day');
+  expect(isShare(loss) && loss !== 1, 'cluster.network.loss', loss, 'a fraction from 0 to less than 1');
+  expect(isShare(reorder), 'cluster.network.reorder', reorder, 'a fraction from 0 to 1');
 }
 
 /** The longest time that a message may take. */

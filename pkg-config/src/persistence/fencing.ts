@@ -172,7 +172,7 @@ export class Fencing {
   #taken(): StorageError {
     return new StorageError(
       'taken',
-      `another process has changed the stored database "${this.database}" since it was opened here. Open it again to go on from what is stored`,
+      `another process has written to the database "${this.database}" since this one opened it. Reopen it to continue from the persisted state`,
     );
   }
 }

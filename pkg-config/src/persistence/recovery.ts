@@ -113,7 +113,7 @@ export async function recover<Engine>(
       if (roots(keys) === roots(listed)) throw error;
     }
   }
-  throw new StorageError('busy', `another process changes the stored database "${database}" faster than it can be read here`);
+  throw new StorageError('busy', `another process is writing to the database "${database}" faster than this one can load it`);
 }
 
 async function recoverFrom<Engine>(
@@ -202,7 +202,7 @@ class Reader<Engine> {
   /** The state of a root. @throws StorageError `damaged` if it is not whole, `newer` */
   async read(generation: number, key: string): Promise<State<Engine>> {
     const root = await getValue(this.storage, key);
-    if (root === undefined) throw new StorageError('damaged', 'the root is gone');
+    if (root === undefined) throw new StorageError('damaged', 'the checkpoint root is missing');
     this.refuseIfEncrypted(root);
     switch (this.format.formatVersion(root)) {
       case undefined:
@@ -212,7 +212,7 @@ class Reader<Engine> {
       case JOURNAL_FORMAT:
         return this.replay(root, generation);
       default:
-        throw this.newer('its format is unknown here');
+        throw this.newer('its storage format is unknown');
     }
   }
 
@@ -230,7 +230,7 @@ class Reader<Engine> {
 
   private async snapshot(generation: number, manifest: Uint8Array): Promise<State<Engine>> {
     const { database, format, options, storage } = this;
-    if (this.values.length > 0) throw new StorageError('damaged', 'the stored data are older than the journal');
+    if (this.values.length > 0) throw new StorageError('damaged', 'the checkpoint is older than the journal');
     const job = this.checked(() => new format.RecoveryJob(database, generation, manifest, options));
     try {
       for (let index = 0; index < job.chunkCount; index += 1) {
@@ -342,7 +342,7 @@ class Reader<Engine> {
   private newer(why: string, cause?: unknown): StorageError {
     return new StorageError(
       'newer',
-      `a later release of Snowglobe has stored the database "${this.database}": ${why}. Nothing was changed. Open it with that release`,
+      `the database "${this.database}" was written by a newer release of Snowglobe: ${why}. Nothing was changed. Open it with that release`,
       { cause },
     );
   }

@@ -24,8 +24,8 @@ export class StorageEvents {
 
   /** @throws TypeError for another event, or for anything but a function */
   on(event: 'storage', handler: StorageEventHandler): () => void {
-    if (event !== 'storage') throw new TypeError(`There is no event '${String(event)}'; use 'storage'`);
-    if (typeof handler !== 'function') throw new TypeError('on() takes a function that is called with each event');
+    if (event !== 'storage') throw new TypeError(`Unknown event '${String(event)}'; use 'storage'`);
+    if (typeof handler !== 'function') throw new TypeError('on() expects a handler function');
     // Wrapped, so that a function that is given twice is called twice, and removed once.
     const listener: StorageEventHandler = (told) => handler(told);
     this.#handlers.add(listener);
@@ -54,8 +54,8 @@ export class StorageEvents {
 
 function tellLog({ state, error }: StorageEvent): void {
   if (state === 'failing') {
-    console.error('snowglobe: the database could not be stored, so writes are refused until it can', error);
+    console.error('snowglobe: the database could not be persisted; writes are rejected until the storage recovers', error);
   } else if (state === 'growing') {
-    console.error('snowglobe: the storage takes more and more room, because no checkpoint can be made', error);
+    console.error('snowglobe: checkpoints are failing, so storage use keeps growing', error);
   }
 }

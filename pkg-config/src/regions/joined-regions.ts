@@ -45,7 +45,7 @@ export async function openRegions<Database extends Closable>(
 ): Promise<JoinedRegions<Database>> {
   const isList = Array.isArray(regions) && regions.length > 0 && regions.every((name) => typeof name === 'string');
   const areDifferent = isList && new Set(regions).size === regions.length;
-  expect(areDifferent, 'regions', regions, "a list of different names, such as ['eu-west-1', 'us-east-1']");
+  expect(areDifferent, 'regions', regions, "an array of distinct region names, such as ['eu-west-1', 'us-east-1']");
   const given = settingsOf(options);
   const clock = new JointClock(makeClock(given.clock, 0), given.clock !== 'real' && typeof given.clock !== 'function');
   const members: Member<Database>[] = [];
@@ -99,7 +99,7 @@ export class JoinedRegions<Database extends Closable> implements Iterable<Databa
 
   setNetwork(options: RegionNetworkOptions): void {
     expect(isRecord(options), 'The network', options, 'an object such as { latencyMs: [60, 90] }');
-    refuseUnknown('option of the network between regions', options, ['latencyMs']);
+    refuseUnknown('region network option', options, ['latencyMs']);
     const { latencyMs = [0, 0] } = options;
     const areTwo = Array.isArray(latencyMs) && latencyMs.length === 2 && latencyMs.every(Number.isFinite);
     const isRange = areTwo && latencyMs[0] >= 0 && latencyMs[1] >= latencyMs[0];
@@ -109,7 +109,7 @@ export class JoinedRegions<Database extends Closable> implements Iterable<Databa
 
   cut(some: string[], others: string[]): void {
     for (const names of [some, others]) {
-      expect(Array.isArray(names), 'A side of cut()', names, "a list of regions, such as ['eu-west-1']");
+      expect(Array.isArray(names), 'A side of cut()', names, "an array of regions, such as ['eu-west-1']");
     }
     for (const one of some.map((name) => this.#member(name))) {
       for (const other of others.map((name) => this.#member(name))) {
@@ -153,6 +153,6 @@ export class JoinedRegions<Database extends Closable> implements Iterable<Databa
   #member(region: string): Member<Database> {
     const member = this.#members.find(({ name }) => name === region);
     if (member !== undefined) return member;
-    throw new TypeError(`There is no region ${String(region)}; there are ${this.#members.map(({ name }) => name).join(', ')}`);
+    throw new TypeError(`Unknown region ${String(region)}; available: ${this.#members.map(({ name }) => name).join(', ')}`);
   }
 }

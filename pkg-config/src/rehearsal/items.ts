@@ -22,7 +22,7 @@ type Part = string | { readonly field: Field; readonly modulus: number | undefin
 
 /** @throws TypeError for a text with an unknown field */
 export function checkTemplate(where: string, text: unknown): void {
-  expect(typeof text === 'string', where, text, "a text such as 'user-{key}'");
+  expect(typeof text === 'string', where, text, "a string such as 'user-{key}'");
   partsOf(where, text as string);
 }
 

@@ -114,32 +114,32 @@ const KEYS_MAX = 10_000_000;
 /** @throws TypeError that names the member, says what it is and what it could be */
 export function checkPlan(plan: RehearsalPlan): void {
   expect(isRecord(plan), 'The plan', plan, 'an object such as { tables, load }');
-  refuseUnknown('member of a plan', plan, PLAN);
+  refuseUnknown('plan field', plan, PLAN);
   const { template, hours, seed, designs } = plan;
   const isTemplate = template === undefined || typeof template === 'string' || isRecord(template);
   expect(isTemplate, 'template', template, 'the path of a template, or an object');
   checkParts('', plan);
-  expect(plan.load !== undefined, 'load', plan.load, 'a list of requests');
+  expect(plan.load !== undefined, 'load', plan.load, 'an array of requests');
   expectWhole('hours', hours, HOURS_MAX, 1);
   expectWhole('seed', seed, Number.MAX_SAFE_INTEGER);
-  expect(designs === undefined || isRecord(designs), 'designs', designs, 'an object with a design for each name');
+  expect(designs === undefined || isRecord(designs), 'designs', designs, 'an object that maps names to designs');
   for (const [name, design] of Object.entries(designs ?? {})) {
     expect(isRecord(design), `designs.${name}`, design, 'an object such as { tables }');
-    refuseUnknown(`member of designs.${name}`, design, DESIGN);
+    refuseUnknown(`field of designs.${name}`, design, DESIGN);
     checkParts(`designs.${name}.`, design);
   }
 }
 
 /** The parts that a plan and its designs may both have. */
 function checkParts(where: string, { tables = [], items = {}, load = [], autoscale = [] }: DesignPlan): void {
-  expect(Array.isArray(tables), `${where}tables`, tables, 'a list of inputs of CreateTable');
+  expect(Array.isArray(tables), `${where}tables`, tables, 'an array of CreateTable requests');
   for (const [at, table] of tables.entries()) {
     const isNamed = isRecord(table) && typeof table.TableName === 'string';
-    expect(isNamed, `${where}tables[${at}]`, table, 'an input of CreateTable with a TableName');
+    expect(isNamed, `${where}tables[${at}]`, table, 'a CreateTable request with a TableName');
   }
-  expect(isRecord(items), `${where}items`, items, 'an object with a member for each table');
+  expect(isRecord(items), `${where}items`, items, 'an object keyed by table name');
   for (const [table, plan] of Object.entries(items)) checkItems(`${where}items.${table}`, plan);
-  expect(Array.isArray(autoscale), `${where}autoscale`, autoscale, 'a list of what db.autoscale() takes');
+  expect(Array.isArray(autoscale), `${where}autoscale`, autoscale, 'an array of db.autoscale() arguments');
   for (const [at, options] of autoscale.entries()) {
     expect(
       isRecord(options),
@@ -148,45 +148,45 @@ function checkParts(where: string, { tables = [], items = {}, load = [], autosca
       'an object such as { TableName, write: { min: 1, max: 100 } }',
     );
   }
-  expect(Array.isArray(load), `${where}load`, load, 'a list of requests');
+  expect(Array.isArray(load), `${where}load`, load, 'an array of requests');
   for (const [at, line] of load.entries()) checkLine(`${where}load[${at}]`, line);
 }
 
 function checkItems(where: string, plan: ItemsPlan): void {
   expect(isRecord(plan), where, plan, 'an object such as { bytes: 400 }');
-  refuseUnknown(`member of ${where}`, plan, ITEMS);
+  refuseUnknown(`field of ${where}`, plan, ITEMS);
   const { bytes, keys, stored, attributes = {} } = plan;
   expectWhole(`${where}.bytes`, bytes, ITEM_BYTES_MAX, 1);
   expectWhole(`${where}.keys`, keys, KEYS_MAX, 1);
   expectWhole(`${where}.stored`, stored, Number.MAX_SAFE_INTEGER);
-  expect(isRecord(attributes), `${where}.attributes`, attributes, 'an object with a text for each attribute');
+  expect(isRecord(attributes), `${where}.attributes`, attributes, 'an object that maps attribute names to strings');
   for (const [name, text] of Object.entries(attributes)) checkTemplate(`${where}.attributes.${name}`, text);
 }
 
 function checkLine(where: string, line: LoadLine): void {
   expect(isRecord(line), where, line, "an object such as { request: 'put', table, rate }");
-  refuseUnknown(`member of ${where}`, line, LINE);
+  refuseUnknown(`field of ${where}`, line, LINE);
   const { request, table, rate, keys, bytes, index, limit, consistent } = line;
   expect(REQUESTS.includes(request), `${where}.request`, request, `one of ${REQUESTS.join(', ')}`);
-  expect(typeof table === 'string', `${where}.table`, table, 'the name of a table');
+  expect(typeof table === 'string', `${where}.table`, table, 'a table name');
   checkRate(`${where}.rate`, rate);
   const isSpread = keys === undefined || SPREADS.includes(keys as string) || isWithin(keys, 0, 1);
-  expect(isSpread, `${where}.keys`, keys, `${SPREADS.join(', ')}, or the share of the requests to one key, from 0 to 1`);
+  expect(isSpread, `${where}.keys`, keys, `${SPREADS.join(', ')}, or the fraction of requests that go to one key, from 0 to 1`);
   expectWhole(`${where}.bytes`, bytes, ITEM_BYTES_MAX, 1);
   const reads = request === 'query' || request === 'scan';
   expect(
     index === undefined || (reads && typeof index === 'string'),
     `${where}.index`,
     index,
-    'the name of an index, for query and scan',
+    'an index name, for query and scan only',
   );
-  expect(limit === undefined || reads, `${where}.limit`, limit, 'left out: it is for query and scan');
+  expect(limit === undefined || reads, `${where}.limit`, limit, 'omitted: it applies only to query and scan');
   expectWhole(`${where}.limit`, limit, 100_000, 1);
   expect(consistent === undefined || typeof consistent === 'boolean', `${where}.consistent`, consistent, 'true or false');
 }
 
 function checkRate(where: string, rate: Rate): void {
-  const wanted = 'requests a second: a number, or numbers by hour of the day such as { 0: 20, 20: 900 }';
+  const wanted = 'requests per second: a number, or numbers by hour of the day such as { 0: 20, 20: 900 }';
   if (!isRecord(rate)) {
     expect(isWithin(rate, 0, RATE_MAX), where, rate, wanted);
     return;
@@ -194,8 +194,8 @@ function checkRate(where: string, rate: Rate): void {
   const points = Object.entries(rate);
   expect(points.length > 0, where, rate, wanted);
   for (const [hour, value] of points) {
-    expect(hour !== '' && isWithin(Number(hour), 0, 24), where, rate, `${wanted}; '${hour}' is no hour`);
-    expect(isWithin(value, 0, RATE_MAX), `${where}.${hour}`, value, 'a number of requests a second');
+    expect(hour !== '' && isWithin(Number(hour), 0, 24), where, rate, `${wanted}; '${hour}' is not an hour`);
+    expect(isWithin(value, 0, RATE_MAX), `${where}.${hour}`, value, 'a number of requests per second');
   }
 }
 
@@ -208,7 +208,7 @@ function isWithin(value: unknown, min: number, max: number): boolean {
 
 function expectWhole(name: string, value: unknown, max: number, min = 0): void {
   const isWhole = value === undefined || (Number.isSafeInteger(value) && isWithin(value, min, max));
-  expect(isWhole, name, value, `a whole number from ${min} to ${max}`);
+  expect(isWhole, name, value, `an integer from ${min} to ${max}`);
 }
 
 /**
@@ -280,23 +280,26 @@ function withoutSpare(table: TablePlan): TablePlan {
 
 function checkNames({ name, tables, items, load, autoscale }: Design): void {
   const names = tables.map(({ TableName }) => TableName);
-  const known = `there are ${names.join(', ') || 'none'}`;
+  const known = `available: ${names.join(', ') || 'none'}`;
   for (const table of Object.keys(items)) {
-    if (!names.includes(table)) throw new TypeError(`items has a table '${table}' that ${name} lacks; ${known}`);
+    if (!names.includes(table)) throw new TypeError(`items refers to the table '${table}', which is not in ${name}; ${known}`);
   }
   for (const [at, { TableName }] of autoscale.entries()) {
     if (!names.includes(TableName)) {
-      throw new TypeError(`autoscale[${at}] has a table '${TableName}' that ${name} lacks; ${known}`);
+      throw new TypeError(`autoscale[${at}] refers to the table '${TableName}', which is not in ${name}; ${known}`);
     }
   }
   for (const [at, { table, index }] of load.entries()) {
     const found = tables.find(({ TableName }) => TableName === table);
-    if (found === undefined) throw new TypeError(`load[${at}] has a table '${table}' that ${name} lacks; ${known}`);
+    if (found === undefined)
+      throw new TypeError(`load[${at}] refers to the table '${table}', which is not in ${name}; ${known}`);
     const indexes = [...(found.GlobalSecondaryIndexes ?? []), ...(found.LocalSecondaryIndexes ?? [])].map(
       ({ IndexName }) => IndexName,
     );
     if (index !== undefined && !indexes.includes(index)) {
-      throw new TypeError(`load[${at}] has an index '${index}' that ${table} lacks; there are ${indexes.join(', ') || 'none'}`);
+      throw new TypeError(
+        `load[${at}] refers to the index '${index}', which is not in ${table}; available: ${indexes.join(', ') || 'none'}`,
+      );
     }
   }
 }

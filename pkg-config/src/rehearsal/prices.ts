@@ -35,11 +35,11 @@ const KNOWN: Prices = {
 /** The known prices with others in their place. @throws TypeError for wrong ones */
 export function pricesOf(given: Partial<Prices>): Prices {
   expect(isRecord(given), 'prices', given, 'an object such as { millionWrites: 0.625 }');
-  refuseUnknown('member of prices', given, Object.keys(KNOWN));
+  refuseUnknown('field of prices', given, Object.keys(KNOWN));
   for (const [name, value] of Object.entries(given)) {
     const isText = name === 'region' || name === 'date';
     const isFine = isText ? typeof value === 'string' : typeof value === 'number' && value >= 0;
-    expect(isFine, `prices.${name}`, value, isText ? 'a text' : 'a price in US dollars');
+    expect(isFine, `prices.${name}`, value, isText ? 'a string' : 'a price in US dollars');
   }
   return { ...KNOWN, ...given };
 }

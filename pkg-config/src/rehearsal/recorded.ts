@@ -88,7 +88,7 @@ export async function recordedPlan(region: Recorded): Promise<RehearsalPlan> {
       load.push({ ...line, ...(keys !== undefined && { keys }), ...(limit !== undefined && { limit }) });
     }
   }
-  if (load.length === 0) throw new Error('No table was asked anything in the last three hours, so there is no load to record');
+  if (load.length === 0) throw new Error('No table received requests in the last three hours, so there is no load to record');
   return { hours: Math.ceil(span.minutes / HOUR_MINUTES), tables, items, load };
 }
 

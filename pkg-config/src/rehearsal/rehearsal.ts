@@ -29,7 +29,7 @@ export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): 
   expect(isRecord(options), 'The second argument of rehearse()', options, 'an object');
   refuseUnknown('option of rehearse()', options, ['requests', 'onProgress']);
   const { requests = REQUESTS, onProgress = () => undefined } = options;
-  expect(Number.isSafeInteger(requests) && requests > 0, 'requests', requests, 'a whole number from 1 on');
+  expect(Number.isSafeInteger(requests) && requests > 0, 'requests', requests, 'a positive integer');
   expect(typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
   checkPlan(plan);
   const { hours, seed, prices, designs } = completePlan(plan, plan.template === undefined ? [] : await tablesOf(plan.template));
@@ -42,7 +42,7 @@ export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): 
     const count = Math.ceil(Math.max(...totals)).toLocaleString('en');
     // Alarms go off after minutes, and a part of a load has fewer of them.
     throw new TypeError(
-      `${scaled.name} has autoscale, which needs all ${count} requests to be played: allow so many by the option requests, or make the load smaller`,
+      `${scaled.name} uses autoscale, which requires simulating all ${count} requests: raise the requests option, or reduce the load`,
     );
   }
   const total = Math.round(totals.reduce((sum, count) => sum + count, 0) / every);

@@ -31,7 +31,7 @@ const MAX_KEY_BYTES = 2_035;
 function kvKey(key: string): KvKey {
   const { length } = new TextEncoder().encode(key);
   if (length <= MAX_KEY_BYTES) return [NAMESPACE, key];
-  const sentence = `the name of the database is too long for Deno KV: it makes a key of ${length} bytes, and there may be ${MAX_KEY_BYTES}`;
+  const sentence = `the database name is too long for Deno KV: it produces a key of ${length} bytes, and the limit is ${MAX_KEY_BYTES}`;
   throw new StorageError('failed', sentence);
 }
 
@@ -43,7 +43,7 @@ export class DenoKvStorage implements StorageAdapter {
   /** @throws TypeError if `kv` is not an open Deno KV database */
   constructor(kv: DenoKvLike) {
     if (typeof (kv as DenoKvLike | undefined)?.list !== 'function') {
-      throw new TypeError('DenoKvStorage takes the result of `await Deno.openKv()`');
+      throw new TypeError('DenoKvStorage expects the result of `await Deno.openKv()`');
     }
     this.#kv = kv;
   }

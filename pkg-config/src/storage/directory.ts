@@ -14,7 +14,7 @@ export class DirectoryStorage implements StorageAdapter {
 
   private constructor(folder: Folder) {
     // The constructor is private to TypeScript only.
-    if (typeof folder !== 'object') throw new TypeError('A folder is opened with `await DirectoryStorage.open(path)`');
+    if (typeof folder !== 'object') throw new TypeError('Open a directory with `await DirectoryStorage.open(path)`');
     this.#folder = folder;
   }
 

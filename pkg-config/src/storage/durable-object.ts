@@ -66,7 +66,7 @@ export class DurableObjectStorage implements StorageAdapter {
   /** @throws TypeError if `storage` is not a Durable Object's storage */
   constructor(storage: DurableObjectStorageLike) {
     if (typeof (storage as DurableObjectStorageLike | undefined)?.list !== 'function') {
-      throw new TypeError("DurableObjectStorage takes a Durable Object's `ctx.storage`");
+      throw new TypeError("DurableObjectStorage expects a Durable Object's `ctx.storage`");
     }
     this.#storage = storage;
     hostStorages.set(this, storage);

@@ -93,7 +93,7 @@ export class FolderLock {
 
   private async confirmAgain(): Promise<void> {
     if ((await textOf(this.files, this.place)) !== this.text) {
-      const message = `another process has opened the folder of ${this.place}, because this one had stopped for a while`;
+      const message = `another process took over the lock ${this.place} while this one was suspended`;
       throw new StorageError('taken', message);
     }
     await this.touch();
@@ -180,7 +180,7 @@ async function lockedBySystem(deno: DenoLike, place: string, folder: string): Pr
   file.close();
   throw new StorageError(
     'failed',
-    `Deno ${deno.version.deno} cannot lock the database folder ${folder}: use Deno 2.7 or later`,
+    `Deno ${deno.version.deno} cannot lock the database directory ${folder}: use Deno 2.7 or later`,
   );
 }
 
@@ -254,7 +254,7 @@ async function textOfDead(files: Files, place: string, folder: string, own: Hold
     return (await textOf(files, place)) === text ? text : textOfDead(files, place, folder, own);
   }
   const reason = await whyHeld(holder, own, place, files);
-  if (reason !== undefined) throw new StorageError('busy', `the database folder ${folder} is ${reason}`);
+  if (reason !== undefined) throw new StorageError('busy', `the database directory ${folder} is ${reason}`);
   return text;
 }
 
@@ -280,7 +280,7 @@ async function whyHeld(holder: Holder, own: Holder, place: string, files: Files)
   if (Deno !== undefined && holder.isSystemLocked === true) {
     return (await isLockedBySystem(Deno, place)) ? `in use by process ${holder.pid}` : undefined;
   }
-  const unless = `If it no longer uses the folder, delete ${place}`;
+  const unless = `If it no longer uses the directory, delete ${place}`;
   const isSystemKnown = holder.system !== undefined && own.system !== undefined;
   const isElsewhere = isSystemKnown
     ? holder.system !== own.system

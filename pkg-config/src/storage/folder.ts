@@ -61,13 +61,13 @@ export class Folder implements StorageAdapter {
    */
   static async open(directory: string): Promise<Folder> {
     if (typeof directory !== 'string' || directory === '') {
-      throw new TypeError('DirectoryStorage.open() takes the path of a folder');
+      throw new TypeError('DirectoryStorage.open() expects a directory path');
     }
     const [files, paths] = await Promise.all([nodeModule('node:fs/promises'), nodeModule('node:path')]);
     const root = paths.resolve(directory);
     await files.mkdir(paths.join(root, ENTRIES), { recursive: true }).catch((cause: Error) => {
       const { reason } = storageError(root, cause);
-      throw new StorageError(reason, `the database folder ${root} cannot be made: ${cause.message}`, { cause });
+      throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
     });
     const lock = await fromStore(named(root), FolderLock.take(files, paths.join(root, 'LOCK'), root));
     const storage = new Folder(files, paths, root, lock);
@@ -345,7 +345,7 @@ export class Folder implements StorageAdapter {
 }
 
 /** A folder as errors name it. */
-const named = (root: string): string => `the database folder ${root}`;
+const named = (root: string): string => `the database directory ${root}`;
 
 async function writeTo(file: FileHandle, bytes: Uint8Array): Promise<void> {
   let at = 0;

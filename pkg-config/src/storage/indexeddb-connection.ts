@@ -86,7 +86,7 @@ async function openDatabase(name: string, wasOpen: boolean): Promise<IDBDatabase
     return connection;
   } catch (cause) {
     if (!isEmptied) throw refusalOf(name, cause);
-    throw new StorageError('emptied', `the stored data of the database "${name}" were deleted while it was open`, { cause });
+    throw new StorageError('emptied', `the stored data of the database "${name}" was deleted while it was open`, { cause });
   }
 }
 
@@ -125,7 +125,7 @@ export const storeName = (database: string): string => `snowglobe:${database}`;
 
 /** The error for a failure of the browser's store. */
 export const failureOf = (database: string, cause: unknown): StorageError =>
-  storageError(`the browser's store of the database "${database}"`, cause);
+  storageError(`the IndexedDB storage of the database "${database}"`, cause);
 
 /** What a failure to open a database means: the browser may let this page use neither locks nor channels. */
 export function refusalOf(database: string, cause: unknown): unknown {
@@ -135,7 +135,7 @@ export function refusalOf(database: string, cause: unknown): unknown {
   if (!isDenied) return cause;
   return new StorageError(
     'denied',
-    `the browser lets this page store nothing, so the database "${database}" cannot be kept here: the page is in a sandboxed frame, or the data of this site are blocked. Open the database with storage: 'memory' to do without`,
+    `the browser denies storage to this page, so the database "${database}" cannot be persisted: the page is in a sandboxed frame, or site data is blocked. Use storage: 'memory' to run without persistence`,
     { cause },
   );
 }

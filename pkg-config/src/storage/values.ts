@@ -37,13 +37,15 @@ export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string
   const value: unknown = await storage.get(key);
   if (value === undefined || value === null) return undefined;
   const bytes = typeof value === 'object' ? binaryBytes(value) : undefined;
-  if (bytes === undefined) throw new TypeError(`the storage's get() gave a ${typeof value} for ${key}; it must give bytes`);
+  if (bytes === undefined)
+    throw new TypeError(`the storage's get() returned a value of type ${typeof value} for ${key}; expected bytes`);
   return bytes;
 }
 
 /** All keys that begin so. */
 export async function storedKeys(storage: StorageAdapter, prefix: string): Promise<string[]> {
   const keys: unknown = await storage.list(prefix);
-  if (!Array.isArray(keys)) throw new TypeError(`the storage's list() gave a ${typeof keys}; it must give a list of keys`);
+  if (!Array.isArray(keys))
+    throw new TypeError(`the storage's list() returned a value of type ${typeof keys}; expected an array of keys`);
   return (keys as string[]).filter((key) => key.startsWith(prefix)).sort();
 }

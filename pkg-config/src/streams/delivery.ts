@@ -125,9 +125,9 @@ function log<Item>({ streamArn }: Origin, options: DeliveryOptions<Item>, isGive
   const isForEver = maximumRetryAttempts < 0;
   // That the database was closed meanwhile is no fault of the function.
   if ((onFailure !== undefined && !isForEver) || error instanceof DatabaseClosedError) return;
-  const again = `It gets them again${isForEver ? ' until it succeeds, unless maximumRetryAttempts is set' : ''}`;
-  const next = isGivenUp ? 'They are given up' : again;
-  console.error(`snowglobe: the function ${functionName} has failed on changes of ${streamArn}. ${next}.`, error);
+  const again = `The batch will be retried${isForEver ? ' until it succeeds, unless maximumRetryAttempts is set' : ''}`;
+  const next = isGivenUp ? 'The batch is discarded' : again;
+  console.error(`snowglobe: the function ${functionName} failed on a batch from ${streamArn}. ${next}.`, error);
 }
 
 interface Outcome {
@@ -151,7 +151,7 @@ async function attempt<Item>(batch: readonly Delivered<Item>[], options: Deliver
 /** The batch up to the first record that the function reports. Reports that make no sense fail all of it, as on Lambda. */
 function reported<Item>(batch: readonly Delivered<Item>[], answer: unknown): Outcome {
   const failures: unknown = (answer as BatchResponse | undefined | null)?.batchItemFailures ?? [];
-  if (!Array.isArray(failures)) return { handled: 0, isWhole: true, error: new Error('batchItemFailures is not a list') };
+  if (!Array.isArray(failures)) return { handled: 0, isWhole: true, error: new Error('batchItemFailures is not an array') };
   if (failures.length === 0) return { handled: batch.length, isWhole: false };
   const places = failures.map((failure: { itemIdentifier?: unknown } | null) =>
     batch.findIndex((one) => one.sequenceNumber === failure?.itemIdentifier),

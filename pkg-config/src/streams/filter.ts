@@ -71,13 +71,13 @@ function entriesOf(value: unknown, name: string): readonly unknown[] {
 }
 
 function compileAlternatives(alternatives: unknown, path: string): Match {
-  if (!Array.isArray(alternatives) || alternatives.length < 2) throw wrong(path, 'must be a list of two patterns or more');
+  if (!Array.isArray(alternatives) || alternatives.length < 2) throw wrong(path, 'must be an array of at least two patterns');
   const matches = alternatives.map((one, at) => compileObject(one, `${path}[${at}]`));
   return (value, all) => matches.some((match) => match(value, all));
 }
 
 function compileLeaf(name: string, rules: readonly unknown[], path: string): Match {
-  if (rules.length === 0) throw wrong(path, 'must not be an empty list');
+  if (rules.length === 0) throw wrong(path, 'must not be an empty array');
   const tests = rules.map((rule, at) => compileRule(rule, `${path}[${at}]`));
   return within(name, (value, all) => tests.some((test) => test(value, all)));
 }
@@ -87,7 +87,7 @@ function compileRule(rule: unknown, path: string): Test {
     return (value) => value === rule;
   }
   const [entry, ...more] = isObject(rule) ? Object.entries(rule) : [];
-  if (entry === undefined || more.length > 0) throw wrong(path, 'must be a value or an object of one rule');
+  if (entry === undefined || more.length > 0) throw wrong(path, 'must be a value or an object with exactly one rule');
   const [kind, operand] = entry;
   switch (kind) {
     case 'exists':
@@ -101,13 +101,13 @@ function compileRule(rule: unknown, path: string): Test {
     case 'anything-but':
       return compileAnythingBut(operand, path);
     default:
-      throw wrong(path, `has the rule '${kind}', which there is not`);
+      throw wrong(path, `has the unknown rule '${kind}'`);
   }
 }
 
 /** Whether a leaf is there: objects do not count, as patterns say so about leaves only. */
 function compileExists(operand: unknown, path: string): Test {
-  if (typeof operand !== 'boolean') throw wrong(path, 'must say true or false');
+  if (typeof operand !== 'boolean') throw wrong(path, 'must be true or false');
   const isLeaf: (value: unknown) => boolean = (value) => value !== undefined && !isObject(value);
   return operand ? isLeaf : (_, all) => !all.some(isLeaf);
 }
@@ -117,10 +117,10 @@ type TextRule = 'prefix' | 'suffix' | 'equals-ignore-case';
 function compileText(kind: TextRule, operand: unknown, path: string): Test {
   if (kind !== 'equals-ignore-case' && isObject(operand)) {
     const folded = operand['equals-ignore-case'];
-    if (typeof folded !== 'string') throw wrong(path, 'must be a text');
+    if (typeof folded !== 'string') throw wrong(path, 'must be a string');
     return textTest(kind, folded, true);
   }
-  if (typeof operand !== 'string') throw wrong(path, 'must be a text');
+  if (typeof operand !== 'string') throw wrong(path, 'must be a string');
   return textTest(kind, operand, kind === 'equals-ignore-case');
 }
 
@@ -145,7 +145,7 @@ const comparisons: Record<string, (a: number, b: number) => boolean> = {
 
 /** `["=", 5]`, `[">", 0, "<=", 100]`. Items hold numbers as texts: those count as the numbers they are. */
 function compileNumeric(operand: unknown, path: string): Test {
-  const fault = wrong(path, 'must be a list of comparisons with numbers, such as [">", 0, "<=", 100]');
+  const fault = wrong(path, 'must be an array of numeric comparisons, such as [">", 0, "<=", 100]');
   if (!Array.isArray(operand) || (operand.length !== 2 && operand.length !== 4)) throw fault;
   const tests: ((value: number) => boolean)[] = [];
   for (let at = 0; at < operand.length; at += 2) {
@@ -168,14 +168,15 @@ function compileAnythingBut(operand: unknown, path: string): Test {
 function excluded(operand: unknown, path: string): Test[] {
   if (isObject(operand)) {
     const [entry, ...more] = Object.entries(operand);
-    if (entry === undefined || more.length > 0) throw wrong(path, 'must exclude by one rule');
+    if (entry === undefined || more.length > 0) throw wrong(path, 'must have exactly one rule in anything-but');
     const [kind, texts] = entry;
     if (kind !== 'prefix' && kind !== 'suffix' && kind !== 'equals-ignore-case')
-      throw wrong(path, `cannot exclude by '${kind}'`);
+      throw wrong(path, `cannot use '${kind}' in anything-but`);
     return listOf(texts).map((text) => compileText(kind, text, path));
   }
   return listOf(operand).map((one) => {
-    if (typeof one !== 'string' && typeof one !== 'number') throw wrong(path, 'must exclude texts or numbers');
+    if (typeof one !== 'string' && typeof one !== 'number')
+      throw wrong(path, 'must have only strings or numbers in anything-but');
     return (value) => value === one;
   });
 }

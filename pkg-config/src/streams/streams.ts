@@ -92,8 +92,7 @@ export class Streams {
    * @throws TypeError for invalid options; Error if the table does not exist or has no stream, or if the name is in use
    */
   subscribe(table: string, handler: StreamHandler, options: SubscribeOptions = {}): StreamSubscription {
-    if (typeof handler !== 'function')
-      throw new TypeError('streams.subscribe() takes a function that is called with each batch');
+    if (typeof handler !== 'function') throw new TypeError('streams.subscribe() expects a handler function');
     checkOptions(options, subscribeNames);
     const accepts = acceptance(options);
     const own = (feeds: readonly Feed[]): Feed[] => feeds.filter((feed) => feed.table === table && feed.kinesis === undefined);
@@ -103,7 +102,7 @@ export class Streams {
     if (feed === undefined || !(feed.isRecording || isNamed)) {
       const isThere = typeof table === 'string' && this.session.contributors(table) !== undefined;
       throw new Error(
-        isThere ? `The table ${table} has no stream: enable one with its StreamSpecification` : `There is no table ${table}`,
+        isThere ? `The table ${table} has no stream: enable one with its StreamSpecification` : `Table ${table} does not exist`,
       );
     }
     const { arn } = feed;
@@ -132,8 +131,8 @@ export class Streams {
    * @throws TypeError for invalid options
    */
   kinesis(streamArn: string, handler: KinesisHandler, options: KinesisOptions = {}): StreamSubscription {
-    if (typeof streamArn !== 'string') throw new TypeError("streams.kinesis() takes a data stream's ARN");
-    if (typeof handler !== 'function') throw new TypeError('streams.kinesis() takes a function that is called with each batch');
+    if (typeof streamArn !== 'string') throw new TypeError('streams.kinesis() expects a data stream ARN');
+    if (typeof handler !== 'function') throw new TypeError('streams.kinesis() expects a handler function');
     checkOptions(options, deliveryNames);
     return this.start<KinesisChange>(
       streamArn,
@@ -156,7 +155,7 @@ export class Streams {
    */
   async listSubscriptions(source: string): Promise<string[]> {
     if (typeof source !== 'string')
-      throw new TypeError("streams.listSubscriptions() takes a table's name or a data stream's ARN");
+      throw new TypeError('streams.listSubscriptions() expects a table name or a data stream ARN');
     return this.positions.run({ action: 'list', source });
   }
 
@@ -167,9 +166,7 @@ export class Streams {
    */
   async removeSubscription(source: string, name: string): Promise<boolean> {
     if (typeof source !== 'string' || typeof name !== 'string') {
-      throw new TypeError(
-        "streams.removeSubscription() takes a table's name or a data stream's ARN, and a subscription's name",
-      );
+      throw new TypeError('streams.removeSubscription() expects a table name or a data stream ARN, and a subscription name');
     }
     this.named(source, name)?.close();
     return (await this.positions.runStored({ action: 'remove', source, name })).length > 0;
@@ -206,7 +203,7 @@ export class Streams {
   ): StreamSubscription {
     const { name } = settings;
     if (name !== undefined && this.named(source, name) !== undefined) {
-      throw new Error(`The subscription '${name}' to ${source} is open already: close it first`);
+      throw new Error(`The subscription '${name}' to ${source} is already open: close it first`);
     }
     this.hasNamed ||= name !== undefined;
     const plan: Plan<Item> = {
@@ -235,10 +232,10 @@ export class Streams {
 const keyOf = (source: string, name: string): string => JSON.stringify([source, name]);
 
 function acceptance({ filters, filterCriteria }: SubscribeOptions): (record: StreamEventRecord) => boolean {
-  expect(filters === undefined || Array.isArray(filters), 'filters', 'a list of patterns');
+  expect(filters === undefined || Array.isArray(filters), 'filters', 'an array of patterns');
   const criteria = filterCriteria?.Filters;
   const isAbsent = filterCriteria === undefined;
-  expect(isAbsent || Array.isArray(criteria), 'filterCriteria', 'an object with a list of Filters');
+  expect(isAbsent || Array.isArray(criteria), 'filterCriteria', 'an object with a Filters array');
   const patterns: unknown[] = [...(filters ?? []), ...(criteria ?? []).map(parsedPattern)];
   const matches = patterns.map((pattern) => compilePattern(pattern));
   return (record) => matches.length === 0 || matches.some((match) => match(record));
@@ -248,13 +245,13 @@ function parsedPattern(filter: { Pattern?: string }, at: number): unknown {
   try {
     return JSON.parse(filter.Pattern as string);
   } catch {
-    throw new TypeError(`filterCriteria.Filters[${at}].Pattern must be a JSON text`);
+    throw new TypeError(`filterCriteria.Filters[${at}].Pattern must be a JSON string`);
   }
 }
 
 function checkOptions(options: object, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
-    throw new TypeError('The options of a subscription must be an object');
+    throw new TypeError('The subscription options must be an object');
   }
   for (const name of Object.keys(options)) {
     if (!names.includes(name)) throw new TypeError(`Unknown option '${name}'; use one of ${names.join(', ')}`);

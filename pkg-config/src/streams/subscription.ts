@@ -312,7 +312,9 @@ export class StreamSubscription {
       if (name === 'ResourceNotFoundException') throw error;
       // Nobody has read for a day: continue at the oldest record that is left.
       if (this.plan.position !== undefined) {
-        console.warn(`snowglobe: a subscription has missed changes of ${reading.feed.arn}, because they are older than a day`);
+        console.warn(
+          `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period`,
+        );
       }
       reading.next = shard.oldest;
       return this.page(reading, limit);

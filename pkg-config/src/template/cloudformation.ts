@@ -74,11 +74,11 @@ async function nestedTables(
   const isFile = typeof path === 'string' && !/^\w+:\/\//.test(path);
   const inner = isFile ? await stack.nested?.(path) : undefined;
   if (inner === undefined) {
-    console.warn(`snowglobe: the stack ${id} is left out, with its tables: its template is no file beside this one`);
+    console.warn(`snowglobe: skipping the nested stack ${id} and its tables: its template is not a local file`);
     return [];
   }
   if (depth > NESTED_MAX)
-    throw new Error(`The stack ${path} lies more than ${NESTED_MAX} stacks deep. Does it contain itself?`);
+    throw new Error(`The stack ${path} is nested more than ${NESTED_MAX} levels deep. Does it include itself?`);
   const parameters = section(properties, 'Parameters');
   const passed = (name: string): unknown => resolver.resolve(parameters[name]);
   return tablesOf(new Resolver(inner.template, { ...around, passed }), inner, around, depth);

@@ -62,7 +62,7 @@ async function untilActive({ call, wait }: Target, TableName: string, created: u
     await wait();
     description = ((await call('DescribeTable', { TableName })) as Document)['Table'];
   }
-  throw new Error(`The table ${TableName} does not become ACTIVE`);
+  throw new Error(`The table ${TableName} did not become ACTIVE`);
 }
 
 /** Other regions may lack an operation that a setting needs. */

@@ -49,7 +49,7 @@ export class Resolver {
    * @throws Error if the value refers to itself
    */
   resolve(value: unknown): unknown {
-    if (this.depth === DEPTH_MAX) throw new Error('The template has a value that refers to itself, or is nested too deep');
+    if (this.depth === DEPTH_MAX) throw new Error('The template has a value that is circular or nested too deeply');
     this.depth += 1;
     try {
       return this.answered(value);
@@ -152,7 +152,7 @@ export class Resolver {
       case 'Fn::Base64':
         return btoa(String.fromCharCode(...new TextEncoder().encode(String(argument))));
       default:
-        throw new Error(`The template uses ${name} for a table, which only AWS can answer`);
+        throw new Error(`The template uses ${name} in a table, which only AWS can resolve`);
     }
   }
 
@@ -262,5 +262,5 @@ export function section(document: unknown, name: string): Document {
 
 function list(name: string, argument: unknown, least: number): unknown[] {
   if (Array.isArray(argument) && argument.length >= least) return argument;
-  throw new Error(`${name} takes a list of ${least}, not ${JSON.stringify(argument)}`);
+  throw new Error(`${name} expects a list of ${least}, not ${JSON.stringify(argument)}`);
 }

@@ -41,6 +41,6 @@ export class OpenNames {
     if (this.missing.size === 0) return;
     const names = [...this.missing];
     const example = `--parameter '${names[0]}=VALUE', or { parameters: { '${names[0]}': VALUE } }`;
-    throw new Error(`The template leaves open what these are: ${names.join(', ')}. Give each a value: ${example}`);
+    throw new Error(`The template has unresolved values: ${names.join(', ')}. Provide each one: ${example}`);
   }
 }

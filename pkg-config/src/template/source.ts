@@ -9,10 +9,10 @@ import type { Stack } from './cloudformation.js';
 import { type Document, documents, isDocument } from './definition.js';
 import { section } from './intrinsics.js';
 
-const OF_CDK = 'Give the folder cdk.out, which cdk synth writes';
+const OF_CDK = 'Use the cdk.out directory that cdk synth writes';
 /** What to give instead of a source, by the ending of its name. */
 const MADE: Readonly<Record<string, string>> = {
-  '.tf': 'Give what terraform show -json prints of the plan or the state',
+  '.tf': 'Use the output of terraform show -json for the plan or the state',
   '.ts': OF_CDK,
   '.js': OF_CDK,
   '.mjs': OF_CDK,
@@ -25,7 +25,7 @@ export async function stacksOf(source: unknown): Promise<Stack[]> {
   if (typeof source === 'string' || source instanceof URL) return stacksAt(source);
   const given = Array.isArray(source) ? documents(source) : isDocument(source) ? [source] : [];
   if (given.length > 0) return given.map((template) => ({ template }));
-  throw new TypeError('A template is an object, a text in JSON or YAML, or the path of a file or folder');
+  throw new TypeError('A template must be an object, a JSON or YAML string, or the path of a file or directory');
 }
 
 async function stacksAt(source: string | URL): Promise<Stack[]> {
@@ -33,7 +33,7 @@ async function stacksAt(source: string | URL): Promise<Stack[]> {
   const path = typeof source === 'string' ? source : fileURLToPath(source);
   const { stat } = await nodeModule('node:fs/promises');
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined) throw new Error(`There is no template ${path}`);
+  if (found === undefined) throw new Error(`Template not found: ${path}`);
   return found.isDirectory() ? assembly(path) : fileStacks(path);
 }
 
@@ -52,13 +52,15 @@ async function fileStacks(path: string, name?: string): Promise<Stack[]> {
   };
   const bytes = await readFile(path);
   if (bytes[0] === 0x50 && bytes[1] === 0x4b) {
-    throw new Error(`${path} is a packed file. If it is a plan of Terraform, write it as JSON: terraform show -json ${path}`);
+    throw new Error(
+      `${path} is a compressed file. If it is a Terraform plan, convert it to JSON: terraform show -json ${path}`,
+    );
   }
   try {
     return parsed(decodeText(bytes)).map((template) => ({ template, name, nested }));
   } catch (error) {
     const made = Object.entries(MADE).find(([ending]) => path.endsWith(ending));
-    if (made !== undefined) throw new Error(`${path} is a source, which Snowglobe cannot run. ${made[1]}`);
+    if (made !== undefined) throw new Error(`${path} is source code, which Snowglobe cannot run. ${made[1]}`);
     throw new Error(`${path}: ${error instanceof Error ? error.message : error}`);
   }
 }
@@ -68,7 +70,8 @@ async function assembly(folder: string): Promise<Stack[]> {
   const { readFile } = await nodeModule('node:fs/promises');
   const { join } = await nodeModule('node:path');
   const manifest = await readFile(join(folder, 'manifest.json'), 'utf8').catch(() => undefined);
-  if (manifest === undefined) throw new Error(`${folder} has no manifest.json: of folders, only cdk.out can be a template`);
+  if (manifest === undefined)
+    throw new Error(`${folder} has no manifest.json: a template directory must be a cdk.out directory`);
   const stacks: Stack[] = [];
   for (const [id, artifact] of Object.entries(section(JSON.parse(manifest), 'artifacts'))) {
     const { type } = artifact as Document;
@@ -84,7 +87,7 @@ async function assembly(folder: string): Promise<Stack[]> {
 function parsed(text: string): Document[] {
   const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? parseYaml(text);
   const found = documents(values.flat());
-  if (found.length === 0) throw new Error('there is no table in it');
+  if (found.length === 0) throw new Error('it contains no tables');
   return found;
 }
 

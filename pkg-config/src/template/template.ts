@@ -41,13 +41,13 @@ async function definitionsOf(place: Place, source: unknown, parameters: Paramete
   }
   definitions.push(...(await stackTables(stacks, { ...place, open })));
   open.check();
-  if (definitions.length === 0) throw new Error('The template has no table of DynamoDB');
+  if (definitions.length === 0) throw new Error('The template contains no DynamoDB tables');
   return definitions;
 }
 
 function refuse(template: object): never {
   const members = Object.keys(template).slice(0, 5).join(', ');
   throw new Error(
-    `A template has Resources (CloudFormation), planned_values or values (terraform show -json), or a KeySchema; this has ${members}`,
+    `A template must have Resources (CloudFormation), planned_values or values (terraform show -json), or a KeySchema; this has ${members}`,
   );
 }

@@ -5,7 +5,7 @@ import type { Asked, Run } from './world.js';
 /** What has to happen: `the Query at cart.ts:42 is older than the Put at cart.ts:31`. */
 export function sentenceOf(plan: readonly ShakeEvent[], run: Run): string {
   const parts = plan.map((event) => {
-    if ('fault' in event && event.fault === 'redelivered') return `${functionOf(event.request, run)} gets a batch twice`;
+    if ('fault' in event && event.fault === 'redelivered') return `${functionOf(event.request, run)} receives a batch twice`;
     const request = nameOf(event.request, run);
     if ('olderThan' in event) return `${request} is older than ${nameOf(event.olderThan, run)}`;
     if ('after' in event) {
@@ -40,27 +40,25 @@ export function adviceOn(plan: readonly ShakeEvent[], run: Run): string[] {
 /** Why a read misses something, and what to do if that is the test's mistake. */
 type Reason = readonly [reason: string, check: string];
 const STALE_READ: Reason = [
-  'A read without ConsistentRead may miss what was written in the last second.',
+  'A read without ConsistentRead may miss writes from the last second.',
   'read with ConsistentRead: true',
 ];
 const LATE_INDEX: Reason = [
-  'An index may miss what was written to its table in the last second.',
-  'let that second pass before it: db.cluster.advance(1000)',
+  'A global secondary index may miss writes to its table from the last second.',
+  'advance the clock before it: db.cluster.advance(1000)',
 ];
-const LATE = 'Requests that are on their way at the same time may be carried out in any order.';
+const LATE = 'Concurrent requests may be executed in any order.';
 
 const HAPPENS: Readonly<Record<string, string>> = {
   sentTwice: 'is sent twice',
-  unprocessed: 'is done in part',
-  conflict: 'meets another transaction',
+  unprocessed: 'is partially processed',
+  conflict: 'conflicts with another transaction',
 };
 const ADVICE = {
-  sentTwice: 'When an answer is lost, the client sends the request again, though it may have been carried out.',
-  unprocessed:
-    'A batch may leave out a part of its items. Send again what the answer has under UnprocessedItems or UnprocessedKeys.',
-  redelivered: 'AWS Lambda may call a function more than once with the same changes.',
-  conflict:
-    'A transaction is cancelled if another one has one of its items at the same time. The AWS SDK does not send it again.',
+  sentTwice: 'When a response is lost, the client retries the request, even though it may already have been executed.',
+  unprocessed: 'A batch may process only some of its items. Retry the UnprocessedItems or UnprocessedKeys of the response.',
+  redelivered: 'AWS Lambda may invoke a function more than once with the same records.',
+  conflict: 'A transaction is cancelled if a concurrent transaction uses one of its items. The AWS SDK does not retry it.',
 };
 
 /** A request as its caller knows it: by its place, else by its number. */

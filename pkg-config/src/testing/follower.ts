@@ -24,7 +24,7 @@ export function follower<T extends object>(prototype: T, { now, first }: Followe
       // Who asks for `then` wants to know whether this is a promise.
       if (!(name in target) || typeof name === 'symbol') return undefined;
       if (first === undefined)
-        throw new Error(`${String(name)} is there in tests and their hooks only: the database is not open yet`);
+        throw new Error(`${String(name)} is only available in tests and their hooks: the database is not open yet`);
       return (...args: unknown[]) => first().then((object) => (memberOf(object, name) as Method)(...args));
     },
   });

@@ -29,10 +29,10 @@ export type Seed = (db: Snowglobe) => unknown;
  * @throws TypeError if `seed` is not a function or `endpoint` is invalid; Error if no test runner is found
  */
 export function loaded(seed: Seed, options: LoadedOptions = {}): Snowglobe {
-  if (typeof seed !== 'function') throw new TypeError('loaded() takes a function: loaded(async (db) => { ... })');
+  if (typeof seed !== 'function') throw new TypeError('loaded() expects a function: loaded(async (db) => { ... })');
   expect(isRecord(options), 'The second argument of loaded()', options, 'an object');
   const { endpoint, ...others } = options;
-  expect(endpoint === undefined || isEndpoint(endpoint), 'endpoint', endpoint, "an address such as 'http://localhost:8000'");
+  expect(endpoint === undefined || isEndpoint(endpoint), 'endpoint', endpoint, "a URL such as 'http://localhost:8000'");
   const runner = findRunner();
   const database = new Loaded(seed, { ...others, storage: options.storage ?? 'memory' }, runner);
   all.push(database);

@@ -40,12 +40,12 @@ export function settingsOf(scenario: unknown, options: ShakeOptions): Settings {
     'a database that Snowglobe.open() returned',
   );
   for (const [name, value] of Object.entries({ seeds, seed, timeoutMs })) {
-    expect(Number.isSafeInteger(value) && value >= 0, name, value, 'a whole number from 0 on');
+    expect(Number.isSafeInteger(value) && value >= 0, name, value, 'a non-negative integer');
   }
-  expect(Array.isArray(faults), 'faults', faults, 'a list');
+  expect(Array.isArray(faults), 'faults', faults, 'an array');
   const names = Object.fromEntries(faults.map((fault) => [fault, true]));
   refuseUnknown('fault', names, FAULTS);
-  const example = 'a list as a failure has it, such as [{ request: 2, olderThan: 1 }]';
+  const example = 'an array from a failure report, such as [{ request: 2, olderThan: 1 }]';
   expect(plan === undefined || isPlan(plan), 'plan', plan, example);
   return { ...options, seeds, seed, faults, timeoutMs };
 }

@@ -132,5 +132,5 @@ export function findRunner(): Runner {
   if (globals) return jest(globals);
   const own = hostModule('node:test');
   if (own !== undefined) return node(own);
-  throw new Error('loaded() is for tests, and has found no test runner');
+  throw new Error('loaded() requires a test runner, and none was found');
 }

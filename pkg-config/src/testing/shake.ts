@@ -82,7 +82,7 @@ class Shaker {
       const happened = plan.filter((event) => hasHappened(event, again));
       const requests = again.asked.length === 0 ? [] : ['Its requests:', ...requestsOf(again)];
       if (happened.length > 0) throw this.failure(happened, again, requests);
-      throw this.failureAlone(again, [...(plan.length === 0 ? [] : ['Nothing of the plan has happened.']), ...requests]);
+      throw this.failureAlone(again, [...(plan.length === 0 ? [] : ["None of the plan's events occurred."]), ...requests]);
     }
     const first = await this.undisturbed();
     this.calm = { ...this.calm, requestsMax: 10 * first.asked.length + 1_000 };
@@ -123,7 +123,7 @@ class Shaker {
     const second = first.endless === undefined ? await this.run({ places: true }) : first;
     const parting = partingOf(first, second);
     if (parting !== undefined) {
-      throw new ShakeError(`The scenario does not do the same twice with the same seed: ${parting}.\n${CHANCE}`, {
+      throw new ShakeError(`The scenario is not deterministic with the same seed: ${parting}.\n${CHANCE}`, {
         seed,
         ...causeOf(first.failure ?? second.failure),
       });
@@ -153,7 +153,7 @@ class Shaker {
     const least = await slightest(enough, await this.run({ plan: enough, looks: true }), fails);
     const again = await this.run({ plan: least, places: true });
     if (hasFailed(again)) return this.failure(least, again);
-    const message = `The scenario has failed when ${sentenceOf(least, again)}, but not when that happened again.\n${CHANCE}`;
+    const message = `The scenario failed when ${sentenceOf(least, again)}, but the failure did not reproduce.\n${CHANCE}`;
     return new ShakeError(message, { seed: this.settings.seed, plan: least });
   }
 
@@ -173,7 +173,7 @@ class Shaker {
       `The scenario fails if ${sentenceOf(plan, run)}.`,
       outcomeOf(run),
       ...adviceOn(plan, run),
-      ...(more ?? [`To see it again: shake(scenario, { ${options} })`]),
+      ...(more ?? [`To reproduce: shake(scenario, { ${options} })`]),
     ];
     const error = new ShakeError(lines.join('\n'), { seed, plan, ...causeOf(run.failure) });
     return comingFrom(run.stacks[(plan[0]?.request ?? 0) - 1], error);
@@ -190,16 +190,16 @@ function comingFrom(place: unknown, error: ShakeError): ShakeError {
   return error;
 }
 
-const UNUSED = 'The scenario has made no requests to the database that it was given. It may use another one.';
+const UNUSED = 'The scenario made no requests to the database that it was given. It may be using a different one.';
 /** What the AWS SDK says where nothing has set its variables. */
 const NO_REGION = /Region is missing/;
 const UNLOADED =
-  "loaded() has not run. If another file calls it, import that file by its name alone: import './db'. TypeScript drops an import of names that are not used.";
-const RACE = 'Both are on their way at the same time, so that their order is left to chance.';
-const CHANCE = 'It may ask the host for the time or for chance: Date, Math.random(), crypto. Give it fixed ones.';
+  "loaded() has not run. If another file calls it, import that file for its side effects: import './db'. TypeScript drops imports whose names are unused.";
+const RACE = 'The two requests are concurrent, so their order is undefined.';
+const CHANCE = 'It may depend on the current time or on randomness: Date, Math.random(), crypto. Use fixed values instead.';
 
 const hasFailed = ({ failure, endless }: Run): boolean => failure !== undefined || endless !== undefined;
 
 function outcomeOf({ failure, endless }: Run): string {
-  return failure === undefined ? `It does not end: ${endless}` : saidBy(failure.error);
+  return failure === undefined ? `It does not terminate: ${endless}` : saidBy(failure.error);
 }

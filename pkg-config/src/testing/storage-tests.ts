@@ -106,7 +106,10 @@ const TESTS: Record<string, (subject: Subject) => Promise<void>> = {
     for (const key of [one, two]) {
       await expectValue(storage, key, part);
       const found = await getValue(storage, key);
-      expect(found!.buffer.byteLength < buffer.length, `${key} was stored with the whole buffer that its value is a part of`);
+      expect(
+        found!.buffer.byteLength < buffer.length,
+        `${key} was stored with the whole underlying buffer instead of only its view`,
+      );
     }
   },
 
@@ -265,8 +268,8 @@ async function expectValue(storage: StorageAdapter, key: string, expected: Uint8
   let isSame = found?.length === expected?.length;
   for (let at = 0; isSame && at < (found?.length ?? 0); at += 1) isSame = found![at] === expected![at];
   const say = (value: Uint8Array | undefined) => (value === undefined ? 'no value' : `${value.length} bytes`);
-  const others = found?.length === expected?.length ? 'other bytes' : say(found);
-  expect(isSame, `get('${key}') gave ${others}; stored were ${say(expected)}`);
+  const others = found?.length === expected?.length ? 'different bytes' : say(found);
+  expect(isSame, `get('${key}') returned ${others}; expected ${say(expected)}`);
 }
 
 async function expectKeys(storage: StorageAdapter, prefix: string, expected: readonly string[]): Promise<void> {
@@ -276,10 +279,10 @@ async function expectKeys(storage: StorageAdapter, prefix: string, expected: rea
 function expectSame(found: readonly string[], expected: readonly string[], call: string): void {
   const [foundSet, expectedSet] = [new Set(found), new Set(expected)];
   const missing = expected.find((key) => !foundSet.has(key));
-  expect(missing === undefined, `${call} lacks '${missing}'`);
+  expect(missing === undefined, `${call} is missing '${missing}'`);
   const strange = found.find((key) => !expectedSet.has(key));
-  expect(strange === undefined, `${call} has '${strange}', which is not stored or does not begin so`);
-  expect(found.length === expected.length, `${call} has a key twice`);
+  expect(strange === undefined, `${call} returned '${strange}', which is not stored or does not have the prefix`);
+  expect(found.length === expected.length, `${call} returned a duplicate key`);
   expect(
     found.every((key, at) => key === expected[at]),
     `${call} is not in ascending order`,

@@ -81,7 +81,7 @@ export async function run(ground: Ground, scenario: Scenario, weather: Weather):
   const note = (): void => {
     requests += 1;
     if (weather.places && requests <= STACKS_MAX) stacks.push(takeStack());
-    if (requests > weather.requestsMax) giveUp(`it has made ${weather.requestsMax} requests`);
+    if (requests > weather.requestsMax) giveUp(`it made ${weather.requestsMax} requests`);
   };
   const db = ground.db[worldOf]((engine) => {
     const { seed, kinds, looks, chance, requestsMax, plan } = weather;
@@ -95,7 +95,10 @@ export async function run(ground: Ground, scenario: Scenario, weather: Weather):
   });
   const hide = ground.show?.(db);
   if (weather.places) wantPlaces(true);
-  const timer = hostTimeout(() => giveUp(`it has taken ${weather.timeoutMs} ms`), Math.min(weather.timeoutMs, TIMER_MS_MAX));
+  const timer = hostTimeout(
+    () => giveUp(`it timed out after ${weather.timeoutMs} ms`),
+    Math.min(weather.timeoutMs, TIMER_MS_MAX),
+  );
   const outcome = await Promise.race([attempt(scenario, db), givenUp.then((endless) => ({ endless }))]);
   clearHostTimeout(timer);
   // Requests that the scenario has not awaited are made now.

@@ -295,7 +295,7 @@ describe('the command', () => {
         assert.deepEqual([status, headers['access-control-allow-origin']], [200, '*']);
       }
     });
-    assert.match(text, /^snowglobe: a web page of https:\/\/other\.example has sent a request\..*--cors.*--private.*\n$/);
+    assert.match(text, /^snowglobe: received a cross-origin request from https:\/\/other\.example\..*--cors.*--private.*\n$/);
   });
 
   test('--cors takes a list, and * for the default without its warning', async () => {
@@ -313,7 +313,7 @@ describe('the command', () => {
       const { status, stderr } = spawnSync(process.execPath, [cli, 'serve', '--port', '0', '--cors', wrong], {
         timeout: 60_000,
       });
-      assert.deepEqual([status, String(stderr).startsWith('snowglobe: --cors takes origins')], [2, true], wrong);
+      assert.deepEqual([status, String(stderr).startsWith('snowglobe: --cors must be origins')], [2, true], wrong);
     }
   });
 

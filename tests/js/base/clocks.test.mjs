@@ -64,7 +64,7 @@ test('a clock that gives no time, or throws, costs its request and nothing else'
   let clock = () => 1000;
   const { db, doc, engine } = await open({ clock: () => clock(), ...slow(20) });
   for (const [bad, message] of [
-    [() => Number.NaN, /The clock function returned NaN; it must return milliseconds since 1970/],
+    [() => Number.NaN, /The clock function returned NaN; it must return epoch milliseconds/],
     [() => 5n, /The clock function returned 5; it must/],
     [() => undefined, /The clock function returned undefined/],
     [() => new Date(0), /The clock function returned Thu Jan 01 1970/],

@@ -46,21 +46,21 @@ describe('the command', () => {
 
   test('refuses what it does not know, with a word on it', async () => {
     const refused = [
-      [['start'], /^snowglobe: There is no command 'start'\n/],
-      [['serve', 'more'], /^snowglobe: There is no command 'serve more'\n/],
-      [['--port', '5'], /^snowglobe: A command is missing: use 'snowglobe serve'/],
+      [['start'], /^snowglobe: Unknown command 'start'\n/],
+      [['serve', 'more'], /^snowglobe: Unknown command 'serve more'\n/],
+      [['--port', '5'], /^snowglobe: A command is required: use 'snowglobe serve'/],
       [['serve', '--colour'], /^snowglobe: Unknown option '--colour'\.\n/],
-      [['serve', '--port', 'x'], /^snowglobe: --port takes an integer from 0 to 65535, not 'x'\n/],
-      [['serve', '--port', '65536'], /^snowglobe: --port takes an integer/],
+      [['serve', '--port', 'x'], /^snowglobe: --port must be an integer from 0 to 65535, not 'x'\n/],
+      [['serve', '--port', '65536'], /^snowglobe: --port must be an integer/],
       [['serve', '--port'], /^snowglobe: Option '--port <value>' argument missing\n/],
-      [['serve', '--data', ''], /^snowglobe: --data takes the name of a folder\n/],
-      [['serve', '--name', ''], /^snowglobe: --name takes the name of a database\n/],
-      [['serve', '--data', 'x', '--memory'], /^snowglobe: --memory and --data exclude each other\n/],
+      [['serve', '--data', ''], /^snowglobe: --data requires a directory\n/],
+      [['serve', '--name', ''], /^snowglobe: --name requires a database name\n/],
+      [['serve', '--data', 'x', '--memory'], /^snowglobe: --memory and --data are mutually exclusive\n/],
       [['serve', '--seed', '-1'], /^snowglobe: Option '--seed' argument is ambiguous/],
-      [['serve', '--faults', 'x'], /^snowglobe: --faults takes an integer from 0 to \d+, not 'x'\n/],
-      [['serve', '--latency', '5-1'], /^snowglobe: --latency takes milliseconds such as 5 or 1-20, not '5-1'\n/],
-      [['serve', '--access-key', 'id'], /^snowglobe: --access-key takes ID:SECRET\n/],
-      [['serve', '--console', '/no/such/folder'], /^snowglobe: --console: there is no folder/],
+      [['serve', '--faults', 'x'], /^snowglobe: --faults must be an integer from 0 to \d+, not 'x'\n/],
+      [['serve', '--latency', '5-1'], /^snowglobe: --latency must be milliseconds such as 5 or 1-20, not '5-1'\n/],
+      [['serve', '--access-key', 'id'], /^snowglobe: --access-key must be ID:SECRET\n/],
+      [['serve', '--console', '/no/such/folder'], /^snowglobe: --console: directory not found/],
     ];
     for (const [args, message] of refused) {
       const { code, stdout, stderr } = await run(...args);
@@ -78,10 +78,12 @@ describe('the command', () => {
     const failures = [
       [
         ['--port', port],
-        new RegExp(`^snowglobe: Port ${port} on 127.0.0.1 is in use: stop what listens there or choose another`),
+        new RegExp(
+          `^snowglobe: Port ${port} on 127.0.0.1 is in use: stop the process that is listening on it, or choose another`,
+        ),
       ],
-      [['--port', '0', '--host', '192.0.2.1'], /^snowglobe: 192.0.2.1 is no address of this machine/],
-      [['--port', '0', '--data', file], /^snowglobe: the database folder .* cannot be made: ENOTDIR/],
+      [['--port', '0', '--host', '192.0.2.1'], /^snowglobe: 192.0.2.1 is not an address of this machine/],
+      [['--port', '0', '--data', file], /^snowglobe: the database directory .* cannot be created: ENOTDIR/],
       [['--port', '0', '--region', 'US East'], /^snowglobe: region is 'US East'; it must be a name such as us-east-1\n/],
     ];
     for (const [args, message] of failures) {
@@ -107,7 +109,7 @@ describe('the command', () => {
       assert.equal(code, 1);
       assert.match(
         stderr,
-        /^snowglobe: the database folder .* is in use by process \d+\. If it no longer uses the folder, delete /,
+        /^snowglobe: the database directory .* is in use by process \d+\. If it no longer uses the directory, delete /,
       );
       await second.stop(signal);
     });
@@ -136,7 +138,7 @@ describe('the command', () => {
     ]) {
       const server = await startServer(...args);
       await server.stop();
-      const told = ['The data is in memory and is lost when this process ends; --data DIR keeps it.'];
+      const told = ['The data is in memory and is lost when this process exits; use --data DIR to persist it.'];
       assert.deepEqual(server.said().slice(1), isTold ? told : [], args.join(' '));
     }
   });

@@ -180,7 +180,7 @@ for (const signal of ['SIGINT', 'SIGKILL']) {
       assert.equal(first.code, 1);
       assert.match(
         first.stderr,
-        /^Stopping after the pages that are under way\nsnowglobe: Interrupted\. The same command goes on from here\n$/,
+        /^Stopping after the pages in flight\nsnowglobe: Interrupted\. Rerun the same command to resume\n$/,
       );
     }
     const second = await copy(args);
@@ -252,19 +252,19 @@ test('the keys of --to and of the source are their own; those of the source may 
 test('a filter whose text lacks its quotes is told of', async () => {
   const file = join(folder, 'unquoted.snapshot');
   const { stderr } = await copy(['shop-orders', '--file', file, '--filter', 'status = new']);
-  assert.equal(stderr, "shop-orders: --filter compares two attributes. Texts stand in quotes: status = 'new'\n");
+  assert.equal(stderr, "shop-orders: --filter compares two attributes. Quote string values: status = 'new'\n");
 });
 
 test('refuses what cannot be copied, with a word on it', async () => {
   const data = join(folder, 'refused');
   const refused = [
-    [['--data', data], 2, /^snowglobe: Say which tables to copy; there are shop-orders\n/],
-    [['film', '--data', data], 1, /^snowglobe: The source has no table film; there are shop-orders\n/],
-    [['a(', '--data', data], 1, /^snowglobe: The source has no table a\(; there are shop-orders\n/],
-    [['shop-orders'], 2, /^snowglobe: Say where the copy is to be/],
-    [['shop-orders', '--to', source.url], 2, /^snowglobe: --to and --from are the same address\n/],
-    [['shop-orders', '--data', data, '--limit', '0'], 2, /^snowglobe: --limit takes an integer from 1/],
-    [['shop-orders', '--data', data, '--filter', 'a ~ 1'], 2, /^snowglobe: --filter: ~ 1 cannot stand there\n/],
+    [['--data', data], 2, /^snowglobe: Specify the tables to copy; available: shop-orders\n/],
+    [['film', '--data', data], 1, /^snowglobe: The source has no table film; available: shop-orders\n/],
+    [['a(', '--data', data], 1, /^snowglobe: The source has no table a\(; available: shop-orders\n/],
+    [['shop-orders'], 2, /^snowglobe: A destination is required/],
+    [['shop-orders', '--to', source.url], 2, /^snowglobe: --to and --from are the same endpoint\n/],
+    [['shop-orders', '--data', data, '--limit', '0'], 2, /^snowglobe: --limit must be an integer from 1/],
+    [['shop-orders', '--data', data, '--filter', 'a ~ 1'], 2, /^snowglobe: --filter: syntax error at ~ 1\n/],
     [['shop-orders', '--data', data, '--filter', 'a = = 1'], 1, /^snowglobe: Invalid FilterExpression: Syntax error/],
   ];
   for (const [args, code, message] of refused) {

@@ -59,14 +59,14 @@ test('a table goes through each format and is the same', async () => {
   );
   const file = await place('movies.jsonl.gz', gzipSync(lines.join('\n')));
   const imported = await run(['import', file, '--table', 'Movie', '--data', data]);
-  assert.deepEqual(imported, { code: 0, stdout: `500 items from ${file} are in Movie\n`, stderr: '' });
+  assert.deepEqual(imported, { code: 0, stdout: `Imported 500 items from ${file} into Movie\n`, stderr: '' });
   for (const format of ['json', 'jsonl', 'dynamodb', 'csv']) {
     const out = join(folder, `out.${format}`);
     const exported = await run(['export', '--table', 'Movie', '--data', data, '--format', format, '--out', out]);
-    assert.deepEqual(exported, { code: 0, stdout: `500 items of Movie are in ${out}\n`, stderr: '' });
+    assert.deepEqual(exported, { code: 0, stdout: `Exported 500 items from Movie to ${out}\n`, stderr: '' });
     const { code, stdout } = await run(['import', out, '--table', 'Copy', '--data', data]);
     assert.equal(code, 0);
-    if (format === 'csv') assert.match(stdout, /^columns with numbers: year, rating\n500/);
+    if (format === 'csv') assert.match(stdout, /^numeric columns: year, rating\nImported 500/);
     assert.deepEqual(sorted((await run(['export', '--table', 'Copy', '--data', data])).stdout), [...lines].sort());
   }
 });
@@ -119,7 +119,7 @@ test('an export ends well when nobody reads on', async () => {
 test('one item is one item', async () => {
   const file = await place('one.jsonl', '{"year":1,"title":"a"}\n');
   const { stdout } = await run(['import', file, '--table', 'Copy', '--data', data]);
-  assert.equal(stdout, `1 item from ${file} is in Copy\n`);
+  assert.equal(stdout, `Imported 1 item from ${file} into Copy\n`);
 });
 
 test('says what is wrong, and where', async () => {
@@ -130,18 +130,22 @@ test('says what is wrong, and where', async () => {
     [
       ['import', file, ...at],
       1,
-      /: line 2: 1,234 could be 1234 or 1\.234\. .* \(--decimal , or .*\)\. Nothing of the file was imported\n$/,
+      /: line 2: 1,234 could be 1234 or 1\.234\. .* \(--decimal , or .*\)\. No items were imported from this file\n$/,
     ],
     [['import', long, ...at], 1, /long\.json: line 2: One or more parameter values were invalid: Type mismatch for key year/],
-    [['import', file, '--table', 'Film', '--data', data], 1, /^snowglobe: There is no table Film; there are Copy, Movie\n$/],
-    [['import', '/no/file', ...at], 2, /^snowglobe: There is no file \/no\/file\n/],
-    [['import', ...at], 2, /^snowglobe: The file is missing/],
-    [['import', file, '--table', 'Movie'], 2, /^snowglobe: Say where the table is: --data DIR or --endpoint URL\n/],
-    [['import', file, ...at, '--endpoint', 'aws'], 2, /^snowglobe: --data and --endpoint exclude each other\n/],
-    [['export', '--data', data], 2, /^snowglobe: --table is missing\nTry 'snowglobe export --help'\.\n/],
-    [['export', '--table', 'Movie', '--data', '/no/folder'], 2, /^snowglobe: --data: there is no folder \/no\/folder\n/],
-    [['export', ...at, '--format', 'xml'], 2, /^snowglobe: --format takes json, jsonl, dynamodb or csv, not 'xml'\n/],
-    [['export', '--table', 'Movie', '--endpoint', 'here'], 2, /^snowglobe: --endpoint takes an address such as/],
+    [
+      ['import', file, '--table', 'Film', '--data', data],
+      1,
+      /^snowglobe: Table Film does not exist; available: Copy, Movie\n$/,
+    ],
+    [['import', '/no/file', ...at], 2, /^snowglobe: File not found: \/no\/file\n/],
+    [['import', ...at], 2, /^snowglobe: An input file is required/],
+    [['import', file, '--table', 'Movie'], 2, /^snowglobe: Either --data DIR or --endpoint URL is required\n/],
+    [['import', file, ...at, '--endpoint', 'aws'], 2, /^snowglobe: --data and --endpoint are mutually exclusive\n/],
+    [['export', '--data', data], 2, /^snowglobe: --table is required\nTry 'snowglobe export --help'\.\n/],
+    [['export', '--table', 'Movie', '--data', '/no/folder'], 2, /^snowglobe: --data: directory not found: \/no\/folder\n/],
+    [['export', ...at, '--format', 'xml'], 2, /^snowglobe: --format must be json, jsonl, dynamodb or csv, not 'xml'\n/],
+    [['export', '--table', 'Movie', '--endpoint', 'here'], 2, /^snowglobe: --endpoint must be a URL such as/],
   ];
   for (const [args, code, message] of refused) {
     const result = await run(args);

@@ -351,7 +351,7 @@ test('a text that was cut within a character is refused', () => {
   for (const text of whole) assert.deepEqual(item({ [text]: text }), { [text]: { S: text } });
   for (const text of ['\ud800', 'x\udc00', `${'é'.repeat(50)}\ud83d`, '\udc8e\ud83d']) {
     for (const value of [{ a: text }, { [text]: 1 }, { a: [text] }, { a: new Set([text]) }, { a: { [text]: null } }]) {
-      assert.throws(() => item(value), /half of a surrogate pair/);
+      assert.throws(() => item(value), /a lone surrogate/);
     }
   }
 });

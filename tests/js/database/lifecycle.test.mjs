@@ -50,7 +50,7 @@ test('after a trap the engine is never called again, and its other users are tol
   await assert.rejects(doc.get({ TableName: 'trap', Key: {} }), errors.EngineFailedError);
   await assert.rejects(waiting, errors.EngineFailedError);
   const calls = engine.log.length;
-  await assert.rejects(get(doc, 'a'), /has failed and refuses/);
+  await assert.rejects(get(doc, 'a'), /has failed and rejects/);
   await assert.rejects(db.snapshot(), errors.EngineFailedError);
   assert.equal(engine.log.length, calls);
   await db.close();

@@ -24,7 +24,7 @@ async function known(attempt) {
   const { message } = await Promise.resolve()
     .then(attempt)
     .then(assert.fail, (error) => error);
-  const [, names] = /; (?:there are|use one of) (.+)$/.exec(message) ?? assert.fail(message);
+  const [, names] = /; (?:available:|there are|use one of) (.+)$/.exec(message) ?? assert.fail(message);
   return names.split(', ');
 }
 

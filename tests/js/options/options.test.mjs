@@ -22,20 +22,20 @@ test('options that make no sense are refused by name', async () => {
     [{ memoryLimitBytes: 5 }, /memoryLimitBytes is 5; it must be a number of bytes from 67108864 to 4294967296/],
     [{ seed: 1.5 }, /seed is 1.5/],
     [{ region: '' }, /region is ''/],
-    [{ account: 123456789012 }, /account is 123456789012; it must be a text of twelve digits/],
-    [{ credentials: { AKIA: 5 } }, /a secret in credentials is '\(hidden\)'; it must be a text or an object/],
+    [{ account: 123456789012 }, /account is 123456789012; it must be a string of 12 digits/],
+    [{ credentials: { AKIA: 5 } }, /a secret in credentials is '\(hidden\)'; it must be a string or an object/],
     [{ credentials: { AKIA: '' } }, /credentials.secretAccessKey/],
-    [{ credentials: {} }, /credentials is '\(hidden\)'; it must be a map from access key id/],
-    [{ credentials: { accessKeyId: 'AKIA', secretAccessKey: 's' } }, /it must be a map from access key id/],
-    [{ credentials: { AKIA: { secretAccessKey: 's', secret: 's' } } }, /Unknown member of a key's secret 'secret'/],
+    [{ credentials: {} }, /credentials is '\(hidden\)'; it must be a map from access key ID/],
+    [{ credentials: { accessKeyId: 'AKIA', secretAccessKey: 's' } }, /it must be a map from access key ID/],
+    [{ credentials: { AKIA: { secretAccessKey: 's', secret: 's' } } }, /Unknown credentials field 'secret'/],
     [{ credentials: { AKIA: { secretAccessKey: 's', sessionToken: 5 } } }, /credentials.sessionToken/],
     [{ credentials: { AKIA: { secretAccessKey: 's', principal: 'me' } } }, /credentials.principal is 'me'; it must be an ARN/],
     [{ cluster: { zone: 3 } }, /Unknown cluster option 'zone'/],
-    [{ cluster: { network: { loss: 2 } } }, /cluster.network.loss is 2; it must be a share/],
+    [{ cluster: { network: { loss: 2 } } }, /cluster.network.loss is 2; it must be a fraction/],
     [{ cluster: { network: { latencyMs: [5, 1] } } }, /latencyMs is \[5,1\]/],
     [{ cluster: { network: { latencyMs: ['1', '2'] } } }, /latencyMs is \["1","2"\]/],
-    [{ cluster: { network: { latencyMs: [0, Number.POSITIVE_INFINITY] } } }, /latencyMs is .*a day at most/],
-    [{ cluster: { network: { loss: 1 } } }, /loss is 1; it must be a share from 0 to below 1/],
+    [{ cluster: { network: { latencyMs: [0, Number.POSITIVE_INFINITY] } } }, /latencyMs is .*at most one day/],
+    [{ cluster: { network: { loss: 1 } } }, /loss is 1; it must be a fraction from 0 to less than 1/],
   ];
   for (const [options, message] of refused) await assert.rejects(Snowglobe.open(options), { name: 'TypeError', message });
   await assert.rejects(Snowglobe.open({ storage: 'indexeddb' }), /no IndexedDB/);
@@ -53,9 +53,9 @@ test('options that make no sense are refused by name', async () => {
 test("a document client's options that would do nothing are refused by name", async () => {
   const { db } = await open();
   const refused = [
-    [5, /The options of a document client are 5; they must be an object/],
-    [{ removeUndefinedValues: true }, /removeUndefinedValues is a member of marshallOptions/],
-    [{ wrapSets: true }, /wrapSets is a member of unmarshallOptions/],
+    [5, /The document client options are 5; they must be an object/],
+    [{ removeUndefinedValues: true }, /removeUndefinedValues belongs in marshallOptions/],
+    [{ wrapSets: true }, /wrapSets belongs in unmarshallOptions/],
     [{ marshallOptions: true }, /marshallOptions is true; it must be an object/],
     [
       { marshallOptions: { removeUndefined: true } },
@@ -88,21 +88,21 @@ test('what is made in another way than it was tried says in which', async () => 
   const { DenoKvStorage } = await load('storage/deno-kv.js');
   const { provideModule } = await load('engine/module-source.js');
   for (const [make, message] of [
-    [() => new DocumentClient({ region: 'eu-west-1' }), 'A document client is made with `db.documentClient()`'],
-    [() => new DocumentClient(), 'A document client is made with `db.documentClient()`'],
-    [() => new DirectoryStorage('./data'), 'A folder is opened with `await DirectoryStorage.open(path)`'],
-    [() => new DurableObjectStorage({}), "DurableObjectStorage takes a Durable Object's `ctx.storage`"],
-    [() => new DurableObjectStorage(), "DurableObjectStorage takes a Durable Object's `ctx.storage`"],
+    [() => new DocumentClient({ region: 'eu-west-1' }), 'Create a document client with `db.documentClient()`'],
+    [() => new DocumentClient(), 'Create a document client with `db.documentClient()`'],
+    [() => new DirectoryStorage('./data'), 'Open a directory with `await DirectoryStorage.open(path)`'],
+    [() => new DurableObjectStorage({}), "DurableObjectStorage expects a Durable Object's `ctx.storage`"],
+    [() => new DurableObjectStorage(), "DurableObjectStorage expects a Durable Object's `ctx.storage`"],
     [
       () => provideModule('/snowglobe_wasm_bg.wasm'),
       "provideModule() takes a function: provideModule(() => '/where/it/is.wasm')",
     ],
-    [() => new DenoKvStorage(Promise.resolve({})), 'DenoKvStorage takes the result of `await Deno.openKv()`'],
+    [() => new DenoKvStorage(Promise.resolve({})), 'DenoKvStorage expects the result of `await Deno.openKv()`'],
   ]) {
     assert.throws(make, { name: 'TypeError', message });
   }
   for (const path of [undefined, '', new URL('file:///data')]) {
-    const message = 'DirectoryStorage.open() takes the path of a folder';
+    const message = 'DirectoryStorage.open() expects a directory path';
     await assert.rejects(DirectoryStorage.open(path), { name: 'TypeError', message });
   }
 });

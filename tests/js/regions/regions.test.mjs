@@ -584,14 +584,17 @@ describe('regions', () => {
 
   test('wrong names and options are told', async (t) => {
     for (const names of [undefined, [], EUROPE, [EUROPE, EUROPE], [undefined]]) {
-      await assert.rejects(Snowglobe.openRegions(names), /^TypeError: regions is .*; it must be a list of different names/);
+      await assert.rejects(
+        Snowglobe.openRegions(names),
+        /^TypeError: regions is .*; it must be an array of distinct region names/,
+      );
     }
     const regions = await open(t);
     assert.throws(
       () => regions.cut(EUROPE, AMERICA),
-      /^TypeError: A side of cut\(\) is 'eu-west-1'; it must be a list of regions/,
+      /^TypeError: A side of cut\(\) is 'eu-west-1'; it must be an array of regions/,
     );
-    assert.throws(() => regions.cut([EUROPE], ['mars']), /There is no region mars; there are eu-west-1, us-east-1/);
+    assert.throws(() => regions.cut([EUROPE], ['mars']), /Unknown region mars; available: eu-west-1, us-east-1/);
     assert.throws(() => regions.setNetwork({ latencyMs: [5, Infinity] }), /it must be \[min, max\] in milliseconds/);
   });
 

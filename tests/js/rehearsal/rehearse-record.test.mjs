@@ -66,7 +66,7 @@ test('one busy key is told, and batches count by what they have', async (t) => {
 test('a region that was asked nothing has no load', async (t) => {
   const db = await Snowglobe.open({ storage: 'memory' });
   t.after(() => db.close());
-  await assert.rejects(recordedPlan(db), /No table was asked anything in the last three hours/);
+  await assert.rejects(recordedPlan(db), /No table received requests in the last three hours/);
 });
 
 test('the command records what a served region was asked', async (t) => {
@@ -84,6 +84,6 @@ test('the command records what a served region was asked', async (t) => {
     [['put', TableName]],
   );
   assert.match(stdout, /"rate": \{ "0": 0\.08334, .* \}/);
-  await assert.rejects(command('--record', server.endpoint, 'plan.json'), /--record makes a plan, and takes none/);
-  await assert.rejects(command('--record', 'nowhere'), /--record takes an address such as/);
+  await assert.rejects(command('--record', server.endpoint, 'plan.json'), /--record cannot be combined with a plan file/);
+  await assert.rejects(command('--record', 'nowhere'), /--record must be a URL such as/);
 });

@@ -62,7 +62,7 @@ test('what is wrong with a plan is told with its file', async () => {
   };
   const hint = "\nTry 'snowglobe rehearse --help'.\n";
   const wrong = await failure({ ...plan, hours: 'all' });
-  assert.deepEqual(wrong, [2, `snowglobe: /plan.json: hours is 'all'; it must be a whole number from 1 to 168${hint}`]);
+  assert.deepEqual(wrong, [2, `snowglobe: /plan.json: hours is 'all'; it must be an integer from 1 to 168${hint}`]);
   const [code, said] = await failure('{ tables');
   assert.equal(code, 2);
   assert.match(said, /^snowglobe: \/plan\.json is not JSON: /);

@@ -173,7 +173,7 @@ test('capacity that moves by itself is billed as it was', async () => {
   near(quantity, (sum(writes) / 3) * 720, 0.001);
   await assert.rejects(rehearse(plan, { requests: 100 }), {
     name: 'TypeError',
-    message: /^the plan has autoscale, which needs all [\d,]+ requests to be played: /,
+    message: /^the plan uses autoscale, which requires simulating all [\d,]+ requests: /,
   });
 });
 
@@ -256,19 +256,19 @@ test('a template brings its tables', async () => {
 });
 
 const refusals = [
-  [{ tabels: [] }, /^Unknown member of a plan 'tabels'; use one of tables, /],
-  [{}, /^load is undefined; it must be a list of requests$/],
+  [{ tabels: [] }, /^Unknown plan field 'tabels'; use one of tables, /],
+  [{}, /^load is undefined; it must be an array of requests$/],
   [{ load: [{ request: 'putt' }] }, /^load\[0\]\.request is 'putt'; it must be one of put, update, /],
   [
     { load: [{ request: 'put', table: 'Films', rate: 1 }] },
-    /^load\[0\] has a table 'Films' that the plan lacks; there are Visits$/,
+    /^load\[0\] refers to the table 'Films', which is not in the plan; available: Visits$/,
   ],
   [
     { load: [], autoscale: [{ TableName: 'Films' }] },
-    /^autoscale\[0\] has a table 'Films' that the plan lacks; there are Visits$/,
+    /^autoscale\[0\] refers to the table 'Films', which is not in the plan; available: Visits$/,
   ],
   [{ load: [], autoscale: [1] }, /^autoscale\[0\] is 1; it must be an object such as /],
-  [{ load: [{ request: 'put', table: TableName, rate: { 25: 1 } }] }, /'25' is no hour$/],
+  [{ load: [{ request: 'put', table: TableName, rate: { 25: 1 } }] }, /'25' is not an hour$/],
   [{ load: [{ request: 'put', table: TableName, rate: -1 }] }, /^load\[0\]\.rate is -1; /],
   [
     { load: [{ request: 'put', table: TableName, rate: 1, keys: 'zip' }] },
@@ -276,15 +276,15 @@ const refusals = [
   ],
   [
     { load: [{ request: 'query', table: TableName, rate: 1, index: 'x' }] },
-    /^load\[0\] has an index 'x' that Visits lacks; there are none$/,
+    /^load\[0\] refers to the index 'x', which is not in Visits; available: none$/,
   ],
   [
     { load: [], items: { Visits: { attributes: { id: '{user}' } } } },
     /^items\.Visits\.attributes\.id has \{user\}; use \{key\}, /,
   ],
-  [{ load: [], designs: { a: { table: [] } } }, /^Unknown member of designs\.a 'table'; /],
+  [{ load: [], designs: { a: { table: [] } } }, /^Unknown field of designs\.a 'table'; /],
   [{ load: [], prices: { millionWrites: '1' } }, /^prices\.millionWrites is '1'; it must be a price/],
-  [{ load: [], hours: 0 }, /^hours is 0; it must be a whole number from 1 to 168$/],
+  [{ load: [], hours: 0 }, /^hours is 0; it must be an integer from 1 to 168$/],
 ];
 for (const [members, message] of refusals) {
   test(`a wrong plan is refused: ${JSON.stringify(members)}`, async () => {

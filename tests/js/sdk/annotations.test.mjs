@@ -154,7 +154,7 @@ describe('policies where keys are verified', () => {
   test('options that make no sense are named', async () => {
     await assert.rejects(
       Snowglobe.open({ storage: 'memory', account: '12' }),
-      /account is '12'; it must be a text of twelve digits/,
+      /account is '12'; it must be a string of 12 digits/,
     );
     const credentials = { A: { secretAccessKey: 's', principal: 'alice' } };
     await assert.rejects(Snowglobe.open({ storage: 'memory', credentials }), /credentials\.principal is 'alice'/);

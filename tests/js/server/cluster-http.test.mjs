@@ -159,7 +159,7 @@ test('--faults shakes the database and says so, and no request fails', async (t)
   assert.equal(Item.n.N, String(count));
   assert.deepEqual(await server.stop(), { code: 0, signal: null });
   const lines = server.complaints().trimEnd().split('\n');
-  assert.match(lines[0], /^\S+ faults of seed 3$/);
+  assert.match(lines[0], /^\S+ injecting faults with seed 3$/);
   assert.ok(
     lines.every((line) => /^\d{4}-\d\d-\d\dT\S+Z \w.+$/.test(line)),
     lines.join('\n'),

@@ -329,7 +329,7 @@ test('a damaged byte anywhere costs nothing that was answered, or is told of', a
   for (const [key, value] of entries) {
     for (let at = 0; at < value.length; at += 5) {
       const found = await damaged(entries, key, at);
-      if (found instanceof Error) assert.match(found.message, /cannot be read|a later release/, `${key}, byte ${at}`);
+      if (found instanceof Error) assert.match(found.message, /cannot be read|a newer release/, `${key}, byte ${at}`);
       // The end of the journal is what a crash may have cut off: nobody can tell.
       else assert.ok(found === states.at(-1) || (key === last && found === states.at(-2)), `${key}, byte ${at}: ${found}`);
     }

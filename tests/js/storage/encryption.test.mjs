@@ -256,15 +256,15 @@ describe('encryption', () => {
   test('wrong keys are refused without being shown', async () => {
     const generated = (algorithm, usages) => crypto.subtle.generateKey(algorithm, true, usages);
     for (const [encryptionKey, fault] of [
-      ['secret', 'a text'],
+      ['secret', 'a string'],
       [new Uint8Array(31), '31 bytes'],
       [new ArrayBuffer(16), '16 bytes'],
-      [{}, 'no key, but of the type object'],
-      [1, 'no key, but of the type number'],
+      [{}, 'of type object'],
+      [1, 'of type number'],
       [null, 'null'],
       [Promise.resolve(KEY), 'a promise'],
       [await generated({ name: 'AES-CBC', length: 256 }, ['encrypt', 'decrypt']), 'a CryptoKey for AES-CBC'],
-      [await generated({ name: 'AES-GCM', length: 256 }, ['encrypt']), "a CryptoKey whose usages lack 'decrypt'"],
+      [await generated({ name: 'AES-GCM', length: 256 }, ['encrypt']), "a CryptoKey without the 'decrypt' usage"],
     ]) {
       await assert.rejects(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey }), {
         name: 'TypeError',

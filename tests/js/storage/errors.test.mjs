@@ -41,7 +41,7 @@ test('denied: a folder that is there and may not be written to', { skip: process
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);
   const { name, reason, message } = JSON.parse(stdout);
   assert.deepEqual([name, reason], ['StorageError', 'denied']);
-  assert.match(message, /^the database folder .* may not be used by this program: EACCES/);
+  assert.match(message, /^the database directory .* is not accessible to this program: EACCES/);
 });
 
 test('full: a disk without room; the next write has everything', { skip: !existsSync('/dev/full') }, async (t) => {
@@ -56,7 +56,7 @@ test('full: a disk without room; the next write has everything', { skip: !exists
   await symlink('/dev/full', first);
   await assert.rejects(db.createTable(movieTable), ({ name, cause }) => {
     assert.equal(name, 'InternalServerError');
-    return refusal('full', /has no room left: ENOSPC/)(cause);
+    return refusal('full', /is full: ENOSPC/)(cause);
   });
   await rm(first);
   await db.flush();
@@ -100,7 +100,8 @@ test('newer: what a later release has stored is left alone', async () => {
   value[8] = 250;
   await storage.put(journal[1], value);
   const before = await contents(storage);
-  const message = /^a later release of Snowglobe has stored the database "snowglobe": .* version 250; .* Nothing was changed/;
+  const message =
+    /^the database "snowglobe" was written by a newer release of Snowglobe: .* version 250; .* Nothing was changed/;
   await assert.rejects(Snowglobe.open({ storage }), refusal('newer', message));
   assert.deepEqual(await contents(storage), before);
 });
@@ -132,7 +133,7 @@ test('taken: another process has written since', async (t) => {
   const { storage } = await stored();
   const [first, second] = [await Snowglobe.open({ storage }), await Snowglobe.open({ storage })];
   await first.documentClient().delete({ TableName, Key: Item });
-  const taken = refusal('taken', /^another process has changed the stored database "snowglobe" since it was opened here/);
+  const taken = refusal('taken', /^another process has written to the database "snowglobe" since this one opened it/);
   await assert.rejects(second.documentClient().put({ TableName, Item }), ({ cause }) => taken(cause));
   await first.documentClient().put({ TableName, Item: { ...Item, year: 2003 } });
   await first.close();

@@ -142,6 +142,6 @@ test('a lock of another container holds while it is touched', async (t) => {
     return utimes(lock, now, now);
   }, 100);
   t.after(() => clearInterval(touching));
-  const message = `the database folder ${directory} is in use by process ${process.pid} on elsewhere`;
+  const message = `the database directory ${directory} is in use by process ${process.pid} on elsewhere`;
   await assert.rejects(DirectoryStorage.open(directory), { reason: 'busy', message });
 });

@@ -271,7 +271,7 @@ test('a lock of another machine holds, and the refusal says what to do', async (
   await assert.rejects(Snowglobe.open({ storage: { directory } }), (error) => {
     assert.equal(
       error.message,
-      `the database folder ${directory} is in use by process ${process.pid} on elsewhere. If it no longer uses the folder, delete ${lock}`,
+      `the database directory ${directory} is in use by process ${process.pid} on elsewhere. If it no longer uses the directory, delete ${lock}`,
     );
     return true;
   });
@@ -335,10 +335,16 @@ test('an adapter that answers something else is told what it should', async () =
   await db.close();
   const { get, list } = storage;
   storage.get = async () => 'text';
-  await assert.rejects(Snowglobe.open({ storage }), /the storage's get\(\) gave a string for .*; it must give bytes/);
+  await assert.rejects(
+    Snowglobe.open({ storage }),
+    /the storage's get\(\) returned a value of type string for .*; expected bytes/,
+  );
   storage.get = get;
   storage.list = async () => new Set();
-  await assert.rejects(Snowglobe.open({ storage }), /the storage's list\(\) gave a object; it must give a list of keys/);
+  await assert.rejects(
+    Snowglobe.open({ storage }),
+    /the storage's list\(\) returned a value of type object; expected an array of keys/,
+  );
   storage.list = list;
   await (await Snowglobe.open({ storage })).close();
 });

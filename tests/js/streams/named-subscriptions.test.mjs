@@ -192,7 +192,7 @@ describe('a named subscription', () => {
     await put(db, 4, 6);
     assert.deepEqual(await pending(await restarted(db, storage)), range(2, 6));
     assert.equal(warn.mock.callCount(), 1);
-    assert.match(warn.mock.calls[0].arguments[0], /has missed changes/);
+    assert.match(warn.mock.calls[0].arguments[0], /missed records/);
   });
 
   test('does not pass a record that has failed, unless it was given up', async (t) => {
@@ -324,8 +324,8 @@ describe('a named subscription', () => {
       assert.throws(() => db.streams.subscribe(TableName, () => {}, { name: bad }), /^TypeError: name must be a string/);
     }
     db.streams.subscribe(TableName, () => {}, { name });
-    assert.throws(() => db.streams.subscribe(TableName, () => {}, { name }), /is open already/);
-    assert.throws(() => db.streams.subscribe('Nothing', () => {}, { name }), /There is no table/);
+    assert.throws(() => db.streams.subscribe(TableName, () => {}, { name }), /is already open/);
+    assert.throws(() => db.streams.subscribe('Nothing', () => {}, { name }), /Table Nothing does not exist/);
     await assert.rejects(db.streams.removeSubscription(TableName), TypeError);
     await assert.rejects(db.streams.listSubscriptions(), TypeError);
     await db.close();

@@ -334,9 +334,9 @@ describe('subscriptions', () => {
     const settings = [
       [{}, 'until it succeeds'],
       [{ onFailure() {} }, 'until it succeeds'],
-      [{ maximumRetryAttempts: 3 }, 'It gets them again.'],
-      [{ maximumRetryAttempts: 0 }, 'They are given up.'],
-      [{ maximumRetryAttempts: 0, bisectBatchOnFunctionError: true }, 'It gets them again.'],
+      [{ maximumRetryAttempts: 3 }, 'The batch will be retried.'],
+      [{ maximumRetryAttempts: 0 }, 'The batch is discarded.'],
+      [{ maximumRetryAttempts: 0, bisectBatchOnFunctionError: true }, 'The batch will be retried.'],
       [{ maximumRetryAttempts: 0, onFailure() {} }],
     ];
     await put(doc, 'a', { n: 1 });
@@ -354,7 +354,7 @@ describe('subscriptions', () => {
       subscription.close();
       assert.equal(told.length, expected === undefined ? 0 : 1, JSON.stringify(options));
       if (expected === undefined) continue;
-      assert.match(told[0][0], /^snowglobe: the function index has failed on changes of arn:.*Things/);
+      assert.match(told[0][0], /^snowglobe: the function index failed on a batch from arn:.*Things/);
       assert.ok(told[0][0].includes(expected), told[0][0]);
       assert.equal(told[0][1], error);
     }
@@ -414,27 +414,33 @@ describe('subscriptions', () => {
     await db.createTable(still);
     const handler = () => {};
     const refusals = [
-      [() => db.streams.subscribe('Absent', handler), /^There is no table Absent$/],
+      [() => db.streams.subscribe('Absent', handler), /^Table Absent does not exist$/],
       [() => db.streams.subscribe('Still', handler), /^The table Still has no stream: enable one/],
-      [() => db.streams.subscribe('Things'), /takes a function/],
+      [() => db.streams.subscribe('Things'), /expects a handler function/],
       [() => db.streams.subscribe('Things', handler, { batchSize: 0 }), /batchSize must be 1 to 10000/],
       [() => db.streams.subscribe('Things', handler, { startingPosition: 'FIRST' }), /startingPosition must be/],
       [() => db.streams.subscribe('Things', handler, { window: 1 }), /Unknown option 'window'/],
-      [() => db.streams.subscribe('Things', handler, 5), /options of a subscription must be an object/],
-      [() => db.streams.subscribe('Things', handler, null), /options of a subscription must be an object/],
+      [() => db.streams.subscribe('Things', handler, 5), /subscription options must be an object/],
+      [() => db.streams.subscribe('Things', handler, null), /subscription options must be an object/],
       [() => db.streams.subscribe('Things', handler, { bisectBatchOnFunctionError: 1 }), /bisect.* must be true or false/],
-      [() => db.streams.subscribe('Things', handler, { filters: { a: ['b'] } }), /filters must be a list of patterns/],
-      [() => db.streams.subscribe('Things', handler, { filterCriteria: [] }), /filterCriteria must be an object with a list/],
+      [() => db.streams.subscribe('Things', handler, { filters: { a: ['b'] } }), /filters must be an array of patterns/],
+      [
+        () => db.streams.subscribe('Things', handler, { filterCriteria: [] }),
+        /filterCriteria must be an object with a Filters array/,
+      ],
       [
         () => db.streams.subscribe('Things', handler, { filterCriteria: { Filters: [{ Pattern: '{' }] } }),
-        /filterCriteria\.Filters\[0\]\.Pattern must be a JSON text/,
+        /filterCriteria\.Filters\[0\]\.Pattern must be a JSON string/,
       ],
       [() => db.streams.subscribe('Things', handler, { filters: [{}] }), /the pattern must not be empty/],
       [
         () => db.streams.subscribe('Things', handler, { filters: [{ a: [{ near: 1 }] }] }),
-        /the pattern\.a\[0\] has the rule 'near'/,
+        /the pattern\.a\[0\] has the unknown rule 'near'/,
       ],
-      [() => db.streams.subscribe('Things', handler, { filters: [{ a: [{ numeric: ['>'] }] }] }), /list of comparisons/],
+      [
+        () => db.streams.subscribe('Things', handler, { filters: [{ a: [{ numeric: ['>'] }] }] }),
+        /array of numeric comparisons/,
+      ],
     ];
     for (const [call, message] of refusals) assert.throws(call, { message });
     for (const [call] of refusals.slice(2)) assert.throws(call, TypeError);

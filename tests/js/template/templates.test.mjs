@@ -100,7 +100,7 @@ Resources:
 
   test('asks for all that a template leaves open, by name', async (t) => {
     const db = await region(t);
-    await assert.rejects(db.createFrom(shop), /leaves open what these are: Stage, Owner\. .*--parameter 'Stage=VALUE'/);
+    await assert.rejects(db.createFrom(shop), /has unresolved values: Stage, Owner\. .*--parameter 'Stage=VALUE'/);
     await assert.rejects(db.createFrom(shop, { parameters: { stage: 'dev' } }), /no parameter stage; it has Stage, Owner/);
     assert.deepEqual((await db.listTables()).TableNames, []);
   });
@@ -205,7 +205,7 @@ Resources:
   test('one stack asks for what another one exports, and for names that only AWS makes', async (t) => {
     const db = await region(t);
     const other = join(assembly, 'Other.template.json');
-    await assert.rejects(db.createFrom(other), /leaves open what these are: Shop:ExportsOutputRefGlobal7C59AC82B37E017B\./);
+    await assert.rejects(db.createFrom(other), /has unresolved values: Shop:ExportsOutputRefGlobal7C59AC82B37E017B\./);
     const parameters = { 'Shop:ExportsOutputRefGlobal7C59AC82B37E017B': 'Films', Copy1ED8A51E: 'Kept' };
     assert.equal((await db.createFrom(other, { parameters }))[0].TableName, 'Kept');
     const named = { Resources: { T: table({ TableName: { 'Fn::Sub': '${AWS::StackName}-${Queue.QueueName}' } }) } };
@@ -299,7 +299,7 @@ describe('Terraform', () => {
     const db = await region(t);
     const { name: _, ...unnamed } = values;
     const plan = { format_version: '1.2', planned_values: inModule({ ...resource, values: unnamed }) };
-    await assert.rejects(db.createFrom(plan), /what these are: module\.a\.aws_dynamodb_table\.scores\.name\./);
+    await assert.rejects(db.createFrom(plan), /unresolved values: module\.a\.aws_dynamodb_table\.scores\.name\./);
     const parameters = { 'module.a.aws_dynamodb_table.scores.name': 'Chosen' };
     assert.equal((await db.createFrom(plan, { parameters }))[0].TableName, 'Chosen');
   });
@@ -388,7 +388,7 @@ test('a stack whose template is not there is told of, and the other tables are m
   );
   assert.deepEqual(
     mock.calls.map(({ arguments: [text] }) => text),
-    ['snowglobe: the stack Inner is left out, with its tables: its template is no file beside this one'],
+    ['snowglobe: skipping the nested stack Inner and its tables: its template is not a local file'],
   );
 });
 
@@ -398,27 +398,27 @@ test('what is no template is refused with the place and the cause', async (t) =>
     'broken.yaml': ['Resources:\n  A:\n   Type: [x\nB: 1\n', /broken\.yaml: line 4: invalid JSON or YAML: /],
     'broken.json': ['{\n "Resources": {\n  "A": 1,,\n }\n}', /broken\.json: line 3: invalid JSON or YAML: /],
     'other.json': ['{"name": "shop", "version": "1"}', /this has name, version$/],
-    'empty.yaml': ['', /empty\.yaml: there is no table in it/],
-    'none.yaml': ['Resources:\n  Q: { Type: AWS::SQS::Queue }\n', /^Error: The template has no table of DynamoDB$/],
+    'empty.yaml': ['', /empty\.yaml: it contains no tables/],
+    'none.yaml': ['Resources:\n  Q: { Type: AWS::SQS::Queue }\n', /^Error: The template contains no DynamoDB tables$/],
     'nested.yaml': [
       'Resources:\n  N: { Type: AWS::CloudFormation::Stack, Properties: { TemplateURL: nested.yaml } }\n',
-      /nested\.yaml lies more than 10 stacks deep\. Does it contain itself\?/,
+      /nested\.yaml is nested more than 10 levels deep\. Does it include itself\?/,
     ],
     'circle.yaml': [
       'Resources:\n  A: { Type: AWS::DynamoDB::Table, Properties: { TableName: { Ref: A } } }\n',
-      /a value that refers to itself/,
+      /a value that is circular/,
     ],
-    'main.tf': ['resource "aws_dynamodb_table" "a" {}\n', /main\.tf is a source, .* terraform show -json prints/],
-    'app.ts': ['const app = new App()\n', /app\.ts is a source, .* Give the folder cdk\.out, which cdk synth writes$/],
+    'main.tf': ['resource "aws_dynamodb_table" "a" {}\n', /main\.tf is source code, .* the output of terraform show -json/],
+    'app.ts': ['const app = new App()\n', /app\.ts is source code, .* Use the cdk\.out directory that cdk synth writes$/],
     tfplan: [Buffer.from('PK\x03\x04'), /terraform show -json .*tfplan$/],
   };
   for (const [name, [content, message]] of Object.entries(files)) {
     await writeFile(join(folder, name), content);
     await assert.rejects(db.createFrom(join(folder, name)), (error) => message.test(String(error)) || assert.fail(error));
   }
-  await assert.rejects(db.createFrom(join(folder, 'missing.yaml')), /^Error: There is no template .*missing\.yaml$/);
-  await assert.rejects(db.createFrom(folder), /has no manifest\.json: of folders, only cdk\.out can be a template/);
-  await assert.rejects(db.createFrom(5), /^TypeError: A template is an object, a text in JSON or YAML, or the path/);
+  await assert.rejects(db.createFrom(join(folder, 'missing.yaml')), /^Error: Template not found: .*missing\.yaml$/);
+  await assert.rejects(db.createFrom(folder), /has no manifest\.json: a template directory must be a cdk\.out directory/);
+  await assert.rejects(db.createFrom(5), /^TypeError: A template must be an object, a JSON or YAML string, or the path/);
   await assert.rejects(db.createFrom({}, { params: {} }), /^TypeError: Unknown option 'params'; use one of parameters$/);
 });
 
@@ -448,14 +448,14 @@ Resources:
   await second.stop();
   assert.match(
     second.complaints(),
-    /the table dev-t was there, and differs from the template:\n {2}key: id \(S\); in the template: id \(N\)/,
+    /the table dev-t already exists and differs from the template:\n {2}key: id \(S\); in the template: id \(N\)/,
   );
   await assert.rejects(
     startServer('--template', file),
-    /ended with 1 before it listened:\nsnowglobe: .*leaves open what these are: Stage/,
+    /ended with 1 before it listened:\nsnowglobe: .*has unresolved values: Stage/,
   );
   await assert.rejects(
     startServer('--parameter', 'a=b'),
-    /ended with 2 before it listened:\nsnowglobe: --parameter belongs to --template/,
+    /ended with 2 before it listened:\nsnowglobe: --parameter requires --template/,
   );
 });

@@ -154,10 +154,10 @@ test('a seed that fails, or cannot begin, says so in the first test', () => {
     assert.match(stdout, told);
     assert.equal(status, 1);
   }
-  assert.throws(() => loaded(), { name: 'TypeError', message: 'loaded() takes a function: loaded(async (db) => { ... })' });
+  assert.throws(() => loaded(), { name: 'TypeError', message: 'loaded() expects a function: loaded(async (db) => { ... })' });
   assert.throws(() => loaded(() => {}, null), { name: 'TypeError', message: /^The second argument of loaded\(\) is null/ });
   for (const endpoint of ['localhost:8000', 'http://', '', 8000]) {
-    const message = `endpoint is ${typeof endpoint === 'string' ? `'${endpoint}'` : endpoint}; it must be an address such as 'http://localhost:8000'`;
+    const message = `endpoint is ${typeof endpoint === 'string' ? `'${endpoint}'` : endpoint}; it must be a URL such as 'http://localhost:8000'`;
     assert.throws(() => loaded(() => {}, { endpoint }), { name: 'TypeError', message });
   }
 });

@@ -85,7 +85,7 @@ for (const [name, client] of Object.entries(clients)) {
       const error = await failureOf(async (db) => void (await scenario(db)));
       assert.match(
         firstLine(error),
-        /^The scenario fails if the TransactWrite at tests\/js\/testing\/shake\.test\.mjs:\d+ meets another/,
+        /^The scenario fails if the TransactWrite at tests\/js\/testing\/shake\.test\.mjs:\d+ conflicts with another/,
       );
       assert.equal(error.cause.name, 'TransactionCanceledException');
       assert.deepEqual(
@@ -96,20 +96,20 @@ for (const [name, client] of Object.entries(clients)) {
   });
 }
 
-test('a batch that is done in part', async () => {
+test('a batch that is partially processed', async () => {
   const Requests = ['salt', 'rice'].map((product) => ({ PutRequest: { Item: { product, left: 1 } } }));
   const error = await failureOf(async (db) => {
     const doc = db.documentClient();
     await doc.batchWrite({ RequestItems: { Stock: Requests } });
     assert.equal(await left(doc, 'rice'), 1);
   });
-  assert.match(firstLine(error), /^The scenario fails if the BatchWrite at .* is done in part\.$/);
+  assert.match(firstLine(error), /^The scenario fails if the BatchWrite at .* is partially processed\.$/);
   const Keys = [{ product: 'salt' }, { product: 'tea' }];
   const read = await failureOf(async (db) => {
     const { Responses } = await db.documentClient().batchGet({ RequestItems: { Stock: { Keys: Keys } } });
     assert.equal(Responses.Stock.length, 1);
   });
-  assert.match(firstLine(read), /^The scenario fails if the BatchGet at .* is done in part\.$/);
+  assert.match(firstLine(read), /^The scenario fails if the BatchGet at .* is partially processed\.$/);
 });
 
 test('a function that gets changes twice', async () => {
@@ -130,7 +130,7 @@ test('a function that gets changes twice', async () => {
   );
   assert.match(
     firstLine(error),
-    /^The scenario fails if the function at tests\/js\/testing\/shake\.test\.mjs:\d+ gets a batch twice\.$/,
+    /^The scenario fails if the function at tests\/js\/testing\/shake\.test\.mjs:\d+ receives a batch twice\.$/,
   );
   assert.equal(error.plan[0].fault, 'redelivered');
   await assert.rejects(
@@ -299,7 +299,7 @@ test('a plan that does not happen is not blamed', async () => {
     const error = await failureOf(scenario, { plan });
     assert.deepEqual(error.message.split('\n'), [
       'The scenario fails without any fault: Error: my own',
-      'Nothing of the plan has happened.',
+      "None of the plan's events occurred.",
       'Its requests:',
       `   1  Update of Stock at ${at('take')}`,
     ]);
@@ -362,7 +362,12 @@ test('of two flows that fail by themselves, the requests are named whose order m
   const [read, written] = [at('buy reads'), at('buy writes')];
   const [failure, order] = error.message.split('\n');
   assert.match(failure, /^The scenario fails without any fault: AssertionError: .* 9 !== 8$/);
-  assert.ok(order.startsWith(`It passes if the first Get at ${read} comes after the first Put at ${written}. Both `), order);
+  assert.ok(
+    order.startsWith(
+      `It passes if the first Get at ${read} comes after the first Put at ${written}. The two requests are concurrent`,
+    ),
+    order,
+  );
 });
 
 test('a scenario that takes another course each time is told so', async () => {
@@ -374,7 +379,7 @@ test('a scenario that takes another course each time is told so', async () => {
   });
   assert.match(
     firstLine(error),
-    /^The scenario does not do the same twice with the same seed: request 1 is the Put at .*, and then the Get at /,
+    /^The scenario is not deterministic with the same seed: request 1 is the Put at .*, and then the Get at /,
   );
 });
 
@@ -396,7 +401,7 @@ test('a scenario that never ends in one world is told so', async () => {
   });
   assert.match(
     error.message,
-    /^The scenario fails if the Update at .* is sent twice\.\nIt does not end: it has made \d+ requests/,
+    /^The scenario fails if the Update at .* is sent twice\.\nIt does not terminate: it made \d+ requests/,
   );
 });
 
@@ -419,7 +424,7 @@ test('a scenario that never ends by itself is told so', async () => {
   const error = await failureOf(async (db) => {
     for (;;) await left(db.documentClient());
   });
-  assert.match(firstLine(error), /^The scenario fails without any fault: It does not end: it has made 10000 requests$/);
+  assert.match(firstLine(error), /^The scenario fails without any fault: It does not terminate: it made 10000 requests$/);
 });
 
 test('an answer that is late for the application is told so', async () => {
@@ -441,7 +446,7 @@ test('an answer that is late for the application is told so', async () => {
 
 test('a scenario that waits for ever is told so', async () => {
   const error = await failureOf(() => new Promise(() => undefined), { timeoutMs: 20 });
-  assert.equal(firstLine(error), 'The scenario fails without any fault: It does not end: it has taken 20 ms');
+  assert.equal(firstLine(error), 'The scenario fails without any fault: It does not terminate: it timed out after 20 ms');
 });
 
 test('a scenario may lose leaders', async () => {
@@ -475,10 +480,10 @@ test('wrong options are refused', async () => {
   const refusals = [
     [[[]], /^The scenario is .*; it must be a function/],
     [[() => 1, { seedz: 1 }], /^Unknown option of shake\(\) 'seedz'; use one of from, seeds/],
-    [[() => 1, { seeds: -1 }], /^seeds is -1; it must be a whole number/],
+    [[() => 1, { seeds: -1 }], /^seeds is -1; it must be a non-negative integer/],
     [[() => 1, { faults: ['rain'] }], /^Unknown fault 'rain'; use one of staleRead,/],
     [[() => 1, { from: {} }], /^from is .*; it must be a database/],
-    [[() => 1, { plan: [{ request: 2 }] }], /^plan is .*; it must be a list/],
+    [[() => 1, { plan: [{ request: 2 }] }], /^plan is .*; it must be an array/],
     [[() => 1, { plan: [{ request: 2, fault: 'late' }] }], /^plan is/],
     [[() => 1, { plan: [{ request: 2, after: 3, olderThan: 1 }] }], /^plan is/],
     [[() => 1, { plan: [null] }], /^plan is/],
@@ -533,5 +538,5 @@ test('a scenario may close its database', async () => {
 
 test('a scenario that uses another database is told so', async () => {
   const error = await failureOf(() => left(shop.documentClient()));
-  assert.match(error.message, /^The scenario has made no requests to the database that it was given/);
+  assert.match(error.message, /^The scenario made no requests to the database that it was given/);
 });

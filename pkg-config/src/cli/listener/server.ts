@@ -88,11 +88,13 @@ function listen(server: Server, port: number, host: string): Promise<void> {
 
 function listenError(error: NodeJS.ErrnoException, port: number, host: string): Error {
   if (error.code === 'EADDRINUSE')
-    return new Error(`Port ${port} on ${host} is in use: stop what listens there or choose another with --port`);
+    return new Error(
+      `Port ${port} on ${host} is in use: stop the process that is listening on it, or choose another port with --port`,
+    );
   if (error.code === 'EACCES')
-    return new Error(`Port ${port} on ${host} may not be used by this user: choose one above 1023 with --port`);
+    return new Error(`Permission denied for port ${port} on ${host}: choose a port above 1023 with --port`);
   if (error.code === 'EADDRNOTAVAIL' || error.code === 'ENOTFOUND')
-    return new Error(`${host} is no address of this machine: choose another with --host`);
+    return new Error(`${host} is not an address of this machine: choose another with --host`);
   return error;
 }
 

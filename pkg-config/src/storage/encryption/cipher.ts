@@ -24,7 +24,7 @@ export const randomBytes = (count: number): Uint8Array<ArrayBuffer> => crypto.ge
 function webCrypto(): SubtleCrypto {
   const subtle = globalThis.crypto?.subtle as SubtleCrypto | undefined;
   if (subtle !== undefined) return subtle;
-  throw new Error('This page cannot encrypt, because it has come over plain HTTP: browsers have WebCrypto over HTTPS only');
+  throw new Error('Encryption requires a secure context: browsers do not provide WebCrypto to pages served over plain HTTP');
 }
 
 /** The cipher of a key that an application has given. */

@@ -134,7 +134,7 @@ export class EncryptedStorage implements StorageAdapter {
     if (isEncrypted(value)) {
       const opened = kindOf(value) === Kind.Value ? await openFrames(await cipher(), frames, context) : undefined;
       if (opened !== undefined) return opened;
-      throw new StorageError('damaged', `the value "${name}" was changed after it was encrypted`);
+      throw new StorageError('damaged', `the value "${name}" was modified after it was encrypted`);
     }
     // What is shorter than a header holds no data: a crash has torn it.
     if (!this.#isWhole || value.length < HEADER_BYTES) return value;
@@ -204,7 +204,7 @@ async function refuseIfEncrypted(storage: StorageAdapter, database: string, name
   for (const name of names) {
     const value = await getValue(storage, name);
     if (value === undefined || !isEncrypted(value)) continue;
-    const missing = `the value "${keyName(database)}", without which nothing can be read, is missing from the storage`;
+    const missing = `the value "${keyName(database)}", which is required for decryption, is missing from the storage`;
     throw new StorageError('key', `the database "${database}" is encrypted, and ${missing}. Nothing was changed`);
   }
 }
@@ -219,7 +219,7 @@ async function firstKey(
   await refuseIfEncrypted(storage, database, stored);
   await storeFirstKey(storage, database, await sealedKey({ key: randomBytes(KEY_BYTES), isWhole: stored.length === 0 }, own));
   const key = await databaseKey(storage, database, own);
-  if (key === undefined) throw new StorageError('failed', `the storage has not kept the value "${keyName(database)}"`);
+  if (key === undefined) throw new StorageError('failed', `the storage did not persist the value "${keyName(database)}"`);
   return key;
 }
 
@@ -243,7 +243,7 @@ export async function databaseKey(
   if (stored === undefined) return undefined;
   const key = (await openedKey(stored, own)) ?? (await openedKey(await getValue(storage, nextCipherKey(database)), own));
   if (key !== undefined) return key;
-  throw new StorageError('key', `the database "${database}" is encrypted with another key. Nothing was changed`);
+  throw new StorageError('key', `the database "${database}" is encrypted with a different key. Nothing was changed`);
 }
 
 async function openedKey(stored: Uint8Array | undefined, own: OwnKey): Promise<DatabaseKey | undefined> {

@@ -27,7 +27,7 @@ export async function storeFirstKey(storage: StorageAdapter, database: string, s
     if (isStored || chosen !== undefined) return deleteBallots(storage, database);
     await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 * 2 ** attempt, BACKOFF_MAX_MS)));
   }
-  throw new StorageError('busy', `other processes are creating the database "${database}". Open it again`);
+  throw new StorageError('busy', `other processes are creating the database "${database}". Retry opening it`);
 }
 
 /** Runs one ballot. Returns the chosen value, or undefined if a higher ballot has interfered. */
