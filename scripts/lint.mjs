@@ -1,82 +1,94 @@
-// npm run lint: formatters, linters and type checks over everything, all of them even when one fails.
+// npm run lint: runs all formatters, linters and type checks, even after a failure. A check whose tool is missing is skipped; with
+// CI=true it fails.
 
-import { existsSync } from 'node:fs';
 import { build, buildKind } from './build.mjs';
-import { browserTests } from './lib/browser-tests.mjs';
-import { cargoTargets, inRoot } from './lib/paths.mjs';
-import { ask, runOpen } from './lib/run.mjs';
+import { generateReference } from './docs.mjs';
+import { browserTestFlags } from './lib/browser-tests.mjs';
+import { fuzzManifest } from './lib/fuzz.mjs';
+import { cargoTargets, inRoot, isCi, pkg } from './lib/paths.mjs';
+import { run, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
-import { main, StepFailed, say, seconds } from './lib/terminal.mjs';
-import { aptInstall, canApt } from './setup/apt.mjs';
-import { ensureNpm, nodeTool } from './setup/npm.mjs';
+import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
+import { findLinter } from './setup/linters.mjs';
+import { ensureNpm, ensureTools, extraTool, nodeTool } from './setup/npm.mjs';
 import { ensureToolchain } from './toolchain.mjs';
 
-const tsc = (...args) => nodeTool('typescript/bin/tsc', '--noEmit', '--project', ...args);
+class ToolMissing extends StepFailed {}
 
-/** Rust that only wasm sees: native clippy passes over it. */
-async function wasmClippy() {
-  const env = await ensureToolchain();
-  const present = () => ask('cargo', ['clippy', '--version'], { env: { ...process.env, ...env } }) !== undefined;
-  // Debian's compiler takes Debian's clippy only.
-  if (!present() && env.CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER && canApt()) {
-    await aptInstall('clippy for wasm, from Debian', ['rust-web-clippy']);
-  }
-  if (!present()) throw new StepFailed('The compiler that builds wasm here has no clippy.', '`rustup component add clippy`.');
-  const targets = ['--lib', ...browserTests(), '--target', 'wasm32-unknown-unknown', '--target-dir', cargoTargets.wasm];
-  return runOpen('cargo', ['clippy', ...targets, '--', '-D', 'warnings'], { env });
+async function linter(name) {
+  const command = await findLinter(name);
+  if (command !== undefined) return command;
+  throw new ToolMissing(`${name} is not installed.`, `put ${name} or micromamba on PATH.`);
 }
 
-/** The fuzz targets are a workspace of their own, which nothing else compiles. */
-const fuzz = ['--manifest-path', inRoot('fuzz', 'Cargo.toml')];
+const tsc = (...project) => runOpen(...nodeTool('typescript/bin/tsc', '--noEmit', '--project', inRoot(...project)));
+const clippy = (args, options) => runOpen('cargo', ['clippy', ...args, '--', '-D', 'warnings'], options);
+const native = ['--target-dir', cargoTargets.native];
 
-/** Without the fuzzer itself, which takes a C++ compiler to build. */
-function fuzzClippy() {
-  const targets = ['--bins', '--no-default-features', '--target-dir', cargoTargets.native];
-  return runOpen('cargo', ['clippy', ...fuzz, ...targets, '--', '-D', 'warnings']);
+async function cargoDeny() {
+  const command = await linter('cargo-deny');
+  // It reads the manifests of the crates for all platforms, which no build downloads.
+  await run('cargo: fetch the dependencies', 'cargo', ['fetch', '--locked'], { hint: 'check the network.' });
+  return runOpen(command, ['--offline', '--locked', 'check', 'licenses', 'bans', 'sources']);
 }
 
-/** In order. The types of the glue and of the package are generated, so the checks that use them come after the build. */
-const CHECKS = {
+async function publint() {
+  await ensureTools();
+  return runOpen(...extraTool('publint/src/cli.js', 'run', pkg, '--strict', '--pack', 'npm'));
+}
+
+/** A check returns the result of `runOpen`, or returns nothing and throws on failure. */
+const SOURCE_CHECKS = {
   rustfmt: () => runOpen('cargo', ['fmt', '--check']),
-  'rustfmt for fuzz targets': () => runOpen('cargo', ['fmt', '--check', ...fuzz]),
-  clippy: () => runOpen('cargo', ['clippy', '--all-targets', '--target-dir', cargoTargets.native, '--', '-D', 'warnings']),
-  'clippy for wasm': wasmClippy,
-  'clippy for fuzz targets': fuzzClippy,
+  'rustfmt for fuzz targets': () => runOpen('cargo', ['fmt', '--check', ...fuzzManifest]),
   biome: () => runOpen(...nodeTool('@biomejs/biome/bin/biome', 'check', '--max-diagnostics=100')),
-  build: async () => {
-    await build(buildKind({}));
-    return { code: 0 };
-  },
-  'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
-  'types: package': () => runOpen(...tsc(inRoot('tsconfig.json'))),
-  'types: tests': async () =>
-    filesUnder('tests').some((file) => file.endsWith('.ts')) ? runOpen(...tsc(inRoot('tsconfig.tests.json'))) : { code: 0 },
-  'types: console': async () =>
-    existsSync(inRoot('www', 'tsconfig.json')) ? runOpen(...tsc(inRoot('www', 'tsconfig.json'))) : { code: 0 },
+  clippy: () => clippy(['--all-targets', ...native]),
+  // Without libFuzzer, which needs a C++ compiler.
+  'clippy for fuzz targets': () => clippy([...fuzzManifest, '--bins', '--no-default-features', ...native]),
+  'clippy for wasm': async () => clippy(['--lib', ...browserTestFlags()], { env: await ensureToolchain() }),
+  'cargo-deny': cargoDeny,
+  actionlint: async () => runOpen(await linter('actionlint'), filesUnder('.github/workflows')),
 };
 
-/** Whether a check passes; one that cannot be run does not. */
-async function attempt(check) {
+/** These need the built package or its generated types. */
+const PACKAGE_CHECKS = {
+  'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
+  'types: package': () => tsc('tsconfig.json'),
+  'types: tests': () => tsc('tsconfig.tests.json'),
+  'types: console': () => tsc('www', 'tsconfig.json'),
+  publint,
+  'API reference': generateReference,
+};
+
+const MARKS = { passed: '✓', failed: '✗', skipped: '-' };
+
+async function outcomeOf(check) {
   try {
-    return (await check()).code === 0;
+    return (await check())?.code ? 'failed' : 'passed';
   } catch (error) {
     if (!(error instanceof StepFailed)) throw error;
-    say(`${error.message}\n  How to go on: ${error.hint ?? 'see above.'}`);
-    return false;
+    report(error);
+    return error instanceof ToolMissing && !isCi ? 'skipped' : 'failed';
   }
 }
 
 await main(async () => {
   await ensureNpm();
-  const results = [];
-  for (const [name, check] of Object.entries(CHECKS)) {
-    const started = Date.now();
-    say(`— ${name}`);
-    const passed = await attempt(check);
-    say(`  ${passed ? '✓' : '✗'} ${name} (${seconds(Date.now() - started)})`);
-    results.push([name, passed]);
+  const names = { passed: [], failed: [], skipped: [] };
+  async function runChecks(checks) {
+    for (const [name, check] of Object.entries(checks)) {
+      const started = Date.now();
+      say(`— ${name}`);
+      const outcome = await outcomeOf(check);
+      say(`  ${MARKS[outcome]} ${name} (${seconds(Date.now() - started)})`);
+      names[outcome].push(name);
+    }
   }
-  const failed = results.filter(([, passed]) => !passed).map(([name]) => name);
-  say(failed.length ? `lint: failed: ${failed.join(', ')} (\`npm run format\` mends the formatting)` : 'lint: all clean');
+  // The release build uses one core for minutes, so the source checks run alongside it.
+  await Promise.all([runChecks({ build: () => build(buildKind({})) }), runChecks(SOURCE_CHECKS)]);
+  await runChecks(PACKAGE_CHECKS);
+  const { failed, skipped } = names;
+  if (skipped.length) say(`lint: skipped: ${skipped.join(', ')}`);
+  say(failed.length ? `lint: failed: ${failed.join(', ')} (\`npm run format\` fixes formatting)` : 'lint: passed');
   return failed.length ? 1 : 0;
 });

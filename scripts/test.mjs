@@ -1,18 +1,19 @@
-// npm test [-- SUITE...] [-- --dev]: sets up what is missing and runs every suite, or the named ones; all of them even when one
-// fails. Ends with a table and one line, `N passed, N failed, N skipped`, that adds up what the runners counted. --dev tests a quick
-// build with debug assertions instead of the one that is published.
+// npm test [-- SUITE...] [-- --dev]: sets up what is missing and runs all suites, or the named ones, even after a failure. Ends with a
+// table and the totals, `N passed, N failed, N skipped`. With CI=true, an unexpected skip is a failure. --dev tests a build with debug
+// assertions instead of the release build.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
-import { browserTests } from './lib/browser-tests.mjs';
-import { cargoTargets, inRoot } from './lib/paths.mjs';
+import { browserTestFlags, browserTestNames } from './lib/browser-tests.mjs';
+import { fuzz } from './lib/fuzz.mjs';
+import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
 import { ask, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
-import { add, cargoCounts, NONE, nextestCounts, nodeCounts, result, summary } from './lib/tally.mjs';
-import { main, StepFailed, say, seconds } from './lib/terminal.mjs';
+import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, nodeCounts, result, summary } from './lib/tally.mjs';
+import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes } from './setup/npm.mjs';
 import { ensurePython } from './setup/python.mjs';
@@ -40,13 +41,10 @@ const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${
 
 /** wasm-bindgen-test in headless Chromium: every tests/browser*.rs. */
 async function browser() {
-  const tests = browserTests();
-  if (tests.length === 0) return undefined;
   const chromium = await availableBrowsers(['Chromium']);
-  if (chromium.CHROMIUM === undefined) return withoutChromium(tests.filter((argument) => argument === '--test').length);
+  if (chromium.CHROMIUM === undefined) return withoutChromium(browserTestNames().length);
   const env = { ...(await ensureTestToolchain()), ...chromium };
-  const wasm = ['--target', 'wasm32-unknown-unknown', '--target-dir', cargoTargets.wasm];
-  const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...wasm, ...tests], { env });
+  const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env });
   return result(code, cargoCounts(output));
 }
 
@@ -87,6 +85,7 @@ async function inBrowsers(folder, { env, concurrency } = {}) {
 const SUITES = {
   rust: { title: 'Rust: units, properties, doctests', run: rust },
   browser: { title: 'Rust in Chromium', run: browser },
+  fuzz: { title: 'Fuzz targets', run: fuzz },
   js: { title: 'JavaScript: the package in Node', built: true, run: () => node('js') },
   python: {
     title: 'boto3 over HTTP',
@@ -133,13 +132,13 @@ const SUITES = {
   },
 };
 
-/** Runs one suite; what keeps it from running is a failure of it. */
+/** Runs one suite. If its set-up fails, that counts as one failed test. */
 async function attempt(work) {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof StepFailed)) throw error;
-    say(`\n${error.message}${error.hint ? `\nHow to go on: ${error.hint}` : ''}`);
+    report(error);
     return { ...NONE, failed: 1, note: error.message.split('\n')[0] };
   }
 }
@@ -158,7 +157,7 @@ function table(rows) {
 
 await main(async () => {
   const { values, positionals } = parseArgs({ options: buildOptions, allowPositionals: true });
-  // What npm builds in the course of the tests is built alike.
+  // Builds that npm starts during the tests use the same profile.
   if (values.dev) process.env.SNOWGLOBE_BUILD = 'dev';
   const unknown = positionals.filter((name) => !(name in SUITES));
   if (unknown.length) {
@@ -169,7 +168,8 @@ await main(async () => {
   const record = async (title, work) => {
     const started = Date.now();
     say(`\n— ${title}`);
-    const outcome = await attempt(work);
+    const counts = await attempt(work);
+    const outcome = counts && isCi ? failUnexpectedSkips(counts) : counts;
     rows.push({ title, outcome, time: Date.now() - started });
     return outcome;
   };

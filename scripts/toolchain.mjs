@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { cache, inRoot } from './lib/paths.mjs';
-import { run } from './lib/run.mjs';
+import { ask, run } from './lib/run.mjs';
 import { fingerprint, unlessDone } from './lib/stamp.mjs';
 import { main, StepFailed } from './lib/terminal.mjs';
 import { ensureWasmTarget } from './setup/wasm-target.mjs';
@@ -17,7 +17,7 @@ import { ensureWasmTarget } from './setup/wasm-target.mjs';
 const PROGRAMS = {
   glue: { title: 'wasm-bindgen', binary: 'snowglobe-glue', crate: 'wasm-bindgen-cli-support' },
   'test-runner': {
-    title: 'wasm-bindgen’s test runner (some minutes)',
+    title: 'wasm-bindgen’s test runner',
     binary: 'wasm-bindgen-test-runner',
     crate: 'wasm-bindgen-cli',
   },
@@ -37,7 +37,7 @@ function checkVersion(folder, crate) {
   }
 }
 
-/** Where a program is, which is built at the first call on a machine. */
+/** Returns the path of a program. It is built on first use, into the cache. */
 async function ensureProgram(name) {
   const { title, binary, crate } = PROGRAMS[name];
   const folder = `scripts/setup/${name}`;
@@ -47,13 +47,15 @@ async function ensureProgram(name) {
   const home = join(cache, `${name}-${print.slice(0, 12)}`);
   const program = join(home, 'bin', process.platform === 'win32' ? `${binary}.exe` : binary);
   await unlessDone({ name, print, outputs: [program], stamp: join(home, '.stamp') }, async () => {
+    // On a machine without Rust, the wasm toolchain provides cargo.
+    const env = ask('cargo', ['--version']) === undefined ? await ensureToolchain() : undefined;
     const built = mkdtempSync(join(tmpdir(), `snowglobe-${name}-`));
     try {
       await run(
         `${title}, built once`,
         'cargo',
         ['install', '--path', inRoot(folder), '--locked', '--root', home, '--force', '--target-dir', built],
-        { log: name, hint: 'check the network and that `cargo build` works at all, then run the same command again.' },
+        { env, log: name, hint: 'check the network and that `cargo build` works, then run the same command again.' },
       );
     } finally {
       // Only the binaries are kept.
@@ -63,8 +65,13 @@ async function ensureProgram(name) {
   return program;
 }
 
-/** The environment that lets cargo build for wasm. */
-export const ensureToolchain = ensureWasmTarget;
+let toolchain;
+
+/** The environment that lets cargo build for wasm. Concurrent callers share one set-up. */
+export function ensureToolchain() {
+  toolchain ??= ensureWasmTarget();
+  return toolchain;
+}
 
 /** The program that writes the JavaScript glue of a module. */
 export const ensureGlueWriter = () => ensureProgram('glue');

@@ -1,12 +1,15 @@
 // The Rust tests that run in a browser: every tests/browser*.rs, and determinism.rs, which runs natively as well.
 
-import { existsSync, readdirSync } from 'node:fs';
-import { inRoot } from './paths.mjs';
+import { readdirSync } from 'node:fs';
+import { cargoTargets, inRoot } from './paths.mjs';
 
-/** cargo's flags that choose them; none when there are none. */
-export function browserTests() {
-  const names = existsSync(inRoot('tests')) ? readdirSync(inRoot('tests')) : [];
-  return names
-    .filter((name) => /^(browser.*|determinism)\.rs$/.test(name))
-    .flatMap((name) => ['--test', name.slice(0, -'.rs'.length)]);
-}
+/** The names of the test files. */
+export const browserTestNames = () =>
+  readdirSync(inRoot('tests')).flatMap((file) => /^(browser.*|determinism)\.rs$/.exec(file)?.[1] ?? []);
+
+/** cargo's flags for them. They run for seconds even unoptimised, and optimising the crate takes minutes. */
+export const browserTestFlags = () => [
+  ...browserTestNames().flatMap((name) => ['--test', name]),
+  ...['--target', 'wasm32-unknown-unknown', '--target-dir', cargoTargets.wasm],
+  ...['--config', 'profile.dev.opt-level=0', '--config', 'profile.dev.debug=false'],
+];

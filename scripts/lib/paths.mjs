@@ -21,10 +21,12 @@ export const cache = resolve(
   process.env.SNOWGLOBE_CACHE ?? join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'snowglobe'),
 );
 
-/** CI starts from a clean checkout each time: there cargo's output lies in the cache and outlives it. */
+export const isCi = process.env.CI === 'true';
+
+/** CI starts from a clean checkout, so cargo's output is kept in the cache there. */
 const cargoOutput = process.env.CARGO_TARGET_DIR
   ? resolve(process.env.CARGO_TARGET_DIR)
-  : process.env.CI === 'true'
+  : isCi
     ? join(cache, 'ci-target')
     : inRoot('target');
 

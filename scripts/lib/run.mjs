@@ -61,7 +61,7 @@ export async function sideBySide(...works) {
 
 /** Runs a command quietly as one titled step. Rejects with the end of its output and `hint` when it fails. */
 export function run(title, command, args, { cwd, env, hint, log = title, timeout } = {}) {
-  if (quiet.isStopping) throw new StepFailed(`${title}: not begun, since another step has failed.`);
+  if (quiet.isStopping) throw new StepFailed(`${title}: not started, because another step failed.`);
   return step(title, async (show) => {
     mkdirSync(join(tools, 'logs'), { recursive: true });
     const path = join(tools, 'logs', `${log.replace(/[^\w.-]+/g, '-').toLowerCase()}.log`);
@@ -90,7 +90,7 @@ export function run(title, command, args, { cwd, env, hint, log = title, timeout
         if (partial.trim()) tail.push(partial);
         const shown = [...head, ...tail].join('\n');
         throw new StepFailed(
-          `${title}: \`${[command, ...args].join(' ')}\` ended with code ${code}.\n${shown}\n(all of it: ${path})`,
+          `${title}: \`${[command, ...args].join(' ')}\` exited with code ${code}.\n${shown}\n(full log: ${path})`,
           hint,
         );
       }

@@ -1,6 +1,6 @@
-// What the test runners counted, read from what they print, and the table at the end.
+// Test counts, parsed from the output of the test runners. `inapplicable` counts those skipped tests that are expected to skip.
 
-export const NONE = Object.freeze({ passed: 0, failed: 0, skipped: 0 });
+export const NONE = Object.freeze({ passed: 0, failed: 0, skipped: 0, inapplicable: 0 });
 
 /** Sums the `passed`, `failed` and `skipped` groups of every match of `pattern`. */
 function sum(output, pattern) {
@@ -22,12 +22,20 @@ export const cargoCounts = (output) =>
 export function nextestCounts(output) {
   const line = plain(output).match(/^\s*Summary \[.*$/m)?.[0] ?? '';
   const count = (word) => Number(line.match(new RegExp(`(\\d+) ${word}`))?.[1] ?? 0);
-  return { passed: count('passed'), failed: count('failed') + count('timed out'), skipped: count('skipped') };
+  return { ...NONE, passed: count('passed'), failed: count('failed') + count('timed out'), skipped: count('skipped') };
 }
 
-/** node --test: `ℹ pass 3`, `ℹ fail 1`, `ℹ cancelled 0`, `ℹ skipped 2` (spec), or `# pass 3` (tap). */
-export const nodeCounts = (output) =>
-  sum(plain(output), /^[#ℹ] (?:pass (?<passed>\d+)|(?:fail|cancelled) (?<failed>\d+)|skipped (?<skipped>\d+))$/gmu);
+/**
+ * node --test with the spec reporter: `ℹ pass 3`, `ℹ fail 1`, `ℹ cancelled 0`, `ℹ skipped 2`. A test that cannot run on a platform gives
+ * a skip reason that starts with `not applicable:`.
+ */
+export function nodeCounts(output) {
+  const text = plain(output);
+  return {
+    ...sum(text, /^ℹ (?:pass (?<passed>\d+)|(?:fail|cancelled) (?<failed>\d+)|(?:skipped|todo) (?<skipped>\d+))$/gmu),
+    inapplicable: text.match(/^\s*﹣ .* # not applicable: /gmu)?.length ?? 0,
+  };
+}
 
 /**
  * The result of one suite from a runner's exit code and counts. A runner that failed without counting a failure, or that found
@@ -39,7 +47,7 @@ export function result(code, counts) {
   return {
     ...counts,
     failed: counts.failed + (silent || empty ? 1 : 0),
-    note: empty ? 'ran no test' : silent ? `ended with code ${code}` : '',
+    note: empty ? 'ran no test' : silent ? `exited with code ${code}` : '',
   };
 }
 
@@ -47,8 +55,16 @@ export const add = (a, b) => ({
   passed: a.passed + b.passed,
   failed: a.failed + b.failed,
   skipped: a.skipped + b.skipped,
+  inapplicable: a.inapplicable + b.inapplicable,
   note: [a.note, b.note].filter(Boolean).join('; '),
 });
+
+/** For CI: every skipped test counts as failed, except those that are not applicable. */
+export function failUnexpectedSkips(counts) {
+  const unexpected = counts.skipped - counts.inapplicable;
+  if (unexpected <= 0) return counts;
+  return add(counts, { ...NONE, failed: unexpected, skipped: -unexpected, note: `${unexpected} skipped unexpectedly` });
+}
 
 /** The closing line of a run. */
 export const summary = ({ passed, failed, skipped }) => `${passed} passed, ${failed} failed, ${skipped} skipped`;

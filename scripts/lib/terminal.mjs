@@ -1,4 +1,4 @@
-// Output for people: one line for each step, with its time, and for a failure what to do.
+// Progress output: one line for each step with its duration, and a hint after a failure.
 
 const live = process.stderr.isTTY === true;
 const QUIET_REPORT_MS = 15_000;
@@ -7,7 +7,7 @@ export function say(text) {
   process.stderr.write(`${text}\n`);
 }
 
-/** A step that could not be done; `hint` says what the person can do about it. */
+/** A failed step. `hint` says how to fix it. */
 export class StepFailed extends Error {
   constructor(message, hint) {
     super(message);
@@ -16,34 +16,38 @@ export class StepFailed extends Error {
   }
 }
 
+export function report({ message, hint }) {
+  say(`\n${message}${hint ? `\nHint: ${hint}` : ''}`);
+}
+
 export function seconds(milliseconds) {
   const whole = Math.round(milliseconds / 1000);
   if (milliseconds < 9_950) return `${(milliseconds / 1000).toFixed(1)} s`;
   return whole < 60 ? `${whole} s` : `${Math.floor(whole / 60)} min ${String(whole % 60).padStart(2, '0')} s`;
 }
 
-/** Steps under way, in the order in which they began: some run side by side and share the line that ticks. */
-const underWay = new Set();
+/** Running steps, in the order in which they started. Concurrent steps share the progress line. */
+const running = new Set();
 
 function draw() {
-  const parts = [...underWay].map(({ title, started, detail }) =>
+  const parts = [...running].map(({ title, started, detail }) =>
     `${title} (${seconds(Date.now() - started)}) ${detail}`.trim(),
   );
   const line = parts.length ? `… ${parts.join('  ·  ')}` : '';
   process.stderr.write(`\r\x1b[2K${line.slice(0, (process.stderr.columns || 80) - 1)}`);
 }
 
-/** Runs `work` under a title. `work` gets a function to show what it is at. */
+/** Runs `work` under a title. `work` receives a function for reporting progress. */
 export async function step(title, work) {
   const own = { title, started: Date.now(), detail: '' };
-  underWay.add(own);
+  running.add(own);
   let reported = own.started;
   const tick = () => {
     if (live) {
       draw();
     } else if (Date.now() - reported >= QUIET_REPORT_MS) {
       reported = Date.now();
-      const name = underWay.size > 1 ? `${title}: ` : '';
+      const name = running.size > 1 ? `${title}: ` : '';
       say(`  … ${name}${seconds(Date.now() - own.started)} ${own.detail}`.trimEnd());
     }
   };
@@ -52,9 +56,9 @@ export async function step(title, work) {
   const timer = setInterval(tick, live ? 200 : 1000);
   const finish = (mark) => {
     clearInterval(timer);
-    underWay.delete(own);
+    running.delete(own);
     say(`${live ? '\r\x1b[2K' : ''}${mark} ${title} (${seconds(Date.now() - own.started)})`);
-    if (live && underWay.size) draw();
+    if (live && running.size) draw();
   };
   try {
     const result = await work((text) => {
@@ -68,17 +72,16 @@ export async function step(title, work) {
   }
 }
 
-/** Runs a script's body; a failure is told once, with its hint, and becomes the exit code. */
+/** Runs a script's body; a failure is reported once, with its hint, and sets the exit code. */
 export async function main(body) {
   try {
     process.exitCode = (await body()) ?? process.exitCode ?? 0;
   } catch (error) {
     if (error instanceof StepFailed) {
-      say(`\n${error.message}`);
-      if (error.hint) say(`How to go on: ${error.hint}`);
+      report(error);
     } else if (error?.code?.startsWith?.('ERR_PARSE_ARGS')) {
       say(`\n${error.message}`);
-      say('How to go on: CONTRIBUTING.md lists the commands and their options.');
+      say('Hint: CONTRIBUTING.md lists the commands and their options.');
     } else {
       say(`\n${error instanceof Error ? error.stack : error}`);
     }

@@ -1,5 +1,5 @@
 // npm dependencies, exactly as the lock files say. The root's are needed by everything; those of tests/runtimes, tests/packaging,
-// tests/libraries and bench are large and installed only by the commands that use them.
+// tests/libraries, scripts/tools and bench are large and installed only by the commands that use them.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,10 @@ export function nodeTool(path, ...args) {
   return [process.execPath, [inRoot('node_modules', ...path.split('/')), ...args]];
 }
 
-/** Whether npm has installed what the lock file says already: somebody ran it by hand, or npm itself is preparing this package. */
+/** A command of a package in scripts/tools. */
+export const extraTool = (path, ...args) => nodeTool(`../scripts/tools/node_modules/${path}`, ...args);
+
+/** Whether the locked packages are already installed: by a manual `npm ci`, or by npm itself while it prepares this package. */
 function isInstalled(folder) {
   const packages = (path) =>
     existsSync(path) ? Object.entries(JSON.parse(readFileSync(path, 'utf8')).packages ?? {}) : undefined;
@@ -76,4 +79,5 @@ export const ensureNpm = () => install('.', 'build and tests');
 export const ensureRuntimes = () => install('tests/runtimes', 'Deno, Bun and workerd', { built: ['bun'] });
 export const ensurePackaging = () => install('tests/packaging', 'Vite, Next.js, Vue, Svelte, Vitest and Jest');
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
+export const ensureTools = () => install('scripts/tools', 'publint and TypeDoc');
 export const ensurePeers = () => install('bench', 'the databases to measure beside', { built: ['better-sqlite3'] });

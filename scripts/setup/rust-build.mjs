@@ -43,60 +43,56 @@ export function __wbg_finalize_init(instance: WebAssembly.Instance, module: WebA
 `,
 };
 
-/**
- * All that building the module needs, of which some waits for the network and some for a processor: so side by side. Answers the
- * environment for cargo and where the program is that writes the glue.
- */
-function ensureTools() {
-  const toolchain = ensureToolchain();
-  const hasCargo = ask('cargo', ['--version']) !== undefined;
-  return sideBySide(
-    () => toolchain,
-    // Where there is no Rust yet, the toolchain brings it.
-    () => (hasCargo ? ensureGlueWriter() : toolchain.then(ensureGlueWriter)),
-    ensureNpm,
-  );
-}
-
-/** Profiles of cargo: its flags, and the folder that it builds into. */
+/** cargo's profiles: their flags, and the folder that each builds into. */
 const PROFILES = {
-  release: { title: 'wasm: compile (whole-program optimised, some minutes)', flags: ['--release'], folder: 'release' },
-  quick: { title: 'wasm: compile', flags: ['--profile', 'quick'], folder: 'quick' },
+  release: { title: 'wasm: compile (release, several minutes)', flags: ['--release'], folder: 'release' },
+  // Without the rlib, only code that the exports can reach is compiled.
+  quick: { title: 'wasm: compile', flags: ['--profile', 'quick', '--crate-type', 'cdylib'], folder: 'quick' },
   dev: { title: 'wasm: compile', flags: [], folder: 'debug' },
 };
 
 /**
- * Builds the module unless its sources are unchanged. `profile`: 'release'; 'dev' for a quick build with debug assertions; 'quick' for one
- * without, or the release if that has been built before. `optimise`: the level handed to wasm-opt, or 'none'.
+ * Builds the module unless its sources are unchanged. `profile` is 'release', 'dev' (debug assertions) or 'quick' (the shortest compile
+ * time, or the release build if one exists). `optimise` is the level for wasm-opt, or 'none'.
  */
-export async function buildWasm({ profile, optimise }) {
-  const [env, glueWriter] = await ensureTools();
+export async function buildWasm(kind) {
+  // Only the last steps need these. They are set up while the compiler's single-threaded phases leave a core idle.
+  const tools = Promise.all([ensureGlueWriter(), ensureNpm()]);
+  await sideBySide(
+    () => tools,
+    async () => buildModule(kind, await ensureToolchain(), tools),
+  );
+}
+
+async function buildModule({ profile, optimise }, env, tools) {
   const compiler = ask('rustc', ['-vV'], { env: { ...process.env, ...env } });
   const inputs = ['src', 'Cargo.toml', 'Cargo.lock', '.cargo', 'scripts/setup/rust-build.mjs', 'scripts/setup/glue'];
   const printOf = (...kind) => fingerprint(inputs, [...kind, compiler]);
   const step = { name: 'wasm', outputs: [wasmFile, glueFile] };
   const release = printOf('release', 'O1');
   if (profile === 'quick' && (isDone({ ...step, print: release }) || isKept(release))) {
-    return buildWasm({ profile: 'release', optimise: 'O1' });
+    return buildModule({ profile: 'release', optimise: 'O1' }, env, tools);
   }
   const print = printOf(profile, optimise);
   await unlessDone({ ...step, print }, async () => {
     if (takeBuilt(print)) return;
-    await writeGlue(profile, glueWriter, await compile(profile, env));
+    const compiled = await compile(profile, env);
+    const [glueWriter] = await tools;
+    await writeGlue(profile, glueWriter, compiled);
     if (optimise !== 'none') await optimiseWasm(optimise);
   });
-  // Also a module that was built long ago: CI may restore what a checkout has built, and not the cache.
+  // Also if the step was skipped: CI may restore a checkout's outputs without the cache.
   if (!isKept(print)) keepBuilt(print);
 }
 
-/** Answers the file that cargo has made. */
+/** Returns the path of cargo's output. */
 async function compile(profile, env) {
   const { title, flags, folder } = PROFILES[profile];
   await run(
     title,
     'cargo',
     ['rustc', '--lib', '--target', TARGET, '--target-dir', cargoTargets.wasm, ...flags, '--', ...LINKER],
-    { env, log: 'wasm-compile', hint: 'mend the error above; `npm run build -- --dev` compiles faster while you do.' },
+    { env, log: 'wasm-compile', hint: 'fix the error above; `npm run build -- --dev` recompiles faster.' },
   );
   return join(cargoTargets.wasm, TARGET, folder, 'snowglobe.wasm');
 }

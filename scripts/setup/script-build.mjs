@@ -40,7 +40,7 @@ const DECLARED = ['testing.js', 'react.js'];
 async function compile() {
   rmSync(compiled, { recursive: true, force: true });
   const [command, args] = nodeTool('typescript/bin/tsc', '--project', inRoot('tsconfig.json'), '--noEmitOnError');
-  await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'mend the types above.' });
+  await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'fix the type errors above.' });
   for (const file of [wasmFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
   writeFileSync(join(compiled, 'engine', 'glue.js'), glueFactory(readFileSync(glueFile, 'utf8')));
   copyInto(compiled, 'engine/glue.d.ts', inRoot('pkg-config', 'src', 'engine', 'glue.d.ts'));

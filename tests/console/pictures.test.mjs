@@ -149,7 +149,6 @@ test('the console looks as it did', async (t) => {
   const known = existsSync(MADE_BY) ? await readFile(MADE_BY, 'utf8') : '';
   isCompared = known === madeBy;
   if (isRenewing) await writeFile(MADE_BY, madeBy);
-  else if (!isCompared) t.diagnostic(`Not compared: this is ${madeBy.trim()}, and the references are of ${known.trim()}`);
   await liveTwoMinutes(regions[0].db);
   const first = await open(EMPTY);
   const faults = [];
@@ -167,4 +166,7 @@ test('the console looks as it did', async (t) => {
     faults.push(await look(first, canvas, 'first-run', size));
   }
   assert.deepEqual(faults.filter(Boolean), []);
+  // Last, so that a view that does not load still fails the test.
+  if (!isCompared && !isRenewing)
+    t.skip(`not applicable: this is ${madeBy.trim()}, and the references are from ${known.trim()}`);
 });

@@ -103,6 +103,6 @@ describe('npm', () => {
     for (const [name, path] of programs) await symlink(path, join(bin, name));
     const env = environment({ PATH: bin, HOME: folder, SNOWGLOBE_CACHE: join(folder, 'cache'), WASM_TARGET_RUSTUP: '0' });
     const failure = await run('npm', ['pack'], { cwd: join(folder, 'repository'), env }).catch((error) => error);
-    assert.match(failure.stderr, /How to go on: .*(Rust|rustup)/);
+    assert.match(failure.stderr, /Hint: .*(Rust|rustup)/);
   });
 });

@@ -2,11 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { failUnexpectedSkips, nodeCounts, summary } from '../../../scripts/lib/tally.mjs';
+import { releaseNotes } from '../../../scripts/release.mjs';
 
 const script = (name) => fileURLToPath(new URL(`../../../scripts/${name}.mjs`, import.meta.url));
 const run = (name, args, env) => {
@@ -18,16 +20,13 @@ test('options that there are not', () => {
   for (const name of ['build', 'start', 'test']) {
     const { status, stderr } = run(name, ['--nothing'], process.env);
     assert.equal(status, 1, name);
-    assert.match(stderr, /^\nUnknown option '--nothing'.*\nHow to go on: CONTRIBUTING\.md lists the commands/);
+    assert.match(stderr, /^\nUnknown option '--nothing'.*\nHint: CONTRIBUTING\.md lists the commands/);
   }
 });
 
 test('a suite and a level that there are not', () => {
-  assert.match(
-    run('test', ['nothing'], process.env).stderr,
-    /There is no suite nothing\.\nHow to go on: choose from rust, browser/,
-  );
-  assert.match(run('build', ['--wasm-opt=x'], process.env).stderr, /--wasm-opt=x is not a level\.\nHow to go on: use O0/);
+  assert.match(run('test', ['nothing'], process.env).stderr, /There is no suite nothing\.\nHint: choose from rust, browser/);
+  assert.match(run('build', ['--wasm-opt=x'], process.env).stderr, /--wasm-opt=x is not a level\.\nHint: use O0/);
 });
 
 test('a machine without Rust', async (t) => {
@@ -38,6 +37,34 @@ test('a machine without Rust', async (t) => {
   const { status, stderr } = run('toolchain', ['--tests'], env);
   assert.equal(status, 1, stderr);
   // What is missed first depends on the machine: the target, or cargo for the tool that comes after it.
-  assert.match(stderr, /\nHow to go on: .*(Rust|rustup)/);
+  assert.match(stderr, /\nHint: .*(Rust|rustup)/);
   assert.doesNotMatch(stderr, /^ +at /m, 'no stack');
+});
+
+test('in CI a skipped test fails, unless it is not applicable', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'snowglobe-scripts-'));
+  t.after(() => rm(folder, { recursive: true, force: true }));
+  const file = join(folder, 'skips.test.mjs');
+  await writeFile(
+    file,
+    `import { test } from 'node:test';
+    test('passes', () => {});
+    test('no reason', { skip: true }, () => {});
+    test('a missing tool', { skip: 'no browser' }, () => {});
+    test('another platform', { skip: 'not applicable: Linux only' }, () => {});
+    test('decided late', (t) => t.skip('not applicable: another version'));`,
+  );
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  const { stdout } = spawnSync(process.execPath, ['--test', '--test-reporter=spec', file], { encoding: 'utf8', env });
+  const counts = nodeCounts(stdout);
+  assert.equal(summary(counts), '1 passed, 0 failed, 4 skipped');
+  assert.equal(summary(failUnexpectedSkips(counts)), '1 passed, 2 failed, 2 skipped');
+});
+
+test('the manifests and the changelog agree on the version', async () => {
+  const { version } = JSON.parse(await readFile(new URL('../../../package.json', import.meta.url), 'utf8'));
+  const notes = releaseNotes(version);
+  assert.match(notes, /^- /m);
+  assert.doesNotMatch(notes, /^## /m, 'only this version');
+  assert.match(run('release', ['v999.0.0'], process.env).stderr, /package\.json has version [\d.]+, not 999\.0\.0/);
 });

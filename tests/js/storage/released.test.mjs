@@ -49,6 +49,8 @@ for (const release of await readdir(FIXTURES)) {
   const place = join(FIXTURES, release);
   const { release: _, isEncrypted, ...expected } = JSON.parse(await readFile(join(place, 'expected.json'), 'utf8'));
   const keys = isEncrypted ? { encryptionKey: ENCRYPTION_KEY } : {};
+  /** Older releases have no fixture for features that they lacked. */
+  const testFixture = (file, title, body) => existsSync(join(place, file)) && test(title, body);
 
   test(`a folder of ${release}`, async (t) => {
     const directory = await mkdtemp(join(tmpdir(), 'snowglobe-'));
@@ -64,7 +66,7 @@ for (const release of await readdir(FIXTURES)) {
     assert.deepEqual(await twice(storage, keys), [expected, expected]);
   });
 
-  test(`several regions of ${release}`, { skip: !existsSync(join(place, 'regions.json')) }, async () => {
+  testFixture('regions.json', `several regions of ${release}`, async () => {
     const storage = await stored(join(place, 'regions.json'));
     const regions = await Snowglobe.openRegions(REGIONS, { ...REGION_OPTIONS, storage });
     await regions.replicated();
@@ -79,7 +81,7 @@ for (const release of await readdir(FIXTURES)) {
     await regions.close();
   });
 
-  test(`a table of ${release} that is strong in all regions`, { skip: !existsSync(join(place, 'strong.json')) }, async () => {
+  testFixture('strong.json', `a table of ${release} that is strong in all regions`, async () => {
     const storage = await stored(join(place, 'strong.json'));
     const regions = await Snowglobe.openRegions(STRONG_REGIONS, { ...REGION_OPTIONS, storage });
     const get = { TableName: 'Stock', Key: { id: 'fig' }, ConsistentRead: true };
@@ -88,7 +90,7 @@ for (const release of await readdir(FIXTURES)) {
     await regions.close();
   });
 
-  test(`indexes of ${release} with settings of their own`, { skip: !existsSync(join(place, 'tuned.json')) }, async () => {
+  testFixture('tuned.json', `indexes of ${release} with settings of their own`, async () => {
     const storage = await stored(join(place, 'tuned.json'));
     const regions = await Snowglobe.openRegions(REGIONS, { ...REGION_OPTIONS, storage });
     assert.deepEqual(await tuned(regions), [
@@ -98,7 +100,7 @@ for (const release of await readdir(FIXTURES)) {
     await regions.close();
   });
 
-  test(`a snapshot of ${release} with autoscaling`, { skip: !existsSync(join(place, 'scaled-snapshot')) }, async () => {
+  testFixture('scaled-snapshot', `a snapshot of ${release} with autoscaling`, async () => {
     const db = await Snowglobe.restore(await readFile(join(place, 'scaled-snapshot')), OPTIONS);
     assert.deepEqual(await db.autoscale({ TableName: 'Scaled' }), SCALING);
     await db.close();

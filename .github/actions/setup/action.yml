@@ -1,0 +1,26 @@
+name: Set up
+description: Installs Node and Rust, and restores the build cache.
+
+inputs:
+  node:
+    description: The Node version.
+    default: '20'
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v4
+      with:
+        node-version: ${{ inputs.node }}
+    # Rust is pinned here. A rust-toolchain file would make rustup download this version for everyone who installs from git.
+    - shell: bash
+      run: |
+        rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt --target wasm32-unknown-unknown
+        rustup default 1.95.0
+        echo "RUSTUP_TOOLCHAIN=1.95.0" >> "$GITHUB_ENV"
+    # A release is built from scratch.
+    - if: github.ref_type != 'tag'
+      uses: actions/cache@v4
+      with:
+        path: ~/.cache/snowglobe
+        key: ${{ github.job }}-${{ runner.os }}-${{ hashFiles('Cargo.*', 'scripts/setup/*/Cargo.*', '.github/actions/**') }}

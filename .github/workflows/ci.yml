@@ -1,0 +1,66 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  linux:
+    name: Lint and all tests
+    runs-on: ubuntu-latest
+    # The tests install Debian's Chromium, Firefox and WebKitGTK. --init reaps the processes that the crash tests kill.
+    container:
+      image: rust:1.95-bookworm
+      options: --init --shm-size=2g
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      # Provides actionlint and cargo-deny.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends python3-pip
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          include-hidden-files: true
+          path: |
+            .tools/logs
+            .tools/screenshots
+            fuzz/artifacts
+
+  node:
+    name: Node ${{ matrix.node }} on ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: macos-latest, node: '22' }
+          - { os: windows-latest, node: '22' }
+          - { os: ubuntu-latest, node: '24' }
+    steps:
+      # The tests compare files byte for byte.
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+        with:
+          node: ${{ matrix.node }}
+      - run: npm test -- js
+        shell: bash

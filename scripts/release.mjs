@@ -1,0 +1,52 @@
+// npm run release -- vX.Y.Z: checks that the manifests and the changelog have this version, then writes the prebuilt package, its
+// checksum and the release notes to target/release-assets. It neither tags nor uploads anything.
+
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build, buildKind } from './build.mjs';
+import { inRoot, pkg } from './lib/paths.mjs';
+import { run } from './lib/run.mjs';
+import { main, StepFailed, say } from './lib/terminal.mjs';
+import { npmCommand } from './setup/npm.mjs';
+
+const assets = inRoot('target', 'release-assets');
+const read = (file) => readFileSync(inRoot(file), 'utf8');
+
+/** Throws unless both manifests have `version` and the changelog has a section for it. Returns that section. */
+export function releaseNotes(version) {
+  const declared = {
+    'package.json': JSON.parse(read('package.json')).version,
+    'Cargo.toml': /^version = "(.+)"/m.exec(read('Cargo.toml'))[1],
+  };
+  for (const [file, found] of Object.entries(declared)) {
+    if (found !== version) throw new StepFailed(`${file} has version ${found}, not ${version}.`, 'change one of them.');
+  }
+  const sections = read('CHANGELOG.md').split(/^## /m);
+  const section = sections.find((text) => text.split(/\s/, 1)[0] === version);
+  if (section === undefined) throw new StepFailed(`CHANGELOG.md has no section for ${version}.`, `add \`## ${version}\`.`);
+  return section.slice(section.indexOf('\n')).trim();
+}
+
+async function pack(version) {
+  rmSync(assets, { recursive: true, force: true });
+  mkdirSync(assets, { recursive: true });
+  // The manifest in pkg/ has no scripts, so installing this archive builds nothing.
+  await run('npm pack', ...npmCommand('pack', pkg, '--pack-destination', assets));
+  const archive = `snowglobe-${version}.tgz`;
+  const hash = createHash('sha256').update(readFileSync(join(assets, archive)));
+  writeFileSync(join(assets, 'SHA256SUMS'), `${hash.digest('hex')}  ${archive}\n`);
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  await main(async () => {
+    const version = /^v(\d+\.\d+\.\d+)$/.exec(process.argv[2] ?? '')?.[1];
+    if (version === undefined) throw new StepFailed('A tag is required.', 'run `npm run release -- vX.Y.Z`.');
+    const notes = releaseNotes(version);
+    await build(buildKind({}));
+    await pack(version);
+    writeFileSync(join(assets, 'notes.md'), `${notes}\n`);
+    say(`The release files are in ${assets}`);
+  });
+}
