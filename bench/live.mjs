@@ -2,7 +2,8 @@
 
 import { runInChromium } from './chromium.mjs';
 import { COLLECTION_SIZE, item } from './documents.mjs';
-import { printTable, summary } from './rounds.mjs';
+import { printComparison, printTable, ratio } from './report.mjs';
+import { summary } from './rounds.mjs';
 import { snowglobeSubject, TABLE } from './snowglobe-subject.mjs';
 
 const OPERATIONS = ['write to handler', '10 writes'];
@@ -13,12 +14,7 @@ const WRITES = 1_000;
 export async function measureLive({ rounds }) {
   const plan = { rounds, operations: OPERATIONS, burst: 1 };
   const results = await runInChromium('live-page.mjs', plan);
-  if (results !== undefined) {
-    printTable('Ten live queries over IndexedDB, in Chromium', results, OPERATIONS, 'snowglobe');
-    for (const [name, figures] of Object.entries(results)) {
-      console.log(`  ${name}: ${Math.round(1e7 / figures['10 writes'].median)} writes a second`);
-    }
-  }
+  if (results !== undefined) printComparison('Live queries over IndexedDB', results, OPERATIONS, 'snowglobe');
   await many(rounds);
 }
 
@@ -77,12 +73,12 @@ async function many(rounds) {
     await new Promise((resolve) => setTimeout(resolve));
   }
   const [alone, live] = [times.without, times.with].map(summary);
-  console.log(`\n${WRITES} writes in memory, in Node, milliseconds: median (best)`);
-  console.log(`  without live queries     ${alone.median.toFixed(1)} (${alone.best.toFixed(1)})`);
-  console.log(`  with ${QUERIES} of 100 items    ${live.median.toFixed(1)} (${live.best.toFixed(1)})`);
-  const megabytes = (list) => (summary(list).median / 1e6).toFixed(1);
-  console.log(
-    `  they take ${megabytes(bytes.heap)} MB of JavaScript's heap; the module grew by ${(Math.max(...bytes.module) / 1e6).toFixed(1)} MB`,
-  );
+  const megabytes = (value) => `${(value / 1e6).toFixed(1)} MB`;
+  printTable('Live queries in memory', [
+    [`With ${QUERIES} live queries of 100 items`, ''],
+    ['Time of a write, relative to no live queries', ratio(live.median / alone.median)],
+    ['JavaScript heap', megabytes(summary(bytes.heap).median)],
+    ['Growth of WebAssembly memory', megabytes(Math.max(...bytes.module))],
+  ]);
   await close();
 }

@@ -135,7 +135,7 @@ async function openAll(openers, count, folder) {
     try {
       peers.push(await open(count, folder));
     } catch (error) {
-      console.log(`left out: ${open.name}: ${error instanceof Error ? error.message.split('\n')[0] : error}`);
+      console.log(`skipped: ${open.name}: ${error instanceof Error ? error.message.split('\n')[0] : error}`);
     }
   }
   return peers;

@@ -50,34 +50,3 @@ export function summary(times) {
   const sorted = [...times].sort((a, b) => a - b);
   return { median: sorted[Math.floor(sorted.length / 2)], best: sorted[0] };
 }
-
-/** Prints one table: a row a subject, a column an operation, `median (best)` in microseconds and the ratio to the first row's. */
-export function printTable(title, results, operations, baseline, targets = {}) {
-  const names = Object.keys(results);
-  const width = Math.max(...names.map((name) => name.length), 10);
-  console.log(`\n${title}`);
-  console.log(`${''.padEnd(width)}  ${operations.map((operation) => operation.padStart(30)).join('')}`);
-  for (const name of names) {
-    const cells = operations.map((operation) => {
-      const figure = results[name][operation];
-      if (figure === undefined) return '-'.padStart(30);
-      const base = results[baseline]?.[operation];
-      const ratio = base && name !== baseline ? `  ${(figure.median / base.median).toFixed(2)}x` : '';
-      return `${format(figure.median)} (${format(figure.best)})${ratio}`.padStart(30);
-    });
-    console.log(`${name.padEnd(width)}  ${cells.join('')}`);
-  }
-  for (const [operation, { subject, limit }] of Object.entries(targets)) {
-    const figure = results[subject]?.[operation];
-    const base = results[baseline]?.[operation];
-    if (!figure || !base) continue;
-    const ratio = figure.median / base.median;
-    console.log(
-      `  ${ratio <= limit ? 'reached' : 'MISSED '}  ${operation}: ${ratio.toFixed(2)}x of ${baseline}, target ${limit}x`,
-    );
-  }
-}
-
-function format(microseconds) {
-  return microseconds >= 1000 ? `${(microseconds / 1000).toFixed(2)} ms` : `${microseconds.toFixed(2)} us`;
-}

@@ -1,5 +1,6 @@
-// `npm run bench`: one run, one machine, everything interleaved. Prints the tables and, for each target, whether it was reached.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,live,memory,cold,first,vectors,tables` chooses sections.
+// `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,live,memory,cold,first,vectors,tables` selects sections;
+// `--write` updates the tables of docs/performance.md.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +13,8 @@ import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
 import { measureLive } from './live.mjs';
 import { openPeers } from './peers.mjs';
-import { measure, printTable, summary } from './rounds.mjs';
+import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
+import { measure, summary } from './rounds.mjs';
 import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { measureStored } from './stored.mjs';
 import { measureTransfers } from './transfers.mjs';
@@ -47,16 +49,18 @@ const { values: options } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     only: { type: 'string', default: 'in-process,chromium,console,stored,live,memory,vectors,tables,cold,first,http' },
+    write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
   },
 });
 const sections = new Set(options.only.split(','));
+if (options.write) writeTablesToPage();
 const rounds = options.quick ? 8 : 40;
 const count = Number(options.items);
 const { MemoryStorage, Snowglobe } = await import('snowglobe');
 const cli = fileURLToPath(new URL('../pkg/dist/cli.js', import.meta.url));
 
-console.log(`Node ${process.version}, ${count} items of about 400 bytes, ${rounds} rounds; microseconds a call: median (best)`);
+console.log(`Node ${process.version}, ${count} items of about 400 bytes, ${rounds} rounds`);
 if (sections.has('in-process')) await inProcess();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
@@ -73,29 +77,35 @@ async function inProcess() {
   const subjects = [floorSubject(count), await snowglobeSubject(Snowglobe, count), ...(await openPeers(count))];
   const operations = [...OPERATIONS, TRANSACTION];
   const results = await measure(subjects, operations, { rounds, burst: { ...BURST, [TRANSACTION]: 40 } });
-  printTable('In process, in Node', results, operations, subjects[0].name, TARGETS);
+  printComparison('In process, in Node', results, operations, subjects[0].name, TARGETS);
   const puts = results.snowglobe[TRANSACTION].median / results.snowglobe.put.median;
-  const verdict = puts <= TRANSACTION_PUTS_MAX ? 'reached' : 'MISSED ';
-  console.log(`  ${verdict}  ${TRANSACTION}: ${puts.toFixed(1)} puts, target ${TRANSACTION_PUTS_MAX}`);
+  printTarget(puts <= TRANSACTION_PUTS_MAX, `${TRANSACTION}: ${puts.toFixed(1)} puts, target ${TRANSACTION_PUTS_MAX}`);
   for (const subject of subjects) await subject.close();
 }
 
 async function inChromium() {
   const results = await runInChromium('page.mjs', { rounds, count, operations: OPERATIONS, burst: BURST });
-  if (results !== undefined) printTable('In process, in Chromium', results, OPERATIONS, Object.keys(results)[0], TARGETS);
+  if (results !== undefined) printComparison('In process, in Chromium', results, OPERATIONS, Object.keys(results)[0], TARGETS);
 }
 
 async function inConsole() {
   const results = await measureConsole({ seconds: options.quick ? 5 : 20 });
   if (results === undefined) return;
   const { region, grid } = results;
-  const verdict = (value, limit) => `${value <= limit ? 'reached' : 'MISSED '}  target ${limit} ms`;
-  console.log('\nThe console in Chromium, milliseconds that its main thread works');
-  console.log(`  a frame of the region, 12 partitions: script  ${region.scriptMs.toFixed(1)}`);
-  console.log(`  ${verdict(region.scriptMs, CONSOLE_SCRIPT_MS_MAX)}, at ${region.framesPerSecond.toFixed(0)} frames a second`);
-  console.log(`  a step through 10,000 items: median (longest)  ${grid.stepMs.toFixed(1)} (${grid.longestStepMs.toFixed(1)})`);
-  console.log(
-    `  ${verdict(grid.longestStepMs, CONSOLE_FRAME_MS_MAX)}; the longest frame came after ${grid.longestFrameMs.toFixed(0)}`,
+  printTable('The console', [
+    ['', 'Main thread'],
+    ['Script per frame of the cluster view, 12 partitions', duration(region.scriptMs * 1000)],
+    ['Scroll step in a table of 10,000 items, median', duration(grid.stepMs * 1000)],
+    ['Scroll step, longest', duration(grid.longestStepMs * 1000)],
+  ]);
+  const [rate, longest] = [region.framesPerSecond, grid.longestFrameMs].map(Math.round);
+  printTarget(
+    region.scriptMs <= CONSOLE_SCRIPT_MS_MAX,
+    `script: target ${CONSOLE_SCRIPT_MS_MAX} ms; ${rate} frames per second`,
+  );
+  printTarget(
+    grid.longestStepMs <= CONSOLE_FRAME_MS_MAX,
+    `scroll step: target ${CONSOLE_FRAME_MS_MAX} ms; longest frame ${longest} ms`,
   );
 }
 
@@ -112,13 +122,14 @@ async function memory() {
   const large = await snowglobeSubject(Snowglobe, MEMORY_ITEMS, { name: '100,000 items' });
   const bytes = ((await memoryBytes()) - before) / MEMORY_ITEMS;
   const results = await measure([small, large], ['get', 'put', 'query 20'], { rounds, burst: BURST });
-  printTable('The same calls with more items', results, ['get', 'put', 'query 20'], small.name, {
+  printComparison('Table size', results, ['get', 'put', 'query 20'], small.name, {
     get: { subject: large.name, limit: GROWTH_MAX },
   });
-  const verdict = bytes <= MEMORY_BYTES_MAX ? 'reached' : 'MISSED ';
-  console.log(
-    `  ${verdict}  memory: ${bytes.toFixed(0)} bytes of wasm memory an item, three replicas, target ${MEMORY_BYTES_MAX}`,
-  );
+  printTable('Memory', [
+    ['', 'Bytes per item'],
+    ['WebAssembly memory, all three replicas', bytes.toFixed(0)],
+  ]);
+  printTarget(bytes <= MEMORY_BYTES_MAX, `target ${MEMORY_BYTES_MAX} bytes`);
   await small.close();
   await large.close();
 }
@@ -131,10 +142,12 @@ async function searches() {
     dimensions: DIMENSIONS,
     rounds: Math.min(rounds, 20),
   });
-  console.log(`\nSearchVectors, cosine, ${many} vectors of ${DIMENSIONS} dimensions, milliseconds: median (best)`);
-  console.log(`  snowglobe, exact          ${search.median.toFixed(1)} (${search.best.toFixed(1)})`);
-  console.log(`  scores in JavaScript only ${floor.median.toFixed(1)} (${floor.best.toFixed(1)})`);
-  console.log(`  a put of such an item     ${(putMicroseconds / 1000).toFixed(3)}`);
+  printTable('Vector search', [
+    [`${many.toLocaleString('en')} vectors, ${DIMENSIONS} dimensions`, 'Median', 'Best'],
+    ['SearchVectors, cosine', ...timeCells(search, 1000)],
+    ['floor: only the scores, in JavaScript', ...timeCells(floor, 1000)],
+    ['put of one such item', duration(putMicroseconds), ''],
+  ]);
 }
 
 /** Backups, restores, exports and imports. */
@@ -142,18 +155,12 @@ async function wholeTables() {
   const items = options.quick ? 10_000 : 100_000;
   const plan = { rounds: options.quick ? 2 : 5, items, cli };
   const results = await measureTransfers({ Snowglobe, MemoryStorage }, plan);
-  const own = results.snowglobe;
-  console.log(`\nA table of ${items} items, milliseconds: median (best)`);
-  for (const what of ['backup', 'restore', 'export', 'import']) {
-    const [median, best] = [own[what].median, own[what].best].map((each) => ((each * items) / 1000).toFixed(1));
-    console.log(`  ${what.padEnd(8)} ${median} (${best})`);
-  }
-  console.log('Items a second: median (best), and the time for an item beside that of ImportTable');
-  const rows = [['snowglobe, export', own.export], ...Object.entries(results).map(([name, told]) => [name, told.import])];
-  for (const [name, { median, best }] of rows) {
-    const [usual, most] = [median, best].map((each) => Math.round(1e6 / each).toLocaleString('en'));
-    console.log(`  ${name.padEnd(18)} ${usual} (${most})  ${(median / own.import.median).toFixed(2)}x`);
-  }
+  const { snowglobe, 'snowglobe serve': served } = results;
+  const rows = [...Object.entries(snowglobe), ['BatchWriteItem over HTTP', served.import]];
+  printTable('Whole tables', [
+    [`${items.toLocaleString('en')} items`, 'Median', 'Best'],
+    ...rows.map(([name, figure]) => [name, ...timeCells(figure, items)]),
+  ]);
 }
 
 /** A new process each time: import, open, create a table, first acknowledged put. */
@@ -182,35 +189,41 @@ function cold() {
     return JSON.parse(stdout);
   });
   const figures = (part, what) => summary(runs.map((run) => run[part][what]));
-  console.log('\nCold start in a new Node process, milliseconds; of processor time: median (best)');
-  for (const [part, title] of ['import', 'open to first put'].entries()) {
-    const cells = [figures(part, 0), figures(part, 1)].map(({ median, best }) => `${median.toFixed(1)} (${best.toFixed(1)})`);
-    console.log(`  ${title.padEnd(18)}${cells.map((cell) => cell.padEnd(16)).join('')}`);
-  }
-  console.log(`  ${figures(1, 0).median < COLD_MS_MAX ? 'reached' : 'MISSED '}  target below ${COLD_MS_MAX} ms`);
+  const steps = ['Import the package', 'Open, create a table, put an item'];
+  printTable('Cold start', [
+    ['', 'Median', 'Best', 'CPU time, median'],
+    ...steps.map((name, part) => [name, ...timeCells(figures(part, 0), 1000), duration(figures(part, 1).median * 1000)]),
+  ]);
+  printTarget(figures(1, 0).median < COLD_MS_MAX, `open to first put: target ${COLD_MS_MAX} ms`);
 }
 
-/** The first calls of a process, and files of tests. */
+/** The first calls of a process, and whole test files. */
 function first() {
   const { calls, ...tests } = measureFirst({ rounds: options.quick ? 3 : 9 });
-  const titles = { fork: 'snowglobe, a copy for each test', sdk: 'snowglobe, AWS SDK', dynalite: 'dynalite, AWS SDK' };
-  const { median, best } = calls.busy;
-  console.log('\nThe first 1,000 calls of a process, microseconds of processor time for each: median (best)');
-  console.log(`  snowglobe         ${(median * 1000).toFixed(0)} (${(best * 1000).toFixed(0)})`);
-  console.log(
-    'A file of 60 tests with 24 calls each: seconds from the start of its process to the end; processor time: median (best)',
-  );
-  for (const [way, { seconds, busy }] of Object.entries(tests)) {
-    const cells = [seconds, busy].map(({ median, best }) => `${median.toFixed(2)} (${best.toFixed(2)})`.padEnd(16));
-    console.log(`  ${titles[way].padEnd(32)} ${cells.join('')} ${(busy.median / tests.fork.busy.median).toFixed(1)}x`);
-  }
+  const titles = {
+    fork: 'snowglobe, a fork per test',
+    sdk: 'snowglobe with the AWS SDK, a table per test',
+    dynalite: 'dynalite with the AWS SDK, a table per test',
+  };
+  printTable('First calls', [
+    ['', 'Median', 'Best'],
+    ['CPU time per call, first 1,000 calls', ...timeCells(calls.busy, 1000)],
+  ]);
+  printTable('A test file', [
+    ['', 'Elapsed', 'CPU time'],
+    ...Object.entries(tests).map(([way, { seconds, busy }]) => [
+      titles[way],
+      duration(seconds.median * 1e6),
+      `${duration(busy.median * 1e6)} (${ratio(busy.median / tests.fork.busy.median)})`,
+    ]),
+  ]);
 }
 
 async function overHttp() {
   const subjects = await openHttpSubjects({ cli }, count);
   // A server's first thousand requests are slower, and each takes a moment: more rounds than elsewhere, and the first of them do not count.
   const results = await measure(subjects, OPERATIONS, { rounds: 3 * rounds, warmUp: rounds, burst: HTTP_BURST });
-  printTable('Over HTTP, with the AWS SDK', results, OPERATIONS, 'stub (canned bodies)', HTTP_TARGETS);
+  printComparison('Over HTTP, with the AWS SDK', results, OPERATIONS, 'stub (canned bodies)', HTTP_TARGETS);
   for (const subject of subjects) await subject.close();
   // Sockets that the SDK keeps alive are no reason to stay.
   process.exit(0);

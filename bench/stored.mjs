@@ -10,7 +10,8 @@ import { DirectoryStorage, Snowglobe } from 'snowglobe';
 import { runInChromium } from './chromium.mjs';
 import { COLLECTION_SIZE, item } from './documents.mjs';
 import { openPeers } from './peers.mjs';
-import { measure, printTable, summary } from './rounds.mjs';
+import { duration, printComparison, printTable } from './report.mjs';
+import { measure, summary } from './rounds.mjs';
 import { load, snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 
 const OPERATIONS = ['put', '25 puts'];
@@ -28,7 +29,7 @@ export async function measureStored({ rounds: sets, count, items }) {
     await inFolder(folder, { rounds, count, recordBytes });
     const plan = { rounds, count, recordBytes, operations: OPERATIONS, burst: BURST };
     const results = await runInChromium('stored-page.mjs', plan);
-    if (results !== undefined) printTable('In IndexedDB, in Chromium', results, OPERATIONS, Object.keys(results)[0]);
+    if (results !== undefined) printComparison('In IndexedDB, in Chromium', results, OPERATIONS, Object.keys(results)[0]);
     await large(join(folder, 'large'), { items, runs: Math.min(sets, 9) });
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -52,7 +53,7 @@ async function inFolder(folder, { rounds, count, recordBytes }) {
     })),
   ];
   const results = await measure(subjects, OPERATIONS, { rounds, burst: BURST });
-  printTable('In a folder, in Node', results, OPERATIONS, subjects[0].name);
+  printComparison('In a directory, in Node', results, OPERATIONS, subjects[0].name);
   for (const subject of subjects) await subject.close();
 }
 
@@ -129,17 +130,19 @@ async function large(directory, { items, runs }) {
   const db = await Snowglobe.open({ storage });
   const { Table } = await db.describeTable({ TableName: TABLE });
   const itemBytes = Table.TableSizeBytes / Table.ItemCount;
-  console.log(`\n${items} stored items, ${(Table.TableSizeBytes / 1e6).toFixed(1)} MB, in a folder`);
-  console.log(`  opened in a new Node process: ${opening.median.toFixed(0)} ms (${opening.best.toFixed(0)})`);
+  const rows = [
+    [`${items.toLocaleString('en')} items, ${(Table.TableSizeBytes / 1e6).toFixed(0)} MB`, ''],
+    ['Open in a new Node process', duration(opening.median * 1000)],
+  ];
   const { counted } = storage;
   const doc = db.documentClient();
   let state = 1;
   const places = {
-    'all over the database': () => {
+    'to random keys': () => {
       state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
       return Math.floor((state / 2 ** 32) * items);
     },
-    'in one collection of 100 items': (n) => n % COLLECTION_SIZE,
+    'to one collection of 100 items': (n) => n % COLLECTION_SIZE,
   };
   for (const [place, choose] of Object.entries(places)) {
     // From the end of one checkpoint to the end of the next but one: whole turns, each with its journal.
@@ -151,8 +154,9 @@ async function large(directory, { items, runs }) {
     }
     const changed = (putsAtRoots[2] - putsAtRoots[0]) * itemBytes;
     const written = counted.atRoots[2] - counted.atRoots[0];
-    console.log(`  puts ${place}: ${(written / changed).toFixed(2)} bytes written for each byte of an item`);
+    rows.push([`Write amplification, puts ${place}`, `${(written / changed).toFixed(1)}×`]);
   }
+  printTable('A large stored database', rows);
   await db.close();
 }
 

@@ -13,7 +13,7 @@ async function ifPossible(prepare) {
     return await prepare();
   } catch (error) {
     if (!(error instanceof StepFailed)) throw error;
-    say(`  left out: ${error.message.split('\n')[0]} ${error.hint ?? ''}`);
+    say(`  skipped: ${error.message.split('\n')[0]} ${error.hint ?? ''}`);
     return undefined;
   }
 }

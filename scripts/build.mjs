@@ -123,7 +123,7 @@ async function buildConsole() {
     { name: 'console', print, outputs: [join(console, 'index.html'), inRoot('www', 'dist', 'index.html')] },
     async () => {
       const [command, args] = nodeTool('vite/bin/vite.js', 'build');
-      await run('console: build the page', command, args, { cwd: inRoot('www'), hint: 'mend the error above in www/.' });
+      await run('console: build the page', command, args, { cwd: inRoot('www'), hint: 'fix the error above in www/.' });
       rmSync(console, { recursive: true, force: true });
       // The service worker is for the page on plain web servers. `snowglobe serve` always has the page that belongs to it.
       const worker = inRoot('www', 'dist', 'offline.js');
@@ -141,22 +141,22 @@ async function pageScript() {
 }
 
 async function reportSizes() {
-  const row = (name, sizes) => say(`  ${name.padEnd(34)}${sizes.map((size) => String(size).padStart(12)).join('')}`);
+  const row = (name, values) => console.log(`| ${name} | ${values.map((value) => value.toLocaleString('en')).join(' | ')} |`);
   const measure = (bytes) => [bytes.length, gzipSync(bytes, { level: 9 }).length, brotliCompressSync(bytes).length];
-  row('bytes', ['raw', 'gzip', 'brotli']);
   const wholeSize = measure(readFileSync(wasmFile));
   const scriptSize = measure(await pageScript());
+  // In the format of docs/performance.md.
+  console.log('\n| | Bytes | gzip | Brotli |\n|---|--:|--:|--:|');
   row(basename(wasmFile), wholeSize);
-  row('JavaScript of a page, minified', scriptSize);
+  row('JavaScript for a page, minified', scriptSize);
   row(
-    'download of a page',
+    '**Download for a page**',
     wholeSize.map((bytes, n) => bytes + scriptSize[n]),
   );
-  say('  Node and Bun read the module in parts, when they are needed:');
   for (const file of Object.values(partFiles)) row(basename(file), measure(readFileSync(file)));
   const scripts = readdirSync(dist, { recursive: true }).filter((name) => name.endsWith('.js'));
-  const total = scripts.reduce((sum, name) => sum + statSync(join(dist, name)).size, 0);
-  say(`  all JavaScript of the package: ${total} bytes in ${scripts.length} files`);
+  row('All JavaScript in the package', [scripts.reduce((sum, name) => sum + statSync(join(dist, name)).size, 0), '', '']);
+  console.log();
 }
 
 /** Does all of it that is not done yet. */
