@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type OpenOptions, Snowglobe } from 'snowglobe';
 import { type Identity, identityFor, isAws } from './keys.js';
-import { signed } from './signature.js';
+import { signPost } from './signature.js';
 import { UsageError } from './usage.js';
 
 export type Document = Record<string, unknown>;
@@ -126,14 +126,14 @@ export class Endpoint implements Region {
   }
 
   private async send(operation: string, body: string): Promise<Document> {
-    const headers = signed(await this.identity.keys(), this.identity.region, this.url.host, headersOf(operation), body);
+    const headers = await signPost(await this.identity.keys(), this.identity.region, this.url, headersOf(operation), body);
     const response = await fetch(this.url, { method: 'POST', headers, body });
     return answer(await response.text(), response.status);
   }
 
   /** Sends a signed request to one of the routes of `snowglobe serve`. */
   async post(path: string, body: string): Promise<Response> {
-    const headers = signed(await this.identity.keys(), this.identity.region, this.url.host, {}, body, path);
+    const headers = await signPost(await this.identity.keys(), this.identity.region, this.url, {}, body, path);
     return fetch(new URL(path, this.url), { method: 'POST', headers, body });
   }
 
