@@ -1,4 +1,5 @@
 // The options of a document client: their types, and clear errors for options that would have no effect.
+import { isRecord } from '../base/checks.js';
 import type { MarshallOptions, UnmarshallOptions } from '../codec/options.js';
 
 /** Options of a document client. Both the AWS SDK v3 and v2 forms are accepted. */
@@ -70,8 +71,4 @@ function checkValue(name: string, value: unknown): void {
 
 function shown(value: unknown): string {
   return typeof value === 'string' ? `'${value}'` : Array.isArray(value) ? 'an array' : String(value);
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

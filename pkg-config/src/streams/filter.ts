@@ -1,6 +1,7 @@
 // Filter patterns, as in AWS Lambda's FilterCriteria. A pattern is an object with the event's shape; its leaves list the accepted
 // values. All members of a pattern must match, and one entry of each list. If the event has a list, as items do, its entries
 // count as standing in its place, and all members of a pattern must match within one entry.
+import { isRecord } from '../base/checks.js';
 
 /** A matching rule at a leaf of a filter pattern. */
 export type FilterRule =
@@ -42,7 +43,7 @@ export function compilePattern(pattern: unknown): (event: unknown) => boolean {
 }
 
 function compileObject(pattern: unknown, path: string): Match {
-  if (!isObject(pattern)) throw wrong(path, 'must be an object');
+  if (!isRecord(pattern)) throw wrong(path, 'must be an object');
   const members = Object.entries(pattern);
   if (members.length === 0) throw wrong(path, 'must not be empty');
   const tests = members.map(([name, inner]): Match => {
@@ -64,7 +65,7 @@ function within(name: string, test: Test): Match {
 
 /** What stands at a member: the entries of a list and of lists in it. An empty list stands for itself. */
 function entriesOf(value: unknown, name: string): readonly unknown[] {
-  const member = isObject(value) ? value[name] : undefined;
+  const member = isRecord(value) ? value[name] : undefined;
   if (!Array.isArray(member)) return [member];
   const entries: readonly unknown[] = member.flat(Number.POSITIVE_INFINITY);
   return entries.length > 0 ? entries : [member];
@@ -86,7 +87,7 @@ function compileRule(rule: unknown, path: string): Test {
   if (rule === null || typeof rule === 'string' || typeof rule === 'number' || typeof rule === 'boolean') {
     return (value) => value === rule;
   }
-  const [entry, ...more] = isObject(rule) ? Object.entries(rule) : [];
+  const [entry, ...more] = isRecord(rule) ? Object.entries(rule) : [];
   if (entry === undefined || more.length > 0) throw wrong(path, 'must be a value or an object with exactly one rule');
   const [kind, operand] = entry;
   switch (kind) {
@@ -108,14 +109,14 @@ function compileRule(rule: unknown, path: string): Test {
 /** Whether a leaf is there: objects do not count, as patterns say so about leaves only. */
 function compileExists(operand: unknown, path: string): Test {
   if (typeof operand !== 'boolean') throw wrong(path, 'must be true or false');
-  const isLeaf: (value: unknown) => boolean = (value) => value !== undefined && !isObject(value);
+  const isLeaf: (value: unknown) => boolean = (value) => value !== undefined && !isRecord(value);
   return operand ? isLeaf : (_, all) => !all.some(isLeaf);
 }
 
 type TextRule = 'prefix' | 'suffix' | 'equals-ignore-case';
 
 function compileText(kind: TextRule, operand: unknown, path: string): Test {
-  if (kind !== 'equals-ignore-case' && isObject(operand)) {
+  if (kind !== 'equals-ignore-case' && isRecord(operand)) {
     const folded = operand['equals-ignore-case'];
     if (typeof folded !== 'string') throw wrong(path, 'must be a string');
     return textTest(kind, folded, true);
@@ -162,11 +163,11 @@ function compileNumeric(operand: unknown, path: string): Test {
 
 function compileAnythingBut(operand: unknown, path: string): Test {
   const unwanted = excluded(operand, path);
-  return (value) => value !== undefined && !isObject(value) && !unwanted.some((test) => test(value, []));
+  return (value) => value !== undefined && !isRecord(value) && !unwanted.some((test) => test(value, []));
 }
 
 function excluded(operand: unknown, path: string): Test[] {
-  if (isObject(operand)) {
+  if (isRecord(operand)) {
     const [entry, ...more] = Object.entries(operand);
     if (entry === undefined || more.length > 0) throw wrong(path, 'must have exactly one rule in anything-but');
     const [kind, texts] = entry;
@@ -183,10 +184,6 @@ function excluded(operand: unknown, path: string): Test[] {
 
 function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function wrong(path: string, what: string): TypeError {

@@ -1,8 +1,8 @@
 // The tables of CloudFormation templates, also of those that SAM and the CDK write.
+import { isRecord } from '../base/checks.js';
 import {
   type Document,
   documents,
-  isDocument,
   isTrue,
   recoveryOf,
   type TableDefinition,
@@ -21,7 +21,7 @@ export interface Stack {
 }
 
 export function isTemplate(document: Document): boolean {
-  return isDocument(document['Resources']);
+  return isRecord(document['Resources']);
 }
 
 /** The tables of all stacks, which may import from each other. */
@@ -48,7 +48,7 @@ const NESTED_MAX = 10;
 async function tablesOf(resolver: Resolver, stack: Stack, around: Surroundings, depth = 0): Promise<TableDefinition[]> {
   const tables: TableDefinition[] = [];
   for (const [id, resource] of Object.entries(resolver.resources)) {
-    if (!isDocument(resource) || !/^AWS::(?:DynamoDB|Serverless|CloudFormation)::/.test(String(resource['Type']))) continue;
+    if (!isRecord(resource) || !/^AWS::(?:DynamoDB|Serverless|CloudFormation)::/.test(String(resource['Type']))) continue;
     if (!resolver.holds(resource['Condition'])) continue;
     if (isTable(resource)) tables.push(definition(resolver, id, resource, around.region));
     else if (isStack(resource)) tables.push(...(await nestedTables(resolver, id, resource, stack, around, depth + 1)));
@@ -102,9 +102,9 @@ function definition(resolver: Resolver, id: string, resource: Document, region: 
     if (name !== 'TableName') properties[name] = resolver.resolve(given[name]);
   }
   const { Tags, StreamSpecification, TimeToLiveSpecification: expiry } = properties;
-  if (isDocument(Tags)) properties['Tags'] = Object.entries(Tags).map(([Key, Value]) => ({ Key, Value }));
+  if (isRecord(Tags)) properties['Tags'] = Object.entries(Tags).map(([Key, Value]) => ({ Key, Value }));
   // A template names the view only.
-  if (isDocument(StreamSpecification)) properties['StreamSpecification'] = { StreamEnabled: true, ...StreamSpecification };
+  if (isRecord(StreamSpecification)) properties['StreamSpecification'] = { StreamEnabled: true, ...StreamSpecification };
   const type = resource['Type'];
   const own = type === 'AWS::DynamoDB::GlobalTable' ? replicaOf(properties, region) : {};
   if (type === 'AWS::Serverless::SimpleTable') Object.assign(properties, simple(properties));
@@ -112,7 +112,7 @@ function definition(resolver: Resolver, id: string, resource: Document, region: 
   const recovery = section(properties, 'PointInTimeRecoverySpecification');
   return tableDefinition(
     properties,
-    isDocument(expiry) && isTrue(expiry['Enabled']) ? String(expiry['AttributeName']) : undefined,
+    isRecord(expiry) && isTrue(expiry['Enabled']) ? String(expiry['AttributeName']) : undefined,
     recoveryOf(recovery['PointInTimeRecoveryEnabled'], recovery['RecoveryPeriodInDays']),
   );
 }
@@ -158,6 +158,6 @@ function replicaOf(properties: Document, region: string): Document {
 
 /** The capacity that a table begins with where it scales by itself. */
 function least(scaling: unknown): unknown {
-  const { SeedCapacity, MinCapacity } = isDocument(scaling) ? scaling : {};
+  const { SeedCapacity, MinCapacity } = isRecord(scaling) ? scaling : {};
   return SeedCapacity ?? MinCapacity;
 }

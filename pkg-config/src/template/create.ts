@@ -1,7 +1,8 @@
 // Creates tables by their definitions, and compares definitions with tables that are there.
+import { isRecord } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
 import type { CreateTableInput } from '../types/api.js';
-import { type Document, isDocument, recoveryOf, type TableDefinition } from './definition.js';
+import { type Document, recoveryOf, type TableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 import { describedTable } from './saved.js';
 
@@ -58,7 +59,7 @@ const LOOKS_MAX = 1_200;
 async function untilActive({ call, wait }: Target, TableName: string, created: unknown): Promise<void> {
   let description = created;
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
-    if (isDocument(description) && description['TableStatus'] === 'ACTIVE') return;
+    if (isRecord(description) && description['TableStatus'] === 'ACTIVE') return;
     await wait();
     description = ((await call('DescribeTable', { TableName })) as Document)['Table'];
   }

@@ -1,4 +1,5 @@
 // What a table is to be, whatever describes it: a request for CreateTable, and the settings that other operations make.
+import { isRecord } from '../base/checks.js';
 import type { CreateTableInput } from '../types/api.js';
 
 /** A value of JSON or YAML that is an object. */
@@ -13,13 +14,9 @@ export interface TableDefinition {
   readonly recovery: Document | undefined;
 }
 
-export function isDocument(value: unknown): value is Document {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /** The objects of a list; none where there is no list. */
 export function documents(value: unknown): Document[] {
-  return Array.isArray(value) ? value.filter(isDocument) : [];
+  return Array.isArray(value) ? value.filter(isRecord) : [];
 }
 
 /** How a member is read. Templates write numbers and truth values as texts, too. */
@@ -73,7 +70,7 @@ function shaped(value: unknown, shape: Shape): unknown {
     const kept = members.filter((member) => member !== undefined);
     return kept.length === 0 ? undefined : kept;
   }
-  if (!isDocument(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   const members = Object.entries(shape).map(([name, inner]) => [name, shaped(value[name], inner)] as const);
   const kept = members.filter(([, member]) => member !== undefined);
   return kept.length === 0 ? undefined : Object.fromEntries(kept);

@@ -1,5 +1,6 @@
 // The functions of CloudFormation templates: `Ref`, `Fn::Sub` and the like, as far as one template can answer them.
-import { type Document, isDocument, isTrue } from './definition.js';
+import { isRecord } from '../base/checks.js';
+import { type Document, isTrue } from './definition.js';
 import type { OpenNames } from './open-names.js';
 
 /** What a template stands in. */
@@ -22,7 +23,7 @@ const DEPTH_MAX = 500;
 const TABLES = /^AWS::(?:DynamoDB::(?:Global)?Table|Serverless::SimpleTable)$/;
 
 export function isTable(resource: unknown): resource is Document {
-  return isDocument(resource) && TABLES.test(String(resource['Type']));
+  return isRecord(resource) && TABLES.test(String(resource['Type']));
 }
 
 /** Answers the functions of one template. */
@@ -61,7 +62,7 @@ export class Resolver {
   private answered(value: unknown): unknown {
     if (Array.isArray(value)) return value.map((member) => this.resolve(member)).filter((member) => member !== undefined);
     if (typeof value === 'string') return this.dynamic(value);
-    if (!isDocument(value)) return value;
+    if (!isRecord(value)) return value;
     const [only, ...others] = Object.entries(value);
     if (only !== undefined && others.length === 0 && /^(?:Ref|Condition|Fn::\w+)$/.test(only[0])) {
       if (only[0] !== 'Condition' || typeof only[1] === 'string') return this.call(only[0], only[1]);
@@ -90,7 +91,7 @@ export class Resolver {
   exported(name: string): unknown {
     const outputs = Object.values(section(this.template, 'Outputs'));
     const output = outputs.find((candidate) => section(candidate, 'Export')['Name'] === name);
-    return isDocument(output) ? this.resolve(output['Value']) : undefined;
+    return isRecord(output) ? this.resolve(output['Value']) : undefined;
   }
 
   private call(name: string, argument: unknown): unknown {
@@ -166,7 +167,7 @@ export class Resolver {
     if (name === 'AWS::Partition') return 'aws';
     if (name === 'AWS::URLSuffix') return 'amazonaws.com';
     if (name === 'AWS::StackName' && stack !== undefined) return stack;
-    if (isDocument(this.parameters[name])) {
+    if (isRecord(this.parameters[name])) {
       const { Type, Default } = this.parameters[name];
       const value = passed?.(name);
       if (value !== undefined) return this.typed(name, value);
@@ -210,7 +211,7 @@ export class Resolver {
     return String(text).replaceAll(/\$\{(!?)([^}]+)\}/g, (_, literal: string, given: string) => {
       const name = given.trim();
       if (literal !== '') return `\${${name}}`;
-      if (isDocument(variables) && Object.hasOwn(variables, name)) return String(this.resolve(variables[name]));
+      if (isRecord(variables) && Object.hasOwn(variables, name)) return String(this.resolve(variables[name]));
       return String(name.includes('.') ? this.attribute(name) : this.reference(name));
     });
   }
@@ -218,9 +219,9 @@ export class Resolver {
   private find([map, top, second, otherwise]: unknown[]): unknown {
     const names = [map, top, second].map((part) => String(this.resolve(part)));
     let found: unknown = section(this.template, 'Mappings');
-    for (const name of names) found = isDocument(found) && Object.hasOwn(found, name) ? found[name] : undefined;
+    for (const name of names) found = isRecord(found) && Object.hasOwn(found, name) ? found[name] : undefined;
     if (found !== undefined) return this.resolve(found);
-    if (isDocument(otherwise) && 'DefaultValue' in otherwise) return this.resolve(otherwise['DefaultValue']);
+    if (isRecord(otherwise) && 'DefaultValue' in otherwise) return this.resolve(otherwise['DefaultValue']);
     return this.around.open.ask(names.join('.'));
   }
 
@@ -249,15 +250,15 @@ function filled(fragment: unknown, variable: string, value: string): unknown {
     given.replaceAll(`\${${variable}}`, value).replaceAll(`&{${variable}}`, value.replaceAll(/[^A-Za-z0-9]/g, ''));
   if (typeof fragment === 'string') return text(fragment);
   if (Array.isArray(fragment)) return fragment.map((member) => filled(member, variable, value));
-  if (!isDocument(fragment)) return fragment;
+  if (!isRecord(fragment)) return fragment;
   if (fragment['Ref'] === variable) return value;
   return Object.fromEntries(Object.entries(fragment).map(([name, member]) => [text(name), filled(member, variable, value)]));
 }
 
 /** A part of a template that may be left out. */
 export function section(document: unknown, name: string): Document {
-  const found = isDocument(document) && Object.hasOwn(document, name) ? document[name] : undefined;
-  return isDocument(found) ? found : {};
+  const found = isRecord(document) && Object.hasOwn(document, name) ? document[name] : undefined;
+  return isRecord(found) ? found : {};
 }
 
 function list(name: string, argument: unknown, least: number): unknown[] {

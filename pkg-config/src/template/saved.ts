@@ -1,5 +1,6 @@
 // The tables of saved requests for CreateTable, and of saved answers to DescribeTable: one, or a list of them.
-import { type Document, documents, isDocument, type TableDefinition, tableDefinition } from './definition.js';
+import { isRecord } from '../base/checks.js';
+import { type Document, documents, type TableDefinition, tableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 
 /** The members under which answers and configurations have tables. */
@@ -10,7 +11,7 @@ export function savedTables(document: Document): TableDefinition[] | undefined {
   if (Array.isArray(document['KeySchema'])) return [describedTable(document)];
   for (const name of AROUND) {
     const inner = document[name];
-    const tables = isDocument(inner) ? [inner] : documents(inner);
+    const tables = isRecord(inner) ? [inner] : documents(inner);
     if (tables.length > 0 && tables.every((table) => Array.isArray(table['KeySchema']))) return tables.map(describedTable);
   }
   return undefined;

@@ -1,12 +1,13 @@
 // Finds out what a template is: an object, a text, a file, or the folder that `cdk synth` has written.
 
+import { isRecord } from '../base/checks.js';
 import { nodeModule } from '../base/node-modules.js';
 import { FileError } from '../formats/file-error.js';
 import { JsonSplitter } from '../formats/json-splitter.js';
 import { decodeText } from '../formats/text.js';
 import { parseYaml } from '../formats/yaml.js';
 import type { Stack } from './cloudformation.js';
-import { type Document, documents, isDocument } from './definition.js';
+import { type Document, documents } from './definition.js';
 import { section } from './intrinsics.js';
 
 const OF_CDK = 'Use the cdk.out directory that cdk synth writes';
@@ -23,7 +24,7 @@ const MADE: Readonly<Record<string, string>> = {
 export async function stacksOf(source: unknown): Promise<Stack[]> {
   if (typeof source === 'string' && /^\s*[{[]|\n/.test(source)) return parsed(source).map((template) => ({ template }));
   if (typeof source === 'string' || source instanceof URL) return stacksAt(source);
-  const given = Array.isArray(source) ? documents(source) : isDocument(source) ? [source] : [];
+  const given = Array.isArray(source) ? documents(source) : isRecord(source) ? [source] : [];
   if (given.length > 0) return given.map((template) => ({ template }));
   throw new TypeError('A template must be an object, a JSON or YAML string, or the path of a file or directory');
 }

@@ -1,13 +1,6 @@
 // The tables of Terraform and OpenTofu: of a plan or a state as `terraform show -json` prints them, and of a state file.
-import {
-  type Document,
-  documents,
-  isDocument,
-  isTrue,
-  recoveryOf,
-  type TableDefinition,
-  tableDefinition,
-} from './definition.js';
+import { isRecord } from '../base/checks.js';
+import { type Document, documents, isTrue, recoveryOf, type TableDefinition, tableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 import type { OpenNames } from './open-names.js';
 
@@ -83,7 +76,7 @@ function index(values: Document): Document {
 }
 
 function definition(values: Document): TableDefinition {
-  const tags = isDocument(values['tags_all']) ? values['tags_all'] : section(values, 'tags');
+  const tags = isRecord(values['tags_all']) ? values['tags_all'] : section(values, 'tags');
   const expiry = block(values, 'ttl');
   const recovery = block(values, 'point_in_time_recovery');
   return tableDefinition(

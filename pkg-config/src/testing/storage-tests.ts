@@ -1,5 +1,7 @@
 // Checks a storage of somebody's own. It needs no test runner: a test is a function that throws.
+
 import { joined } from '../base/bytes.js';
+import { lcg32 } from '../base/random.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { getValue } from '../storage/values.js';
 
@@ -293,11 +295,6 @@ const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /** Bytes that look like chance, the same for the same numbers. */
 function bytes(length: number, seed = 0): Uint8Array {
-  const value = new Uint8Array(length);
-  let state = seed + 1;
-  for (let at = 0; at < length; at += 1) {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    value[at] = state >>> 24;
-  }
-  return value;
+  const random = lcg32(seed);
+  return new Uint8Array(length).map(() => random() >>> 24);
 }

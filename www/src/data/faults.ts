@@ -1,6 +1,8 @@
 // What is wrong with an attribute value that a person has typed, where no service needs to be asked.
+
 import type { AttributeValue, Item } from '../backend/backend.js';
 import { comparableNumber, digitsOf } from './changes.js';
+import { isMap } from './item-files.js';
 import { visible } from './plain-json.js';
 
 export const TYPES = {
@@ -40,7 +42,7 @@ type Says = (words: string) => Fault;
 /** The first fault in a value and in what it holds; undefined if there is none. */
 export function faultOf(value: AttributeValue, path: readonly string[] = []): Fault | undefined {
   const says = (words: string) => ({ path, words });
-  const entries = typeof value === 'object' && value !== null && !Array.isArray(value) ? Object.entries(value) : [];
+  const entries = isMap(value) ? Object.entries(value) : [];
   const [type = '', content] = entries[0] ?? [];
   if (entries.length !== 1 || !Object.hasOwn(TYPES, type)) return says('an attribute needs one type, such as {"S": "text"}');
   switch (type as Type) {
@@ -51,7 +53,7 @@ export function faultOf(value: AttributeValue, path: readonly string[] = []): Fa
     case 'NULL':
       return content === true ? undefined : says('NULL is true');
     case 'M':
-      return isObject(content) ? faultIn(Object.entries(content as Item), path) : says('a map (M) needs braces');
+      return isMap(content) ? faultIn(Object.entries(content as Item), path) : says('a map (M) needs braces');
     case 'L':
       return Array.isArray(content) ? faultIn(Object.entries(content), path) : says('a list (L) needs brackets');
     case 'N':
@@ -60,10 +62,6 @@ export function faultOf(value: AttributeValue, path: readonly string[] = []): Fa
     default:
       return setFault(type as 'SS' | 'NS' | 'BS', content, says);
   }
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function faultIn(entries: readonly (readonly [string, AttributeValue])[], path: readonly string[]): Fault | undefined {
