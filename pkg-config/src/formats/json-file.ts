@@ -1,11 +1,11 @@
 // Reads configuration files in JSON.
 import { FileError } from './file-error.js';
 import { findSyntaxError, type JsonSyntaxError } from './json-syntax.js';
-import { countNewlines, decodeText } from './text.js';
+import { countNewlines, decodeText, stripCodeFence } from './text.js';
 
 /** Decodes and parses a whole file as `JSON.parse` does. @throws FileError */
 export function parseJsonFile(bytes: Uint8Array): unknown {
-  const text = decodeText(bytes);
+  const text = stripCodeFence(decodeText(bytes));
   try {
     return JSON.parse(text);
   } catch {

@@ -6,7 +6,7 @@ import { FileError } from './file-error.js';
 import type { Item } from './item.js';
 import { type JsonFormat, JsonItemReader } from './json-items.js';
 import type { Entry, ItemReader, TableKeys } from './reader.js';
-import { decodeChunks } from './text.js';
+import { decodeChunks, stripCodeFence } from './text.js';
 
 export type InputFormat = JsonFormat | 'csv';
 
@@ -61,7 +61,7 @@ export function isJson(head: string, table: TableKeys, columns?: readonly string
   const bracket = head.search(/^[^\S\r\n]*[{[]/m);
   if (bracket < 0) return false;
   try {
-    detectLayout(head.slice(0, bracket).replace(/^\s*```.*/, ''), true, table, columns);
+    detectLayout(stripCodeFence(head.slice(0, bracket)), true, table, columns);
     return false;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;

@@ -88,6 +88,12 @@ export function countNewlines(text: string): number {
   return count;
 }
 
+/** Removes a Markdown code fence around text that was copied from a README. Line numbers do not change. */
+export function stripCodeFence(text: string): string {
+  const opening = /^(\s*)```.*/;
+  return opening.test(text) ? text.replace(opening, '$1').replace(/^```\s*$(?![\s\S])/m, '') : text;
+}
+
 /** Decodes a whole file. @throws FileError */
 export function decodeText(bytes: Uint8Array): string {
   const reader = new TextReader();

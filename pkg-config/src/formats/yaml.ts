@@ -49,10 +49,16 @@ const schema = FAILSAFE_SCHEMA.withTags(
   }),
 );
 
+/** The indentation, list markers and key of a line. Text copied from a web page has no-break spaces there, which YAML would read as content. */
+const LINE_PREFIX = /^(?:-?[ \u00A0])*(?:[\w.:-]+:\u00A0+)?/gm;
+
 /** Returns all documents in the text. @throws FileError */
 export function parseYaml(text: string): unknown[] {
   try {
-    return loadAll(text, { schema });
+    return loadAll(
+      text.replace(LINE_PREFIX, (prefix) => prefix.replaceAll('\u00A0', ' ')),
+      { schema },
+    );
   } catch (error) {
     if (!(error instanceof YAMLException) || error.mark === undefined || error.mark === null) throw error;
     throw new FileError(error.mark.line + 1, `invalid JSON or YAML: ${error.reason}`);

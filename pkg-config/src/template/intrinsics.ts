@@ -84,7 +84,7 @@ export class Resolver {
     const given = this.around.open.get(id);
     if (given !== undefined) return String(given);
     const named = this.resolve(section(this.resources[id], 'Properties')['TableName']);
-    return named === undefined || named === '' ? id : String(named);
+    return named === undefined || named === null || named === '' ? id : String(named);
   }
 
   /** What the template exports under a name to other stacks. */

@@ -2,10 +2,9 @@
 
 import { isRecord } from '../base/checks.js';
 import { nodeModule } from '../base/node-modules.js';
-import { FileError } from '../formats/file-error.js';
-import { JsonSplitter } from '../formats/json-splitter.js';
+import { parseDocuments } from '../formats/documents.js';
+import { parseJsonFile } from '../formats/json-file.js';
 import { decodeText } from '../formats/text.js';
-import { parseYaml } from '../formats/yaml.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents } from './definition.js';
 import { section } from './intrinsics.js';
@@ -22,7 +21,7 @@ const MADE: Readonly<Record<string, string>> = {
 
 /** The documents of what a user gave. @throws Error that names the file, the line and the cause */
 export async function stacksOf(source: unknown): Promise<Stack[]> {
-  if (typeof source === 'string' && /^\s*[{[]|\n/.test(source)) return parsed(source).map((template) => ({ template }));
+  if (typeof source === 'string' && /^\s*[{[]|\n/.test(source)) return parseTemplates(source).map((template) => ({ template }));
   if (typeof source === 'string' || source instanceof URL) return stacksAt(source);
   const given = Array.isArray(source) ? documents(source) : isRecord(source) ? [source] : [];
   if (given.length > 0) return given.map((template) => ({ template }));
@@ -58,7 +57,7 @@ async function fileStacks(path: string, name?: string): Promise<Stack[]> {
     );
   }
   try {
-    return parsed(decodeText(bytes)).map((template) => ({ template, name, nested }));
+    return parseTemplates(decodeText(bytes)).map((template) => ({ template, name, nested }));
   } catch (error) {
     const made = Object.entries(MADE).find(([ending]) => path.endsWith(ending));
     if (made !== undefined) throw new Error(`${path} is source code, which Snowglobe cannot run. ${made[1]}`);
@@ -70,11 +69,11 @@ async function fileStacks(path: string, name?: string): Promise<Stack[]> {
 async function assembly(folder: string): Promise<Stack[]> {
   const { readFile } = await nodeModule('node:fs/promises');
   const { join } = await nodeModule('node:path');
-  const manifest = await readFile(join(folder, 'manifest.json'), 'utf8').catch(() => undefined);
+  const manifest = await readFile(join(folder, 'manifest.json')).catch(() => undefined);
   if (manifest === undefined)
     throw new Error(`${folder} has no manifest.json: a template directory must be a cdk.out directory`);
   const stacks: Stack[] = [];
-  for (const [id, artifact] of Object.entries(section(JSON.parse(manifest), 'artifacts'))) {
+  for (const [id, artifact] of Object.entries(section(parseJsonFile(manifest), 'artifacts'))) {
     const { type } = artifact as Document;
     const { templateFile, stackName = id, directoryName } = section(artifact, 'properties');
     if (type === 'aws:cloudformation:stack')
@@ -84,21 +83,8 @@ async function assembly(folder: string): Promise<Stack[]> {
   return stacks;
 }
 
-/** The documents of a text: JSON, several after one another too, or YAML. */
-function parsed(text: string): Document[] {
-  const values = (/^\s*[{[]/.test(text) ? json(text) : undefined) ?? parseYaml(text);
-  const found = documents(values.flat());
-  if (found.length === 0) throw new Error('it contains no tables');
-  return found;
-}
-
-/** The values of a text in JSON; undefined if it is none, since YAML may begin with a bracket, too. */
-function json(text: string): unknown[] | undefined {
-  try {
-    const values = new JsonSplitter();
-    return [...values.push(text), ...values.end()].map((value) => JSON.parse(value.text) as unknown);
-  } catch (error) {
-    if (error instanceof FileError || error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+function parseTemplates(text: string): Document[] {
+  const templates = documents(parseDocuments(text).flat());
+  if (templates.length === 0) throw new Error('it contains no tables');
+  return templates;
 }

@@ -15,6 +15,8 @@ export interface BulkPutResult {
   readonly isCancelled: boolean;
 }
 
+const EXAMPLES = { json: '{"Item": {"id": {"S": "a"}}}', ion: '{Item: {id: "a"}}' };
+
 /** A line has the same size limit as a request. */
 const LINE_BYTES_MAX = 16 * 2 ** 20;
 
@@ -40,20 +42,23 @@ export async function putObjects(
         isCancelled = host.use((engine) => engine.isCancelled(id));
         if (isCancelled) break;
         bytes += line.length + 1;
-        if (isBlank(line)) continue;
+        const content = withoutByteOrderMark(line);
+        if (isBlank(content)) continue;
         items += 1;
-        const failure = (await host.putLine(id, line)) as (Error & { Item?: unknown }) | undefined;
+        const failure = (await host.putLine(id, content)) as (Error & { Item?: unknown }) | undefined;
         const report = { itemLocation: { inputSourceArn, itemIndex: index }, errorMessages: [failure?.message] };
         index += 1;
         if (failure === undefined) continue;
         if (failure.name === 'ConditionalCheckFailedException') {
-          reports.add('CONDITION_CHECK_FAILURE', { ...report, newImage: parseItem(line), oldImage: failure.Item });
+          reports.add('CONDITION_CHECK_FAILURE', { ...report, newImage: parseItem(content), oldImage: failure.Item });
         } else if (failure.name === 'ValidationException') {
           errors += 1;
           reports.add('ERROR', report);
         } else if (failure.name === 'SerializationException') {
           // The rest of the object is skipped.
-          throw new TypeError('The line is not a valid item');
+          throw new TypeError(
+            `Item ${index - 1} is malformed. Each line must be one item in UTF-8, such as ${EXAMPLES[input?.InputFormat === 'ION' ? 'ion' : 'json']}`,
+          );
         } else throw new TransferFailure(failure.name, failure.message);
       }
     } catch (error) {
@@ -102,6 +107,10 @@ function parseItem(line: Uint8Array): unknown {
   } catch {
     return undefined;
   }
+}
+
+function withoutByteOrderMark(line: Uint8Array): Uint8Array {
+  return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line;
 }
 
 function isBlank(line: Uint8Array): boolean {

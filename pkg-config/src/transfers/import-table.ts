@@ -74,7 +74,9 @@ function checkHeader(header: readonly string[], { TableCreationParameters }: Imp
   const missing = keys.filter((name) => !header.includes(name));
   if (missing.length === 0) return undefined;
   const reason = `the header has no column ${missing.join(' or ')}`;
-  const delimiter = header.length === 1 ? DELIMITERS.find((candidate) => header[0]?.includes(candidate)) : undefined;
+  const delimiter = DELIMITERS.find((candidate) =>
+    missing.every((name) => header.length === 1 && header[0]?.split(candidate).includes(name)),
+  );
   if (delimiter === undefined) return `${reason}. Its columns are ${JSON.stringify(header.slice(0, 8)).slice(0, 200)}`;
   return `${reason}. The delimiter seems to be ${JSON.stringify(delimiter)}: set it in Delimiter`;
 }

@@ -392,6 +392,43 @@ test('a stack whose template is not there is told of, and the other tables are m
   );
 });
 
+describe('a template that was edited or copied reads like the clean one', () => {
+  const json = `{"Resources": {"Orders": {"Type": "AWS::DynamoDB::Table", "Properties": {
+    "BillingMode": "PAY_PER_REQUEST",
+    "DeletionProtectionEnabled": true,
+    "AttributeDefinitions": [{"AttributeName": "a // b", "AttributeType": "S"}],
+    "KeySchema": [{"AttributeName": "a // b", "KeyType": "HASH"}]
+  }}}}`;
+  const yaml = `Resources:
+  Orders:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      BillingMode: PAY_PER_REQUEST
+      DeletionProtectionEnabled: true
+      AttributeDefinitions: [{AttributeName: a // b, AttributeType: S}]
+      KeySchema:
+        - AttributeName: a // b
+          KeyType: HASH`;
+  const commented = json.replace('REQUEST",', 'REQUEST", // it\'s "cheap"');
+  for (const [how, text] of Object.entries({
+    'JSON with a comment before a property': commented,
+    'JSON below a block comment': `/* Orders\n */\n${json}`,
+    'JSON with a comment and a trailing comma': commented.replace('"HASH"}]', '"HASH"}],'),
+    'JSON with a null table name': json.replace('"BillingMode"', '"TableName": null, "BillingMode"'),
+    'JSON in a code fence': `\`\`\`json\n${json}\n\`\`\`\n`,
+    'YAML in a code fence': `\`\`\`yaml\r\n${yaml}\r\n\`\`\`\r\n`,
+    'YAML with one line indented by no-break spaces': yaml.replace('      Deletion', `${'\u00a0'.repeat(6)}Deletion`),
+    'YAML with no-break spaces after keys and dashes': yaml.replace('Type: AWS', 'Type:\u00a0AWS').replace('- ', '-\u00a0'),
+  })) {
+    test(how, async (t) => {
+      const db = await region(t);
+      await db.createFrom(text);
+      const table = await described(db, 'Orders');
+      assert.deepEqual([keys(table), table.DeletionProtectionEnabled], [['a // b'], true]);
+    });
+  }
+});
+
 test('what is no template is refused with the place and the cause', async (t) => {
   const db = await region(t);
   const files = {

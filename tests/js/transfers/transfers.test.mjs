@@ -512,6 +512,7 @@ describe('a bulk operation', () => {
       ],
     );
     assert.match(errors[0].errorMessages[0], /Missing the key id in the item/);
+    assert.match(errors[1].errorMessages[0], /^Item 1 is malformed\. Each line must be one item in UTF-8, such as {"Item"/);
     const [failed] = await read('/output/condition-check-failures/output-00000.json.gz');
     assert.equal(failed.itemLocation.itemIndex, 2);
     assert.equal(failed.oldImage.price.N, '0');
@@ -526,10 +527,10 @@ describe('a bulk operation', () => {
     await db.close();
   });
 
-  test('reads Ion, with conditions', async () => {
+  test('reads Ion, with conditions and a byte-order mark', async () => {
     const ion = `$ion_1_0 {Item:{id:"x",price:5.}}
 $ion_1_0 {Item:{id:"item 0"},ConditionExpression:"price > :p",ExpressionAttributeValues:{':p':3.}}`;
-    const { db, sdk, done } = await start({ 'a.ion': ion }, { InputFormat: 'ION' });
+    const { db, sdk, done } = await start({ 'a.ion': `\ufeff${ion}` }, { InputFormat: 'ION' });
     const told = await done();
     assert.deepEqual([told.BulkOperationStatus, told.ProcessedItemCount], ['COMPLETED', 2], told.FailureMessage);
     assert.deepEqual(

@@ -1,0 +1,24 @@
+// Reads the documents in a template file, in JSON or YAML.
+import { FileError } from './file-error.js';
+import { JsonSplitter } from './json-splitter.js';
+import { stripCodeFence } from './text.js';
+import { parseYaml } from './yaml.js';
+
+/** Matches strings too, so that their content is skipped. The slashes of an unquoted URL do not start a comment. */
+const STRINGS_AND_COMMENTS = /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?<![^\s,{}[\]"\d])(\/\/.*|\/\*[\s\S]*?\*\/)/g;
+
+/** Parses YAML documents, or one or more JSON values with optional comments. @throws FileError */
+export function parseDocuments(source: string): unknown[] {
+  const text = stripCodeFence(source);
+  if (!/^\s*(?:[{[]|\/[/*])/.test(text)) return parseYaml(text);
+  // YAML would silently read a comment as part of the next key. Line breaks stay, for the line numbers of errors.
+  const json = text.replace(STRINGS_AND_COMMENTS, (token, comment?: string) => comment?.replace(/.+/g, ' ') ?? token);
+  try {
+    const splitter = new JsonSplitter();
+    return [...splitter.push(json), ...splitter.end()].map((value) => JSON.parse(value.text) as unknown);
+  } catch (error) {
+    if (!(error instanceof FileError || error instanceof SyntaxError)) throw error;
+    // YAML may start with a bracket too, and it allows trailing commas.
+    return parseYaml(json);
+  }
+}
