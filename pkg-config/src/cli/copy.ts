@@ -1,11 +1,11 @@
 // `snowglobe copy`: tables from one DynamoDB to another, by the operations that every DynamoDB has. The source is only read.
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { Budget } from './budget.js';
+import { Endpoint, OwnRegion, type Region } from './client.js';
 import { CopyState } from './copy-state.js';
+import { isAws } from './credentials.js';
 import { filterOf } from './filter.js';
-import { isAws } from './keys.js';
-import { Endpoint, OwnRegion, type Region } from './region.js';
+import { Budget } from './rate-limiter.js';
 import { Interrupted, type Part, TableCopy } from './table-copy.js';
 import { accessKey, integer, UsageError } from './usage.js';
 

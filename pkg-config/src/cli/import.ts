@@ -7,10 +7,10 @@ import { createGunzip } from 'node:zlib';
 import type { Column, ColumnType } from '../formats/csv-columns.js';
 import { FileError, type Remedy } from '../formats/file-error.js';
 import { type InputFormat, type ReadOptions, readItems } from '../formats/read-items.js';
+import { BatchWriter, RefusedItem } from './batch-writer.js';
 import { Progress } from './progress.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
 import { assignment, count, UsageError } from './usage.js';
-import { BatchWriter, RefusedItem } from './writer.js';
 
 const help = `Usage: snowglobe import FILE... --table TABLE [options]
 

@@ -6,8 +6,8 @@ import { parseJsonFile } from '../formats/json-file.js';
 import type { HeatMinute, MetricSeries } from '../metrics/metrics.js';
 import type { RehearsalPlan } from '../rehearsal/plan.js';
 import type { Recorded } from '../rehearsal/recorded.js';
+import { Endpoint } from './client.js';
 import { Progress } from './progress.js';
-import { Endpoint } from './region.js';
 import { integer, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe rehearse PLAN [options]

@@ -4,14 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Item } from '../formats/item.js';
 import { readItems } from '../formats/read-items.js';
 import { createTable, definitionAt } from '../template/create.js';
-import type { Budget } from './budget.js';
+import { BatchWriter } from './batch-writer.js';
+import { backOff, type Document, type Region, ServiceError } from './client.js';
 import type { CopyState, TableState } from './copy-state.js';
 import { comparesNames, type Filter } from './filter.js';
 import { Progress } from './progress.js';
-import { backOff, type Document, type Region, ServiceError } from './region.js';
+import type { Budget } from './rate-limiter.js';
 import { keysOf } from './target.js';
 import { count, UsageError } from './usage.js';
-import { BatchWriter } from './writer.js';
 
 /** What is copied of each table, and how. */
 export interface Part {

@@ -1,7 +1,7 @@
 // Where `import` and `export` find their table.
 import { existsSync } from 'node:fs';
 import type { TableKeys } from '../formats/reader.js';
-import { type Document, Endpoint, OwnRegion, type Region, ServiceError } from './region.js';
+import { type Document, Endpoint, OwnRegion, type Region, ServiceError } from './client.js';
 import { UsageError } from './usage.js';
 
 export const targetOptions = {

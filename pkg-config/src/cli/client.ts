@@ -2,7 +2,7 @@
 // texts that they are.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type OpenOptions, Snowglobe } from 'snowglobe';
-import { type Identity, identityFor, isAws } from './keys.js';
+import { type Identity, identityFor, isAws } from './credentials.js';
 import { signPost } from './signature.js';
 import { UsageError } from './usage.js';
 

@@ -1,6 +1,6 @@
 // Writes items into a table, many at once.
 import type { Item } from '../formats/item.js';
-import { backOff, type Document, type Region, ServiceError } from './region.js';
+import { backOff, type Document, type Region, ServiceError } from './client.js';
 
 /** What BatchWriteItem takes. */
 const BATCH_MAX = 25;
