@@ -1,17 +1,17 @@
-// Writes items into a table, many at once.
+// Writes items to a table with concurrent BatchWriteItem requests.
 import type { Item } from '../formats/item.js';
-import { backOff, type Document, type Region, ServiceError } from './client.js';
+import { backOff, type Client, type Document, ServiceError } from './client.js';
 
-/** What BatchWriteItem takes. */
+/** The item limit of BatchWriteItem. */
 const BATCH_MAX = 25;
-/** Requests that are under way together. */
+/** The maximum number of requests in flight. */
 const BATCHES_MAX = 8;
 
-/** An item that the region refuses. */
-export class RefusedItem extends Error {
+/** An item failed DynamoDB's validation. */
+export class InvalidItemError extends Error {
   constructor(
-    /** Its place among all items that were written. */
-    readonly place: number,
+    /** The item's index among all items passed to the writer. */
+    readonly index: number,
     message: string,
   ) {
     super(message);
@@ -19,21 +19,21 @@ export class RefusedItem extends Error {
 }
 
 export class BatchWriter {
-  /** How many items have been handed over. */
+  /** The number of items passed to `write`. */
   count = 0;
   private batch: Item[] = [];
-  /** The keys of all items that are not written yet: of two items with one key, the later one is to stay. */
+  /** The keys of the items not yet written. Of two items with the same key, the later one must win. */
   private readonly pending = new Set<string>();
-  private readonly underWay = new Set<Promise<void>>();
+  private readonly inFlight = new Set<Promise<void>>();
   private failure: unknown;
 
   constructor(
-    private readonly region: Region,
+    private readonly client: Client,
     private readonly table: string,
     private readonly keys: readonly string[],
   ) {}
 
-  /** @throws RefusedItem, also for an item that was handed over before */
+  /** @throws RefusedItem, also for an item of an earlier call */
   async write(items: readonly Item[]): Promise<void> {
     for (const item of items) {
       const key = this.keyOf(item);
@@ -42,7 +42,7 @@ export class BatchWriter {
       this.batch.push(item);
       this.count += 1;
       if (this.batch.length === BATCH_MAX) this.send();
-      while (this.underWay.size >= BATCHES_MAX) await Promise.race(this.underWay);
+      while (this.inFlight.size >= BATCHES_MAX) await Promise.race(this.inFlight);
       if (this.failure !== undefined) throw this.failure;
     }
   }
@@ -50,7 +50,7 @@ export class BatchWriter {
   /** Resolves when all items are written. @throws RefusedItem */
   async flush(): Promise<void> {
     this.send();
-    await Promise.all(this.underWay);
+    await Promise.all(this.inFlight);
     if (this.failure !== undefined) throw this.failure;
   }
 
@@ -68,37 +68,37 @@ export class BatchWriter {
         this.failure ??= error;
       })
       .finally(() => {
-        this.underWay.delete(sent);
+        this.inFlight.delete(sent);
         for (const item of batch) this.pending.delete(this.keyOf(item));
       });
-    this.underWay.add(sent);
+    this.inFlight.add(sent);
   }
 
   private async put(batch: readonly Item[], first: number): Promise<void> {
     let requests: unknown = { [this.table]: batch.map((Item) => ({ PutRequest: { Item } })) };
     try {
       for (let attempt = 1; ; attempt += 1) {
-        const { UnprocessedItems } = await this.region.call('BatchWriteItem', { RequestItems: requests });
+        const { UnprocessedItems } = await this.client.call('BatchWriteItem', { RequestItems: requests });
         if (Object.keys((UnprocessedItems as Document | undefined) ?? {}).length === 0) return;
         requests = UnprocessedItems;
         await backOff(attempt);
       }
     } catch (error) {
-      // Items that are long as JSON can be too much for one request.
-      const isTooLong = error instanceof ServiceError && error.status === 413;
-      if (!isTooLong && !(error instanceof ServiceError && error.name === 'ValidationException')) throw error;
-      await this.putSingly(batch, first);
+      // A batch can exceed the request size limit when its items are large as JSON.
+      const isTooLarge = error instanceof ServiceError && error.status === 413;
+      if (!isTooLarge && !(error instanceof ServiceError && error.name === 'ValidationException')) throw error;
+      await this.putIndividually(batch, first);
     }
   }
 
-  /** One wrong item has the whole batch refused. One by one, it shows which it is. */
-  private async putSingly(batch: readonly Item[], first: number): Promise<void> {
-    for (const [at, Item] of batch.entries()) {
+  /** One invalid item fails the whole batch. Individual puts identify it. */
+  private async putIndividually(batch: readonly Item[], first: number): Promise<void> {
+    for (const [index, Item] of batch.entries()) {
       try {
-        await this.region.call('PutItem', { TableName: this.table, Item });
+        await this.client.call('PutItem', { TableName: this.table, Item });
       } catch (error) {
         if (error instanceof ServiceError && error.name === 'ValidationException')
-          throw new RefusedItem(first + at, error.message);
+          throw new InvalidItemError(first + index, error.message);
         throw error;
       }
     }

@@ -1,22 +1,22 @@
-// The DynamoDB that a command works on: a database in a folder, or an endpoint. Both are asked in AWS's protocol, so that items go through as the
-// texts that they are.
+// The DynamoDB clients of the commands, for a local database and for an endpoint. Both use the wire protocol, so that items pass through
+// as DynamoDB JSON without conversion.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type OpenOptions, Snowglobe } from 'snowglobe';
-import { type Identity, identityFor, isAws } from './credentials.js';
+import { type Identity, isAws, resolveIdentity } from './credentials.js';
 import { signPost } from './signature.js';
 import { UsageError } from './usage.js';
 
 export type Document = Record<string, unknown>;
 
-export interface Region {
+export interface Client {
   /** Sends a request in DynamoDB JSON. @throws ServiceError */
   call(operation: string, input: object): Promise<Document>;
-  /** Resolves when everything that was answered is on the disk. An endpoint stores by itself. */
+  /** Resolves when all acknowledged writes are durable. An endpoint guarantees that itself. */
   flush(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** A service's refusal, under the service's name for it. */
+/** An error response. `name` is the service's error type. */
 export class ServiceError extends Error {
   constructor(
     name: string,
@@ -27,7 +27,7 @@ export class ServiceError extends Error {
     this.name = name;
   }
 
-  /** Whether the same request may succeed later. */
+  /** Whether a retry may succeed. */
   get isTransient(): boolean {
     return this.status >= 500 || /Throttling|ThroughputExceeded|RequestLimitExceeded|TransactionInProgress/.test(this.name);
   }
@@ -38,34 +38,34 @@ const headersOf = (operation: string): Record<string, string> => ({
   'x-amz-target': `DynamoDB_20120810.${operation}`,
 });
 
-function answer(text: string, status: number): Document {
+function parseResponse(text: string, status: number): Document {
   let value: Document = {};
   try {
     value = JSON.parse(text) as Document;
   } catch {
-    // Something else than DynamoDB answers there; the status says enough.
+    // The endpoint is not DynamoDB. The status code is reported.
   }
   if (status === 200) return value;
   const name = String(value['__type'] ?? 'UnknownError').replace(/^.*#/, '');
   throw new ServiceError(name, String(value['message'] ?? value['Message'] ?? `HTTP status ${status}`), status);
 }
 
-/** A database without keys looks at no signature, but wants to see one. */
+/** A database without credentials requires a signature, but does not verify it. */
 const UNSIGNED = 'AWS4-HMAC-SHA256 Credential=local/20300101/local-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0';
 
-/** A database of this process. */
-export class OwnRegion implements Region {
+/** A database in this process. */
+export class LocalClient implements Client {
   private constructor(readonly db: Snowglobe) {}
 
-  static async open(options: OpenOptions): Promise<OwnRegion> {
-    return new OwnRegion(await Snowglobe.open({ durability: 'relaxed', ...options }));
+  static async open(options: OpenOptions): Promise<LocalClient> {
+    return new LocalClient(await Snowglobe.open({ durability: 'relaxed', ...options }));
   }
 
   async call(operation: string, input: object): Promise<Document> {
     const body = new TextEncoder().encode(JSON.stringify(input));
     const headers = { ...headersOf(operation), authorization: UNSIGNED };
     const response = await this.db.httpEndpoint().exchange({ method: 'POST', path: '/', headers, body });
-    return answer(new TextDecoder().decode(response.body), response.status);
+    return parseResponse(new TextDecoder().decode(response.body), response.status);
   }
 
   flush(): Promise<void> {
@@ -77,34 +77,33 @@ export class OwnRegion implements Region {
   }
 }
 
-/** How often a request is sent, and how long the waits between may become: as AWS's own clients do it, and longer in all. */
+/** The retry policy: the delays of the AWS SDK, with more attempts. */
 const ATTEMPTS_MAX = 12;
 const WAIT_MS = 50;
 const WAIT_MS_MAX = 20_000;
 
-/** Waits before the next attempt: twice as long each time, by chance shorter, so that not all who wait come back at once. */
+/** Exponential backoff with full jitter. */
 export async function backOff(attempt: number): Promise<void> {
   await sleep(Math.random() * Math.min(WAIT_MS_MAX, WAIT_MS * 2 ** attempt));
 }
 
-/** DynamoDB at an address. */
-export class Endpoint implements Region {
+export class EndpointClient implements Client {
   private constructor(
     readonly url: URL,
     private readonly identity: Identity,
   ) {}
 
   /** `address` is a URL, or `aws`. @throws UsageError */
-  static async open(option: string, address: string, region?: string): Promise<Endpoint> {
+  static async open(option: string, address: string, region?: string): Promise<EndpointClient> {
     const url = address === 'aws' ? undefined : urlOf(option, address);
-    const identity = await identityFor(url === undefined || isAws(url.hostname), region);
+    const identity = await resolveIdentity(url === undefined || isAws(url.hostname), region);
     const domain = identity.region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com';
-    return new Endpoint(url ?? new URL(`https://dynamodb.${identity.region}.${domain}`), identity);
+    return new EndpointClient(url ?? new URL(`https://dynamodb.${identity.region}.${domain}`), identity);
   }
 
-  /** DynamoDB at a URL, asked by somebody who is known. @throws UsageError */
-  static with(option: string, address: string, identity: Identity): Endpoint {
-    return new Endpoint(urlOf(option, address), identity);
+  /** Uses the given identity instead of the environment's. @throws UsageError */
+  static withIdentity(option: string, address: string, identity: Identity): EndpointClient {
+    return new EndpointClient(urlOf(option, address), identity);
   }
 
   get region(): string {
@@ -118,7 +117,7 @@ export class Endpoint implements Region {
         return await this.send(operation, body);
       } catch (error) {
         const isTransient = error instanceof ServiceError ? error.isTransient : error instanceof TypeError;
-        if (isTransient && attempt < ATTEMPTS_MAX && !isRefused(error)) await backOff(attempt);
+        if (isTransient && attempt < ATTEMPTS_MAX && !isUnreachable(error)) await backOff(attempt);
         else if (error instanceof ServiceError) throw error;
         else throw new Error(`${this.url.origin} is unreachable: ${reasonOf(error)}`);
       }
@@ -126,14 +125,20 @@ export class Endpoint implements Region {
   }
 
   private async send(operation: string, body: string): Promise<Document> {
-    const headers = await signPost(await this.identity.keys(), this.identity.region, this.url, headersOf(operation), body);
+    const headers = await signPost(
+      await this.identity.credentials(),
+      this.identity.region,
+      this.url,
+      headersOf(operation),
+      body,
+    );
     const response = await fetch(this.url, { method: 'POST', headers, body });
-    return answer(await response.text(), response.status);
+    return parseResponse(await response.text(), response.status);
   }
 
   /** Sends a signed request to one of the routes of `snowglobe serve`. */
   async post(path: string, body: string): Promise<Response> {
-    const headers = await signPost(await this.identity.keys(), this.identity.region, this.url, {}, body, path);
+    const headers = await signPost(await this.identity.credentials(), this.identity.region, this.url, {}, body, path);
     return fetch(new URL(path, this.url), { method: 'POST', headers, body });
   }
 
@@ -142,8 +147,8 @@ export class Endpoint implements Region {
   async close(): Promise<void> {}
 }
 
-/** Nothing listens there, and nothing will. */
-const isRefused = (error: unknown): boolean => /ECONNREFUSED|ENOTFOUND/.test(reasonOf(error));
+/** Retries are pointless if nothing listens at the address. */
+const isUnreachable = (error: unknown): boolean => /ECONNREFUSED|ENOTFOUND/.test(reasonOf(error));
 
 function reasonOf(error: unknown): string {
   const { cause, message } = error as Error & { cause?: { code?: string; message?: string } };

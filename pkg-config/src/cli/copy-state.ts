@@ -1,16 +1,15 @@
-// Remembers how far a copy is, so that the same command goes on after an interruption.
+// Checkpoints the progress of a copy, so that the same command resumes after an interruption.
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** How far a table is. */
 export interface TableState {
-  /** The id of the table that is written: another one of the same name has nothing yet. */
+  /** The id of the target table. If the table was recreated, the copy starts over. */
   readonly id: string;
   copied: number;
   isDone: boolean;
-  /** Where each segment goes on; `null` before its first page, `'done'` behind its last. */
+  /** The `ExclusiveStartKey` of each segment; `null` before its first page, `'done'` after its last. */
   readonly segments: unknown[];
 }
 
@@ -19,7 +18,7 @@ const SAVE_MS = 1_000;
 export class CopyState {
   private savedAt = Date.now();
   private saving: Promise<void> = Promise.resolve();
-  /** Resolves when what was written into the target so far is on the disk. */
+  /** Resolves when the items written to the target so far are durable. */
   flush: () => Promise<void> = async () => undefined;
 
   private constructor(
@@ -27,9 +26,9 @@ export class CopyState {
     readonly tables: Record<string, TableState>,
   ) {}
 
-  /** The state of the copy that these words describe. */
-  static async open(words: readonly unknown[]): Promise<CopyState> {
-    const name = createHash('sha256').update(JSON.stringify(words)).digest('hex').slice(0, 32);
+  /** Loads the state of the copy that these arguments identify. */
+  static async open(args: readonly unknown[]): Promise<CopyState> {
+    const name = createHash('sha256').update(JSON.stringify(args)).digest('hex').slice(0, 32);
     const cache = process.env['SNOWGLOBE_CACHE'] ?? join(homedir(), '.cache', 'snowglobe');
     const file = join(cache, 'copies', `${name}.json`);
     const text = await readFile(file, 'utf8').catch(() => '{}');
@@ -37,7 +36,7 @@ export class CopyState {
   }
 
   /** Saves the state if it has not been saved for a while. */
-  async note(): Promise<void> {
+  async saveIfDue(): Promise<void> {
     if (Date.now() - this.savedAt < SAVE_MS) return;
     await this.save();
   }
@@ -45,7 +44,7 @@ export class CopyState {
   save(): Promise<void> {
     this.savedAt = Date.now();
     this.saving = this.saving.then(async () => {
-      // What is noted must be there after a crash, so the items go first.
+      // The checkpoint must not be ahead of the target after a crash, so the items are flushed first.
       const text = JSON.stringify(this.tables);
       await this.flush();
       await mkdir(dirname(this.file), { recursive: true, mode: 0o700 });
@@ -55,8 +54,8 @@ export class CopyState {
     return this.saving;
   }
 
-  /** Forgets a copy that is complete. */
-  async forget(): Promise<void> {
+  /** Deletes the state of a completed copy. */
+  async delete(): Promise<void> {
     await this.saving;
     await rm(this.file, { force: true });
   }

@@ -1,12 +1,12 @@
-// `snowglobe copy`: tables from one DynamoDB to another, by the operations that every DynamoDB has. The source is only read.
+// `snowglobe copy`: copies tables between endpoints and local databases, using only standard DynamoDB operations. It never writes to the source.
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { Endpoint, OwnRegion, type Region } from './client.js';
+import { type Client, EndpointClient, LocalClient } from './client.js';
 import { CopyState } from './copy-state.js';
 import { isAws } from './credentials.js';
-import { filterOf } from './filter.js';
-import { Budget } from './rate-limiter.js';
-import { Interrupted, type Part, TableCopy } from './table-copy.js';
+import { parseFilter } from './filter.js';
+import { RateLimiter } from './rate-limiter.js';
+import { type CopyOptions, InterruptedError, TableCopy } from './table-copy.js';
 import { accessKey, integer, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe copy TABLE... --from URL (--data DIR | --to URL | --file FILE) [options]
@@ -55,48 +55,49 @@ export async function copyTables(args: string[]): Promise<void> {
   }
   const { from, to, data, file, limit, filter, keys } = values;
   if (from === undefined) throw new UsageError('--from is required: an endpoint URL, or aws');
-  if ([to, data, file].filter((place) => place !== undefined).length !== 1) {
+  if ([to, data, file].filter((destination) => destination !== undefined).length !== 1) {
     throw new UsageError('A destination is required: --data DIR, --to URL or --file FILE');
   }
   if (keys !== undefined && (filter !== undefined || limit !== undefined))
     throw new UsageError('--keys cannot be combined with --filter or --limit');
   const units = values['read-units'];
-  const part: Part = {
+  const options: CopyOptions = {
     limit: limit === undefined ? Number.POSITIVE_INFINITY : integer('--limit', limit, Number.MAX_SAFE_INTEGER, 1),
-    filter: filter === undefined ? undefined : filterOf(filter),
+    filter: filter === undefined ? undefined : parseFilter(filter),
     keys,
-    // Which items are the first is clear in one segment only.
+    // "The first N items" is well defined only for a sequential scan.
     segments: limit === undefined ? integer('--segments', values.segments, 1_000, 1) : 1,
-    budget: new Budget(units === undefined ? undefined : integer('--read-units', units, 1_000_000, 1)),
+    limiter: new RateLimiter(units === undefined ? undefined : integer('--read-units', units, 1_000_000, 1)),
   };
-  const source = await Endpoint.open('--from', from, values.region);
+  const source = await EndpointClient.open('--from', from, values.region);
   const state = await CopyState.open([source.url.href, to ?? data ?? file, values.name, limit, filter, keys]);
-  // What is left of a copy that nobody remembers may be old.
-  if (file !== undefined && Object.keys(state.tables).length === 0) await rm(partOf(file), { recursive: true, force: true });
-  const target = await targetOf(source, values);
+  // Without a checkpoint, leftovers of an earlier copy may be stale.
+  if (file !== undefined && Object.keys(state.tables).length === 0)
+    await rm(stagingDirectory(file), { recursive: true, force: true });
+  const target = await openTarget(source, values);
   state.flush = () => target.flush();
-  const copy = new TableCopy(readOnly(source), target, part, state);
+  const copy = new TableCopy(readOnly(source), target, options, state);
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
     process.once(signal, () => {
       copy.stop();
       console.error('Stopping after the pages in flight');
     });
   try {
-    for (const table of await copy.find(names)) await copy.table(table);
-    if (file !== undefined) await writeSnapshot(target as OwnRegion, file);
-    await state.forget();
+    for (const table of await copy.resolveTables(names)) await copy.copyTable(table);
+    if (file !== undefined) await writeSnapshot(target as LocalClient, file);
+    await state.delete();
   } catch (error) {
-    // The keys that are still to be copied are in their file.
+    // A copy with --keys restarts from its file, so it needs no checkpoint.
     if (keys === undefined && Object.keys(state.tables).length > 0) await state.save();
-    if (!(error instanceof Interrupted)) throw error;
+    if (!(error instanceof InterruptedError)) throw error;
     throw new Error('Interrupted. Rerun the same command to resume');
   } finally {
     await target.close();
   }
-  if (file !== undefined) await rm(partOf(file), { recursive: true });
+  if (file !== undefined) await rm(stagingDirectory(file), { recursive: true });
 }
 
-interface Places {
+interface Destination {
   readonly data?: string | undefined;
   readonly name?: string | undefined;
   readonly to?: string | undefined;
@@ -104,39 +105,45 @@ interface Places {
   readonly 'access-key'?: string | undefined;
 }
 
-/** Until a file is complete, its database is in a folder beside it. */
-const partOf = (file: string): string => `${file}.part`;
+/** The directory that holds the database until its snapshot is written. */
+const stagingDirectory = (file: string): string => `${file}.part`;
 
-async function targetOf(source: Endpoint, { data, name, to, file, 'access-key': key }: Places): Promise<Region> {
+async function openTarget(source: EndpointClient, { data, name, to, file, 'access-key': key }: Destination): Promise<Client> {
   if (to === undefined) {
-    return OwnRegion.open({ storage: { directory: data ?? partOf(file!) }, ...(name === undefined ? {} : { name }) });
+    return LocalClient.open({
+      storage: { directory: data ?? stagingDirectory(file!) },
+      ...(name === undefined ? {} : { name }),
+    });
   }
-  refuseTarget(source.url, to);
+  validateTarget(source.url, to);
   const [accessKeyId, secretAccessKey] = accessKey(key ?? 'local:local');
-  return Endpoint.with('--to', to, { region: source.region, keys: async () => ({ accessKeyId, secretAccessKey }) });
+  return EndpointClient.withIdentity('--to', to, {
+    region: source.region,
+    credentials: async () => ({ accessKeyId, secretAccessKey }),
+  });
 }
 
-/** A copy is for tests: words in the wrong order must not change tables on AWS. @throws UsageError */
-export function refuseTarget(source: URL, to: string): void {
+/** Copies are for testing: swapped arguments must not modify tables on AWS. @throws UsageError */
+export function validateTarget(source: URL, to: string): void {
   const url = URL.canParse(to) ? new URL(to) : undefined;
   if (to === 'aws' || (url !== undefined && isAws(url.hostname))) throw new UsageError('--to: copy does not write to AWS');
   if (url?.origin === source.origin) throw new UsageError('--to and --from are the same endpoint');
 }
 
-/** A region that can only be asked. */
-function readOnly(region: Region): Region {
+/** Wraps a client so that it rejects writes. */
+function readOnly(client: Client): Client {
   return {
     call(operation, input) {
       if (!/^(?:Describe|List)|^(?:Scan|BatchGetItem)$/.test(operation))
         throw new Error(`${operation} would modify the source`);
-      return region.call(operation, input);
+      return client.call(operation, input);
     },
-    flush: () => region.flush(),
-    close: () => region.close(),
+    flush: () => client.flush(),
+    close: () => client.close(),
   };
 }
 
-async function writeSnapshot({ db }: OwnRegion, file: string): Promise<void> {
+async function writeSnapshot({ db }: LocalClient, file: string): Promise<void> {
   await writeFile(`${file}.new`, await db.snapshot());
   await rename(`${file}.new`, file);
   console.log(`Wrote ${file}`);

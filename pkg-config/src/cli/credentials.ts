@@ -1,52 +1,52 @@
-// Finds the keys for an endpoint: in the environment, or as the AWS SDK of the project finds them. Nothing here prints them.
+// Resolves credentials from the environment, or through the project's AWS SDK. They are never printed.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Keys } from './signature.js';
+import type { Credentials } from './signature.js';
 import { UsageError } from './usage.js';
 
 export interface Identity {
   readonly region: string;
-  /** The keys of now: those of a role are replaced while they are in use. */
-  readonly keys: () => Promise<Keys>;
+  /** Called for each request, because the credentials of a role rotate. */
+  readonly credentials: () => Promise<Credentials>;
 }
 
-/** Whether a host is AWS's own. */
+/** Whether a host name belongs to AWS. */
 export function isAws(host: string): boolean {
   return /(?:^|\.)(?:amazonaws\.com(?:\.cn)?|api\.aws|api\.amazonwebservices\.com\.cn)$/i.test(host);
 }
 
 /**
- * Who asks. Databases on this machine take any key, so nobody is asked for one unless the environment names a profile.
+ * Local endpoints accept any credentials, so the SDK is consulted for them only if the environment names a profile.
  *
- * @throws UsageError if AWS is asked without keys
+ * @throws UsageError if credentials are required and missing
  */
-export async function identityFor(needsKeys: boolean, region: string | undefined): Promise<Identity> {
+export async function resolveIdentity(isRequired: boolean, region: string | undefined): Promise<Identity> {
   const { env } = process;
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_SESSION_TOKEN: token } = env;
   const named = region ?? env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'];
   if (accessKeyId && secretAccessKey) {
-    const keys = { accessKeyId, secretAccessKey, sessionToken: token || undefined };
-    return { region: named ?? (needsKeys ? askRegion() : 'local-1'), keys: async () => keys };
+    const credentials = { accessKeyId, secretAccessKey, sessionToken: token || undefined };
+    return { region: named ?? (isRequired ? missingRegion() : 'local-1'), credentials: async () => credentials };
   }
-  if (!needsKeys && !env['AWS_PROFILE']) {
-    return { region: named ?? 'local-1', keys: async () => ({ accessKeyId: 'local', secretAccessKey: 'local' }) };
+  if (!isRequired && !env['AWS_PROFILE']) {
+    return { region: named ?? 'local-1', credentials: async () => ({ accessKeyId: 'local', secretAccessKey: 'local' }) };
   }
-  const client = await sdkClient(named);
-  return { region: named ?? (await client.region().catch(askRegion)), keys: () => client.credentials() };
+  const config = await sdkConfig(named);
+  return { region: named ?? (await config.region().catch(missingRegion)), credentials: () => config.credentials() };
 }
 
-function askRegion(): never {
+function missingRegion(): never {
   throw new UsageError('A region is required: use --region, or set AWS_REGION');
 }
 
 interface SdkConfig {
   region(): Promise<string>;
-  credentials(): Promise<Keys>;
+  credentials(): Promise<Credentials>;
 }
 
-/** The configuration that the AWS SDK of the project comes to: profiles, single sign-on, roles. */
-async function sdkClient(region: string | undefined): Promise<SdkConfig> {
+/** The resolved configuration of the project's AWS SDK, which supports profiles, single sign-on and roles. */
+async function sdkConfig(region: string | undefined): Promise<SdkConfig> {
   let path: string;
   try {
     path = createRequire(join(process.cwd(), 'package.json')).resolve('@aws-sdk/client-dynamodb');

@@ -1,4 +1,4 @@
-// `snowglobe export`: the items of a table into a file.
+// `snowglobe export`: writes the items of a table to a file.
 import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -51,10 +51,11 @@ export async function exportItems(args: string[]): Promise<void> {
         yield page;
       }
     })();
-    const texts = format === 'csv' ? csvTexts(items, target) : texted(items, new JsonItemWriter(format as JsonOutputFormat));
+    const chunks =
+      format === 'csv' ? csvChunks(items, target) : jsonChunks(items, new JsonItemWriter(format as JsonOutputFormat));
     const sink: Writable = out === undefined ? process.stdout : createWriteStream(out);
-    await pipeline(Readable.from(texts), sink, { end: out !== undefined }).catch((error: NodeJS.ErrnoException) => {
-      // `snowglobe export | head` has read enough.
+    await pipeline(Readable.from(chunks), sink, { end: out !== undefined }).catch((error: NodeJS.ErrnoException) => {
+      // The reader closed the pipe, as in `snowglobe export | head`.
       if (out !== undefined || error.code !== 'EPIPE') throw error;
     });
     progress.end();
@@ -63,37 +64,40 @@ export async function exportItems(args: string[]): Promise<void> {
 }
 
 function formatOf(file: string | undefined): Format {
-  const ending = extname(file ?? '').slice(1);
-  return ending === 'json' || ending === 'csv' ? ending : 'jsonl';
+  const extension = extname(file ?? '').slice(1);
+  return extension === 'json' || extension === 'csv' ? extension : 'jsonl';
 }
 
-async function* scan({ region, table }: Target): AsyncGenerator<Item[]> {
+async function* scan({ client, table }: Target): AsyncGenerator<Item[]> {
   let start: unknown;
   do {
-    const page = await region.call('Scan', { TableName: table, ConsistentRead: true, ExclusiveStartKey: start });
+    const page = await client.call('Scan', { TableName: table, ConsistentRead: true, ExclusiveStartKey: start });
     yield page['Items'] as Item[];
     start = page['LastEvaluatedKey'];
   } while (start !== undefined);
 }
 
-async function* texted(pages: AsyncIterable<Item[]>, writer: JsonItemWriter): AsyncGenerator<string> {
+async function* jsonChunks(pages: AsyncIterable<Item[]>, writer: JsonItemWriter): AsyncGenerator<string> {
   for await (const page of pages) yield writer.write(page);
   yield writer.end();
 }
 
-/** The header of separated values names all attributes, which are known after the last item only. So the items wait in a file. */
-async function* csvTexts(pages: AsyncIterable<Item[]>, { keys, types }: Target): AsyncGenerator<string> {
+/** The CSV header names all attributes, which are known only after the last item. So the items are spooled to a temporary file. */
+async function* csvChunks(pages: AsyncIterable<Item[]>, { keys, types }: Target): AsyncGenerator<string> {
   const folder = await mkdtemp(join(tmpdir(), 'snowglobe-export-'));
   try {
     const file = join(folder, 'items');
     const columns = new Set(keys);
-    const noted = (async function* () {
+    const observed = (async function* () {
       for await (const page of pages) {
         for (const item of page) for (const name of Object.keys(item)) columns.add(name);
         yield page;
       }
     })();
-    await pipeline(Readable.from(texted(noted, new JsonItemWriter('dynamodb'))), createWriteStream(file, { mode: 0o600 }));
+    await pipeline(
+      Readable.from(jsonChunks(observed, new JsonItemWriter('dynamodb'))),
+      createWriteStream(file, { mode: 0o600 }),
+    );
     const names = [...columns];
     yield csvHeader(names) + CSV_LINE_END;
     for await (const items of readItems(createReadStream(file), { keys, types }, { format: 'dynamodb' })) {

@@ -1,13 +1,11 @@
-// `snowglobe import`: the items of files into a table.
-import { createReadStream } from 'node:fs';
+// `snowglobe import`: loads items from files into a table.
 import { stat } from 'node:fs/promises';
-import { Readable } from 'node:stream';
 import { parseArgs } from 'node:util';
-import { createGunzip } from 'node:zlib';
 import type { Column, ColumnType } from '../formats/csv-columns.js';
 import { FileError, type Remedy } from '../formats/file-error.js';
 import { type InputFormat, type ReadOptions, readItems } from '../formats/read-items.js';
-import { BatchWriter, RefusedItem } from './batch-writer.js';
+import { BatchWriter, InvalidItemError } from './batch-writer.js';
+import { readInput } from './input.js';
 import { Progress } from './progress.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
 import { assignment, count, UsageError } from './usage.js';
@@ -25,7 +23,7 @@ ${targetHelp}  --format FORMAT   json, dynamodb or csv (default: detected)
   -h, --help        show this help
 `;
 
-const FORMS = ['json', 'dynamodb', 'csv'];
+const FORMATS = ['json', 'dynamodb', 'csv'];
 const TYPES = ['S', 'N', 'B'];
 
 export async function importItems(args: string[]): Promise<void> {
@@ -49,18 +47,18 @@ export async function importItems(args: string[]): Promise<void> {
   if (files.length === 0) throw new UsageError('An input file is required: snowglobe import FILE --table TABLE');
   const options = readOptions(values);
   await withTable(values, async (found) => {
-    const target = { ...found, known: await namesIn(found) };
+    const target = { ...found, known: await sampleAttributeNames(found) };
     for (const file of files) await importFile(target, file, options);
   });
 }
 
-/** The names of attributes, as far as the first items of a table have them. */
-async function namesIn({ region, table }: Target): Promise<Set<string>> {
-  const { Items } = await region.call('Scan', { TableName: table, Limit: 100 });
+/** The attribute names of the table's first items. */
+async function sampleAttributeNames({ client, table }: Target): Promise<Set<string>> {
+  const { Items } = await client.call('Scan', { TableName: table, Limit: 100 });
   return new Set((Items as object[]).flatMap(Object.keys));
 }
 
-interface Given {
+interface ReadFlags {
   readonly format?: string | undefined;
   readonly encoding?: string | undefined;
   readonly columns?: string | undefined;
@@ -68,14 +66,14 @@ interface Given {
   readonly decimal?: string | undefined;
 }
 
-function readOptions({ format, encoding, columns, types, decimal }: Given): ReadOptions {
-  if (format !== undefined && !FORMS.includes(format))
+function readOptions({ format, encoding, columns, types, decimal }: ReadFlags): ReadOptions {
+  if (format !== undefined && !FORMATS.includes(format))
     throw new UsageError(`--format must be json, dynamodb or csv, not '${format}'`);
   if (decimal !== undefined && decimal !== '.' && decimal !== ',')
     throw new UsageError(`--decimal must be . or , and not '${decimal}'`);
   const named = types.flatMap((text) => text.split(',')).map((text) => assignment('--types', text));
-  const wrong = named.find(([, type]) => !TYPES.includes(type));
-  if (wrong !== undefined) throw new UsageError(`--types: a column type must be S, N or B, not '${wrong[1]}'`);
+  const invalid = named.find(([, type]) => !TYPES.includes(type));
+  if (invalid !== undefined) throw new UsageError(`--types: a column type must be S, N or B, not '${invalid[1]}'`);
   if (encoding !== undefined) {
     try {
       new TextDecoder(encoding);
@@ -92,7 +90,7 @@ function readOptions({ format, encoding, columns, types, decimal }: Given): Read
   };
 }
 
-/** The option that says what a file leaves open. */
+/** The flags that resolve an ambiguous file. */
 const REMEDIES: Record<Remedy, string> = {
   columns: '--columns A,B,C',
   decimal: '--decimal , or --decimal . or --types NAME=S',
@@ -100,19 +98,24 @@ const REMEDIES: Record<Remedy, string> = {
   encoding: '--encoding windows-1252',
 };
 
-/** More items than a writer has under way. */
+/** More items than a writer has in flight. */
 const PENDING_MAX = 1_000;
 
 async function importFile(target: Target, file: string, options: ReadOptions): Promise<void> {
-  const { region, table, keys } = target;
-  const writer = new BatchWriter(region, table, keys);
+  const { client, table, keys } = target;
+  const writer = new BatchWriter(client, table, keys);
   const progress = new Progress(file);
-  const { size } = file === '-' ? { size: undefined } : await stat(file).catch(() => refuse(file));
+  const { size } =
+    file === '-'
+      ? { size: undefined }
+      : await stat(file).catch(() => {
+          throw new UsageError(`File not found: ${file}`);
+        });
   let read = 0;
-  const seen = (bytes: number): void => {
+  const onRead = (bytes: number): void => {
     read += bytes;
   };
-  // The line of each item that may still be refused.
+  // The line of each item that may still be rejected.
   const lines: { first: number; lines: number[] }[] = [];
   const onColumns = (columns: readonly Column[]): void => {
     const numeric = columns.filter(({ type, isNumeric }) => type === 'N' || (type === undefined && isNumeric));
@@ -123,7 +126,7 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
     console.error(`${file}: line ${line}: ${name} is '${text}', a string in a numeric column`);
   };
   try {
-    for await (const items of readItems(pieces(file, seen), target, { ...options, onColumns, onOutlier })) {
+    for await (const items of readItems(readInput(file, onRead), target, { ...options, onColumns, onOutlier })) {
       lines.push({ first: writer.count, lines: items.map(({ line }) => line) });
       while (lines.length > 1 && lines[1]!.first < writer.count - PENDING_MAX) lines.shift();
       await writer.write(items.map(({ item }) => item));
@@ -135,40 +138,16 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
     await writer.flush().catch(() => undefined);
     if (error instanceof FileError) {
       const remedy = error.remedy === undefined ? '' : ` (${REMEDIES[error.remedy]})`;
-      throw new Error(`${file}: ${error.message}${remedy}. ${before(writer.count)}`);
+      throw new Error(`${file}: ${error.message}${remedy}. ${importedSoFar(writer.count)}`);
     }
-    if (!(error instanceof RefusedItem)) throw error;
-    const part = lines.findLast(({ first }) => first <= error.place);
-    throw new Error(`${file}: line ${part?.lines[error.place - part.first] ?? '?'}: ${error.message}`);
+    if (!(error instanceof InvalidItemError)) throw error;
+    const batch = lines.findLast(({ first }) => first <= error.index);
+    throw new Error(`${file}: line ${batch?.lines[error.index - batch.first] ?? '?'}: ${error.message}`);
   }
   progress.end();
   console.log(`Imported ${count(writer.count)} from ${file === '-' ? 'stdin' : file} into ${table}`);
 }
 
-function before(items: number): string {
+function importedSoFar(items: number): string {
   return items === 0 ? 'No items were imported from this file' : `Imported ${count(items)} before the error`;
-}
-
-function refuse(file: string): never {
-  throw new UsageError(`File not found: ${file}`);
-}
-
-/** The bytes of a file, unpacked. `seen` is told of the bytes as they are in the file. */
-async function* pieces(file: string, seen: (bytes: number) => void): AsyncGenerator<Uint8Array> {
-  const source = (file === '-' ? process.stdin : createReadStream(file)) as AsyncIterable<Buffer>;
-  const counted = (async function* () {
-    for await (const piece of source) {
-      seen(piece.length);
-      yield piece;
-    }
-  })();
-  const { value: first } = await counted.next();
-  if (first === undefined) return;
-  const all = (async function* () {
-    yield first;
-    yield* counted;
-  })();
-  const isPacked = first[0] === 0x1f && first[1] === 0x8b;
-  if (!isPacked) yield* all;
-  else yield* Readable.from(all).pipe(createGunzip()) as AsyncIterable<Buffer>;
 }

@@ -44,7 +44,7 @@ async function main(): Promise<void> {
 main().catch((error: unknown) => {
   const isUsage = error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS') === true;
   const message = error instanceof Error ? error.message : String(error);
-  // Node goes on to say how an argument that begins with a dash could be no option, which nobody has meant.
+  // Drops Node's hint about positional arguments that start with a dash, which does not apply here.
   console.error(`snowglobe: ${message.replace(/(?<=^Unknown option '.*'\.) To specify .*/s, '')}`);
   const [name = ''] = process.argv.slice(2);
   if (isUsage) console.error(`Try 'snowglobe ${Object.hasOwn(COMMANDS, name) ? `${name} ` : ''}--help'.`);

@@ -1,4 +1,4 @@
-// Shows how far something is: a bar on a terminal, a line now and then elsewhere.
+// Reports progress on stderr: a bar on a terminal, otherwise a line at intervals.
 import { count } from './usage.js';
 
 const BAR_LENGTH = 24;
@@ -7,31 +7,31 @@ const LINE_MS = 10_000;
 
 export class Progress {
   private shownAt = Date.now();
-  private isOpen = false;
+  private isVisible = false;
 
   constructor(private readonly title: string) {}
 
-  /** `share` is from 0 to 1; undefined if nobody knows how much there is. */
-  show(items: number, share: number | undefined, thing?: string): void {
+  /** @param fraction from 0 to 1; undefined if the total is unknown */
+  show(items: number, fraction: number | undefined, noun?: string): void {
     const { isTTY } = process.stderr;
     const now = Date.now();
     if (now - this.shownAt < (isTTY ? BAR_MS : LINE_MS)) return;
     this.shownAt = now;
-    const part = share === undefined ? undefined : Math.min(1, share);
-    const percent = part === undefined ? '' : `${Math.floor(part * 100)} %, `;
+    const clamped = fraction === undefined ? undefined : Math.min(1, fraction);
+    const percent = clamped === undefined ? '' : `${Math.floor(clamped * 100)} %, `;
     if (!isTTY) {
-      process.stderr.write(`${this.title}: ${percent}${count(items, thing)}\n`);
+      process.stderr.write(`${this.title}: ${percent}${count(items, noun)}\n`);
       return;
     }
-    const full = Math.round((part ?? 0) * BAR_LENGTH);
-    const bar = part === undefined ? '' : `${'█'.repeat(full)}${'░'.repeat(BAR_LENGTH - full)} `;
-    process.stderr.write(`\r\x1b[K${this.title} ${bar}${percent}${count(items, thing)}`);
-    this.isOpen = true;
+    const full = Math.round((clamped ?? 0) * BAR_LENGTH);
+    const bar = clamped === undefined ? '' : `${'█'.repeat(full)}${'░'.repeat(BAR_LENGTH - full)} `;
+    process.stderr.write(`\r\x1b[K${this.title} ${bar}${percent}${count(items, noun)}`);
+    this.isVisible = true;
   }
 
-  /** Takes the bar away. */
+  /** Erases the bar. */
   end(): void {
-    if (this.isOpen) process.stderr.write('\r\x1b[K');
-    this.isOpen = false;
+    if (this.isVisible) process.stderr.write('\r\x1b[K');
+    this.isVisible = false;
   }
 }

@@ -1,4 +1,4 @@
-// `snowglobe rehearse`: a day of traffic, played on a virtual clock.
+// `snowglobe rehearse`: simulates a day of traffic on a virtual clock.
 import { access, constants, readFile, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -6,7 +6,7 @@ import { parseJsonFile } from '../formats/json-file.js';
 import type { HeatMinute, MetricSeries } from '../metrics/metrics.js';
 import type { RehearsalPlan } from '../rehearsal/plan.js';
 import type { Recorded } from '../rehearsal/recorded.js';
-import { Endpoint } from './client.js';
+import { EndpointClient } from './client.js';
 import { Progress } from './progress.js';
 import { integer, UsageError } from './usage.js';
 
@@ -24,7 +24,7 @@ Simulate a plan's load against its tables, in memory. Report hot keys, throttlin
 
 type Rehearsal = typeof import('../rehearsal/rehearsal.js');
 
-/** `load` brings the part of the package that plays. */
+/** `load` imports the simulator, which is a separate bundle. */
 export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal>): Promise<void> {
   const { values, positionals } = parseArgs({
     args,
@@ -45,7 +45,7 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
   if (values.record !== undefined) {
     if (file !== undefined) throw new UsageError('--record cannot be combined with a plan file');
     const { recordedPlan } = await load();
-    process.stdout.write(`${planText(await recordedPlan(await servedRegion(values.record)))}\n`);
+    process.stdout.write(`${formatPlan(await recordedPlan(await servedRegion(values.record)))}\n`);
     return;
   }
   if (file === undefined || positionals.length > 1) throw new UsageError('rehearse requires exactly one plan file');
@@ -53,13 +53,13 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
   if (html === '') throw new UsageError('--html requires a file name');
   const limit = requests === undefined ? {} : { requests: integer('--requests', requests, Number.MAX_SAFE_INTEGER, 1) };
   const plan = await readPlan(file);
-  if (html !== undefined) await checkPlace(html);
+  if (html !== undefined) await checkWritable(html);
   const { play, reportPage, reportText } = await load();
   const progress = new Progress(file);
   const onProgress = ({ done, total }: { done: number; total: number }): void => progress.show(done, done / total, 'request');
   const report = await play(plan, { ...limit, onProgress })
     .catch((error: unknown) => {
-      // A wrong plan is a mistake of whoever wrote it, like a wrong option.
+      // An invalid plan is a usage error, like an invalid option.
       throw error instanceof TypeError ? new UsageError(`${file}: ${error.message}`) : error;
     })
     .finally(() => progress.end());
@@ -70,11 +70,11 @@ export async function rehearseLoad(args: string[], load: () => Promise<Rehearsal
   }
 }
 
-/** A region that `snowglobe serve` serves. */
+/** Reads the recorded metrics of a `snowglobe serve` endpoint. */
 async function servedRegion(address: string): Promise<Recorded> {
-  const endpoint = await Endpoint.open('--record', address);
-  const ask = async (method: string, ...given: object[]): Promise<unknown> => {
-    const response = await endpoint.post(`/_snowglobe/metrics/${method}`, JSON.stringify(given)).catch((error: Error) => {
+  const endpoint = await EndpointClient.open('--record', address);
+  const callMetrics = async (method: string, ...args: object[]): Promise<unknown> => {
+    const response = await endpoint.post(`/_snowglobe/metrics/${method}`, JSON.stringify(args)).catch((error: Error) => {
       throw new Error(`${endpoint.url.origin} is unreachable: ${(error.cause as Error | undefined)?.message ?? error.message}`);
     });
     if (response.status === 401)
@@ -84,18 +84,18 @@ async function servedRegion(address: string): Promise<Recorded> {
   };
   return {
     call: (operation, input) => endpoint.call(operation, input),
-    snapshot: async () => (await ask('snapshot')) as MetricSeries[],
-    heat: async (query) => (await ask('heat', query)) as HeatMinute[],
+    snapshot: async () => (await callMetrics('snapshot')) as MetricSeries[],
+    heat: async (query) => (await callMetrics('heat', query)) as HeatMinute[],
   };
 }
 
-/** A plan in JSON, with the numbers of a rate in one line. */
-function planText(plan: RehearsalPlan): string {
+/** Formats a plan as JSON, with each hourly rate on one line. */
+function formatPlan(plan: RehearsalPlan): string {
   return JSON.stringify(plan, undefined, 2).replaceAll(/"rate": \{[^}]*\}/g, (rate) => rate.replaceAll(/\s+/g, ' '));
 }
 
-/** A page that cannot be written must not be found out after minutes. */
-async function checkPlace(html: string): Promise<void> {
+/** Fails early, because the simulation can take minutes. */
+async function checkWritable(html: string): Promise<void> {
   try {
     await access(dirname(resolve(html)), constants.W_OK);
   } catch (error) {
@@ -113,6 +113,6 @@ async function readPlan(file: string): Promise<RehearsalPlan> {
   } catch (error) {
     throw new UsageError(`${file} is not JSON: ${(error as Error).message}`);
   }
-  // A plan names its template as seen from itself.
+  // The template's path is relative to the plan.
   return typeof plan?.template === 'string' ? { ...plan, template: resolve(dirname(file), plan.template) } : plan;
 }

@@ -1,4 +1,4 @@
-// `snowglobe serve`: a database over HTTP, until a signal ends it.
+// `snowglobe serve`: serves a database over HTTP until SIGINT or SIGTERM.
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -39,7 +39,7 @@ Serve a database and its console over HTTP.
 
 interface Command {
   readonly open: OpenOptions;
-  /** Several regions, with the network between them; undefined for one. */
+  /** Undefined for a single region. */
   readonly regions: { readonly names: string[]; readonly network: RegionNetworkOptions } | undefined;
   readonly port: number;
   readonly host: string;
@@ -49,14 +49,14 @@ interface Command {
   readonly private: boolean;
   /** The allowed origins; undefined for the default. */
   readonly cors: string[] | undefined;
-  /** The seed of the faults; undefined if there are to be none. */
+  /** The seed for fault injection; undefined if it is off. */
   readonly faults: number | undefined;
-  /** Whose tables are to be there. */
+  /** The path of a template whose tables are created. */
   readonly template: string | undefined;
   readonly parameters: Record<string, string>;
   readonly buckets: ServedBuckets | undefined;
-  /** Whether nobody has said where the data is to be. */
-  readonly isUndecided: boolean;
+  /** Whether neither --data nor --memory was specified. */
+  readonly isStorageDefault: boolean;
 }
 
 function parse(args: string[]): Command | 'help' | 'version' {
@@ -125,7 +125,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
     template: values.template,
     parameters: Object.fromEntries(values.parameter.map((text) => assignment('--parameter', text))),
     buckets,
-    isUndecided: values.data === undefined && !values.memory,
+    isStorageDefault: values.data === undefined && !values.memory,
   };
 }
 
@@ -142,7 +142,7 @@ function regionsOf(values: { region?: string; regions?: string; 'region-latency'
   return { names, network: between === undefined ? {} : { latencyMs: latency('--region-latency', between) } };
 }
 
-/** An origin as browsers send it, or `*`. */
+/** Normalises an origin to the form that browsers send. Accepts `*`. */
 function origin(given: string): string {
   const text = given.trim();
   if (text === '*') return text;
@@ -161,7 +161,7 @@ function latency(option: string, text: string): [number, number] {
   return range;
 }
 
-/** The folders in a folder, also those that come later. */
+/** Each subdirectory is a bucket, including those created later. */
 function bucketsIn(folder: string): ServedBuckets {
   if (!existsSync(folder)) throw new UsageError(`--buckets: directory not found: ${folder}`);
   return {
@@ -181,23 +181,23 @@ function bucketsIn(folder: string): ServedBuckets {
   };
 }
 
-/** False for names that lead out of the folder, and for hidden folders. */
+/** False for names that escape the folder, and for hidden folders. */
 function isBucketName(name: string): boolean {
   return basename(name) === name && !name.startsWith('.');
 }
 
-/** The package brings the console along, beside the folder with the command; a checkout may not have built it. */
+/** The package includes the console next to `dist`. A checkout may not have built it. */
 function consoleFolder(given: string | undefined): string | undefined {
   if (given === 'none') return undefined;
   if (given !== undefined) {
     if (!existsSync(given)) throw new UsageError(`--console: directory not found: ${given}`);
     return given;
   }
-  const own = fileURLToPath(new URL('../console', import.meta.url));
-  return existsSync(own) ? own : undefined;
+  const bundled = fileURLToPath(new URL('../console', import.meta.url));
+  return existsSync(bundled) ? bundled : undefined;
 }
 
-/** `args` hold the word `serve`, which may stand behind its options. Returns what else was asked for instead. */
+/** `args` include the word `serve`, which may follow its options. Returns without serving for --help and --version. */
 export async function serveDatabase(args: string[]): Promise<'help' | 'version' | undefined> {
   const command = parse(args);
   if (typeof command === 'string') return command;
@@ -236,14 +236,14 @@ async function run(command: Command): Promise<void> {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
   });
   const lines = [`listening on ${server.url}`];
-  if (command.isUndecided)
+  if (command.isStorageDefault)
     lines.push('The data is in memory and is lost when this process exits; use --data DIR to persist it.');
   if (server.openRoutes.length > 0) {
     lines.push(`These routes need no access key: ${server.openRoutes.join(', ')}. --private requires one on all of them.`);
   }
   // In one write, so that a program that waits for the first line has the others too.
   console.log(lines.join('\n'));
-  if (command.faults !== undefined) void causeFaults(db, command.faults);
+  if (command.faults !== undefined) void injectFaults(db, command.faults);
   await signalled;
   await server.stop();
   await opened.close();
@@ -256,7 +256,7 @@ function warnOfOrigin(origin: string): void {
   );
 }
 
-/** One region or several. Of several, the console shows the first. */
+/** Opens one region or several. The console shows the first. */
 async function open({ open, regions }: Command): Promise<{
   opened: { close(): Promise<void> };
   db: Snowglobe;
@@ -274,7 +274,7 @@ async function open({ open, regions }: Command): Promise<{
   return { opened, db, regionOf, endpoint: opened.httpEndpoint() };
 }
 
-/** Creates what is missing of a template's tables, and says which are there and not as the template has them. */
+/** Creates the template's missing tables, and reports existing tables that differ from it. */
 async function createTables(db: Snowglobe, template: string, parameters: Record<string, string>): Promise<void> {
   const tables = await db.createFrom(template, { parameters });
   const created = tables.filter(({ state }) => state === 'created').map(({ TableName }) => TableName);
@@ -285,16 +285,16 @@ async function createTables(db: Snowglobe, template: string, parameters: Record<
   }
 }
 
-/** Shakes the cluster until the database is closed, each time with the next seed. */
-async function causeFaults(db: Snowglobe, first: number): Promise<void> {
-  const say = (text: string): void => console.error(`${new Date().toISOString()} ${text}`);
+/** Injects random faults until the database is closed, with the next seed in each round. */
+async function injectFaults(db: Snowglobe, first: number): Promise<void> {
+  const log = (text: string): void => console.error(`${new Date().toISOString()} ${text}`);
   for (let seed = first; ; seed = (seed + 1) % Number.MAX_SAFE_INTEGER) {
-    say(`injecting faults with seed ${seed}`);
+    log(`injecting faults with seed ${seed}`);
     try {
-      await db.cluster.shake({ seed, onFault: say });
+      await db.cluster.shake({ seed, onFault: log });
     } catch (error) {
       if (!(error instanceof DatabaseClosedError))
-        say(`fault injection stopped: ${error instanceof Error ? error.message : error}`);
+        log(`fault injection stopped: ${error instanceof Error ? error.message : error}`);
       return;
     }
   }

@@ -2,7 +2,7 @@
 import { Sha256 } from '@smithy/core/checksum';
 import { SignatureV4 } from '@smithy/signature-v4';
 
-export interface Keys {
+export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
@@ -10,7 +10,7 @@ export interface Keys {
 
 /** Returns the headers of a signed POST request. */
 export async function signPost(
-  credentials: Keys,
+  credentials: Credentials,
   region: string,
   url: URL,
   headers: Readonly<Record<string, string>>,

@@ -1,47 +1,49 @@
-// Copies tables one after another: first the table as it is in the source, then its items, page by page.
-import { createReadStream } from 'node:fs';
+// Copies tables sequentially: first the definition, then the items, page by page.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { FileError } from '../formats/file-error.js';
 import type { Item } from '../formats/item.js';
 import { readItems } from '../formats/read-items.js';
+import type { TableKeys } from '../formats/reader.js';
 import { createTable, definitionAt } from '../template/create.js';
 import { BatchWriter } from './batch-writer.js';
-import { backOff, type Document, type Region, ServiceError } from './client.js';
+import { backOff, type Client, type Document, ServiceError } from './client.js';
 import type { CopyState, TableState } from './copy-state.js';
 import { comparesNames, type Filter } from './filter.js';
+import { readInput } from './input.js';
 import { Progress } from './progress.js';
-import type { Budget } from './rate-limiter.js';
+import type { RateLimiter } from './rate-limiter.js';
 import { keysOf } from './target.js';
 import { count, UsageError } from './usage.js';
 
-/** What is copied of each table, and how. */
-export interface Part {
+export interface CopyOptions {
   readonly limit: number;
   readonly filter: Filter | undefined;
+  /** The path of a file with the keys to copy. */
   readonly keys: string | undefined;
   readonly segments: number;
-  readonly budget: Budget;
+  readonly limiter: RateLimiter;
 }
 
-/** The copy was told to stop. */
-export class Interrupted extends Error {}
+/** Thrown after `stop()`. */
+export class InterruptedError extends Error {}
 
 export class TableCopy {
   private readonly stopping = new AbortController();
 
   constructor(
-    private readonly source: Region,
-    private readonly target: Region,
-    private readonly part: Part,
+    private readonly source: Client,
+    private readonly target: Client,
+    private readonly options: CopyOptions,
     private readonly state: CopyState,
   ) {}
 
-  /** Ends the copy after the pages that are under way. */
+  /** Ends the copy after the pages in flight. */
   stop(): void {
     this.stopping.abort();
   }
 
-  /** The tables of the source that are meant. */
-  async find(wanted: readonly string[]): Promise<string[]> {
+  /** Expands name patterns to the source's tables. */
+  async resolveTables(patterns: readonly string[]): Promise<string[]> {
     const names: string[] = [];
     let start: unknown;
     do {
@@ -49,65 +51,67 @@ export class TableCopy {
       names.push(...(page['TableNames'] as string[]));
       start = page['LastEvaluatedTableName'];
     } while (start !== undefined);
-    const there = names.length === 0 ? 'available: none' : `available: ${names.join(', ')}`;
-    if (wanted.length === 0) throw new UsageError(`Specify the tables to copy; ${there}`);
-    const found = wanted.flatMap((name) => {
-      // Only the star means something else than itself.
+    const available = names.length === 0 ? 'available: none' : `available: ${names.join(', ')}`;
+    if (patterns.length === 0) throw new UsageError(`Specify the tables to copy; ${available}`);
+    const found = patterns.flatMap((name) => {
+      // The asterisk is the only wildcard.
       const text = name.replaceAll(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll('*', '.*');
       const pattern = new RegExp(`^${text}$`);
       const matching = names.filter((candidate) => pattern.test(candidate));
-      if (matching.length === 0) throw new Error(`The source has no table ${name}; ${there}`);
+      if (matching.length === 0) throw new Error(`The source has no table ${name}; ${available}`);
       return matching;
     });
     return [...new Set(found)];
   }
 
-  async table(name: string): Promise<void> {
+  async copyTable(name: string): Promise<void> {
     const description = (await this.source.call('DescribeTable', { TableName: name }))['Table'] as Document;
     await this.create(name, String(description['TableArn']));
-    // Whoever goes on after a crash finds the table with all its settings.
+    // A resumed copy must find the table with all its settings.
     await this.state.flush();
-    const made = (await this.target.call('DescribeTable', { TableName: name }))['Table'] as Document;
-    const id = String(made['TableId']);
+    const created = (await this.target.call('DescribeTable', { TableName: name }))['Table'] as Document;
+    const id = String(created['TableId']);
     let state = this.state.tables[name];
     if (state === undefined || state.id !== id) {
-      state = { id, copied: 0, isDone: false, segments: Array.from({ length: this.part.segments }, () => null) };
+      state = { id, copied: 0, isDone: false, segments: Array.from({ length: this.options.segments }, () => null) };
       this.state.tables[name] = state;
     } else if (!state.isDone) console.log(`${name}: resuming after ${count(state.copied)}`);
     const progress = new Progress(name);
-    const total = Math.min(Number(description['ItemCount']), this.part.limit);
-    const shown = (): void => progress.show(state.copied, total === 0 ? undefined : state.copied / total);
+    const total = Math.min(Number(description['ItemCount']), this.options.limit);
+    const showProgress = (): void => progress.show(state.copied, total === 0 ? undefined : state.copied / total);
     try {
-      if (this.part.keys !== undefined) await this.items(name, description, this.part.keys, state, shown);
+      if (this.options.keys !== undefined) await this.copyKeys(name, description, this.options.keys, state, showProgress);
       else if (!state.isDone) {
-        await Promise.all(state.segments.map((_, segment) => this.segment(name, description, segment, state, shown)));
+        await Promise.all(
+          state.segments.map((_, segment) => this.copySegment(name, description, segment, state, showProgress)),
+        );
       }
     } finally {
       progress.end();
     }
     state.isDone = true;
     console.log(`${name}: ${count(state.copied)} copied`);
-    if (state.copied === 0 && comparesNames(this.part.filter)) {
+    if (state.copied === 0 && comparesNames(this.options.filter)) {
       console.error(`${name}: --filter compares two attributes. Quote string values: status = 'new'`);
     }
   }
 
-  /** Makes the table as it is in the source, unless it is there. */
+  /** Creates the table with the source's definition, unless it exists. */
   private async create(name: string, ResourceArn: string): Promise<void> {
-    const definition = (await definitionAt((operation, input) => this.setting(operation, input), name))!;
-    const create = { ...definition.create, Tags: await this.tags(ResourceArn) };
+    const definition = (await definitionAt((operation, input) => this.readSetting(operation, input), name))!;
+    const create = { ...definition.create, Tags: await this.readTags(ResourceArn) };
     const call = (operation: string, input: object): Promise<Document> => this.target.call(operation, input);
-    const made = await createTable({ call, wait: () => sleep(200) }, { ...definition, create });
-    const key = made.differences.find((difference) => difference.startsWith('key'));
+    const created = await createTable({ call, wait: () => sleep(200) }, { ...definition, create });
+    const key = created.differences.find((difference) => difference.startsWith('key'));
     if (key !== undefined)
       throw new Error(`${name} already exists with a different key: ${key.replace('in the template', 'in the source')}`);
-    for (const difference of made.differences) {
+    for (const difference of created.differences) {
       console.error(`${name} already exists and keeps its settings: ${difference.replace('in the template', 'in the source')}`);
     }
   }
 
-  /** Asks for a setting of a table. Many may read tables and not their tags, and other databases have none. */
-  private async setting(operation: string, input: object): Promise<Document> {
+  /** Reads a table setting, ignoring permanent errors: the caller may lack the permission, and other implementations may lack the operation. */
+  private async readSetting(operation: string, input: object): Promise<Document> {
     try {
       return await this.source.call(operation, input);
     } catch (error) {
@@ -116,28 +120,37 @@ export class TableCopy {
     }
   }
 
-  private async tags(ResourceArn: string): Promise<{ Key: string; Value: string }[] | undefined> {
+  private async readTags(ResourceArn: string): Promise<{ Key: string; Value: string }[] | undefined> {
     const tags: { Key: string; Value: string }[] = [];
     let NextToken: unknown;
     do {
-      const page = await this.setting('ListTagsOfResource', { ResourceArn, NextToken });
+      const page = await this.readSetting('ListTagsOfResource', { ResourceArn, NextToken });
       tags.push(...((page['Tags'] ?? []) as typeof tags));
       ({ NextToken } = page);
     } while (NextToken !== undefined);
-    // AWS's own tags cannot be set.
-    const own = tags.filter(({ Key }) => !Key.startsWith('aws:'));
-    return own.length === 0 ? undefined : own;
+    // The prefix aws: is reserved.
+    const settable = tags.filter(({ Key }) => !Key.startsWith('aws:'));
+    return settable.length === 0 ? undefined : settable;
   }
 
-  /** Copies one of the parts into which the source divides a table. */
-  private async segment(name: string, table: Document, segment: number, state: TableState, shown: () => void): Promise<void> {
-    const { limit, filter, budget } = this.part;
+  /** Copies one segment of a parallel scan. */
+  private async copySegment(
+    name: string,
+    table: Document,
+    segment: number,
+    state: TableState,
+    showProgress: () => void,
+  ): Promise<void> {
+    const { limit, filter, limiter } = this.options;
     const writer = new BatchWriter(this.target, name, keysOf(table).keys);
     while (state.segments[segment] !== 'done') {
-      const most = await budget.page(this.stopping.signal);
-      if (this.stopping.signal.aborted) throw new Interrupted();
-      const left = limit - state.copied;
-      const pageMax = Math.min(most ?? Number.POSITIVE_INFINITY, filter === undefined ? left : Number.POSITIVE_INFINITY);
+      const affordable = await limiter.acquire(this.stopping.signal);
+      if (this.stopping.signal.aborted) throw new InterruptedError();
+      const remaining = limit - state.copied;
+      const pageMax = Math.min(
+        affordable ?? Number.POSITIVE_INFINITY,
+        filter === undefined ? remaining : Number.POSITIVE_INFINITY,
+      );
       const page = await this.source.call('Scan', {
         TableName: name,
         ...filter,
@@ -146,43 +159,42 @@ export class TableCopy {
         ...(state.segments.length === 1 ? {} : { Segment: segment, TotalSegments: state.segments.length }),
         ReturnConsumedCapacity: 'TOTAL',
       });
-      const items = (page['Items'] as Item[]).slice(0, left);
-      budget.spend(unitsOf(page['ConsumedCapacity']), Number(page['ScannedCount']));
+      const items = (page['Items'] as Item[]).slice(0, remaining);
+      limiter.consume(unitsOf(page['ConsumedCapacity']), Number(page['ScannedCount']));
       await writer.write(items);
       await writer.flush();
       state.copied += items.length;
       state.segments[segment] = state.copied >= limit ? 'done' : (page['LastEvaluatedKey'] ?? 'done');
-      shown();
-      await this.state.note();
+      showProgress();
+      await this.state.saveIfDue();
     }
   }
 
   /** Copies the items whose keys are in a file. */
-  private async items(name: string, table: Document, file: string, state: TableState, shown: () => void): Promise<void> {
+  private async copyKeys(
+    name: string,
+    table: Document,
+    file: string,
+    state: TableState,
+    showProgress: () => void,
+  ): Promise<void> {
     const keys = keysOf(table);
     const writer = new BatchWriter(this.target, name, keys.keys);
-    const wanted = new Map<string, Document>();
-    for await (const found of readItems(createReadStream(file), keys)) {
-      for (const { item } of found) {
-        const key = Object.fromEntries(keys.keys.map((attribute) => [attribute, item[attribute]]));
-        wanted.set(JSON.stringify(key), key);
-      }
-    }
-    const all = [...wanted.values()];
-    for (let at = 0; at < all.length; at += KEYS_MAX) {
-      let requests: unknown = { [name]: { Keys: all.slice(at, at + KEYS_MAX) } };
+    const all = await readKeys(file, keys);
+    for (let offset = 0; offset < all.length; offset += KEYS_MAX) {
+      let requests: unknown = { [name]: { Keys: all.slice(offset, offset + KEYS_MAX) } };
       for (let attempt = 1; requests !== undefined; attempt += 1) {
-        await this.part.budget.page(this.stopping.signal);
-        if (this.stopping.signal.aborted) throw new Interrupted();
-        const answer = await this.source.call('BatchGetItem', { RequestItems: requests, ReturnConsumedCapacity: 'TOTAL' });
-        const items = (answer['Responses'] as Record<string, Item[]>)[name] ?? [];
-        const [capacity] = (answer['ConsumedCapacity'] ?? []) as unknown[];
-        this.part.budget.spend(unitsOf(capacity), items.length);
+        await this.options.limiter.acquire(this.stopping.signal);
+        if (this.stopping.signal.aborted) throw new InterruptedError();
+        const response = await this.source.call('BatchGetItem', { RequestItems: requests, ReturnConsumedCapacity: 'TOTAL' });
+        const items = (response['Responses'] as Record<string, Item[]>)[name] ?? [];
+        const [capacity] = (response['ConsumedCapacity'] ?? []) as unknown[];
+        this.options.limiter.consume(unitsOf(capacity), items.length);
         await writer.write(items);
         state.copied += items.length;
-        shown();
-        const left = (answer['UnprocessedKeys'] ?? {}) as Document;
-        requests = Object.keys(left).length === 0 ? undefined : left;
+        showProgress();
+        const remaining = (response['UnprocessedKeys'] ?? {}) as Document;
+        requests = Object.keys(remaining).length === 0 ? undefined : remaining;
         if (requests !== undefined) await backOff(attempt);
       }
     }
@@ -192,8 +204,24 @@ export class TableCopy {
   }
 }
 
-/** What BatchGetItem takes. */
+/** The key limit of BatchGetItem. */
 const KEYS_MAX = 100;
+
+/** The distinct keys in a file of items. */
+async function readKeys(file: string, table: TableKeys): Promise<Document[]> {
+  const keys = new Map<string, Document>();
+  try {
+    for await (const records of readItems(readInput(file), table)) {
+      for (const { item } of records) {
+        const key = Object.fromEntries(table.keys.map((attribute) => [attribute, item[attribute]]));
+        keys.set(JSON.stringify(key), key);
+      }
+    }
+  } catch (error) {
+    throw error instanceof FileError ? new Error(`${file}: ${error.message}`) : error;
+  }
+  return [...keys.values()];
+}
 
 function unitsOf(capacity: unknown): number {
   return Number((capacity as { CapacityUnits?: number } | undefined)?.CapacityUnits ?? 0);

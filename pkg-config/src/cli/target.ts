@@ -1,7 +1,7 @@
-// Where `import` and `export` find their table.
+// The options with which `import` and `export` select their table.
 import { existsSync } from 'node:fs';
 import type { TableKeys } from '../formats/reader.js';
-import { type Document, Endpoint, OwnRegion, type Region, ServiceError } from './client.js';
+import { type Client, type Document, EndpointClient, LocalClient, ServiceError } from './client.js';
 import { UsageError } from './usage.js';
 
 export const targetOptions = {
@@ -19,7 +19,7 @@ export const targetHelp = `  --table TABLE     table name
   --region NAME     region used to sign requests (default AWS_REGION)
 `;
 
-interface Given {
+interface TargetFlags {
   readonly table?: string | undefined;
   readonly data?: string | undefined;
   readonly name?: string | undefined;
@@ -27,46 +27,46 @@ interface Given {
   readonly region?: string | undefined;
 }
 
-/** A table, and the region that it is in. */
+/** A table, and the client to reach it. */
 export interface Target extends TableKeys {
-  readonly region: Region;
+  readonly client: Client;
   readonly table: string;
   readonly itemCount: number;
 }
 
-/** Opens the region, hands the table to `work`, and closes the region. */
-export async function withTable<Result>(given: Given, work: (target: Target) => Promise<Result>): Promise<Result> {
-  const { table, data, name, endpoint } = given;
+/** Opens the client, calls `work` with the table, and closes the client. */
+export async function withTable<Result>(flags: TargetFlags, work: (target: Target) => Promise<Result>): Promise<Result> {
+  const { table, data, name, endpoint } = flags;
   if (table === undefined) throw new UsageError('--table is required');
   if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
   if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
   if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
-  const region =
+  const client =
     data === undefined
-      ? await Endpoint.open('--endpoint', endpoint!, given.region)
-      : await OwnRegion.open({ storage: { directory: data }, ...(name === undefined ? {} : { name }) });
+      ? await EndpointClient.open('--endpoint', endpoint!, flags.region)
+      : await LocalClient.open({ storage: { directory: data }, ...(name === undefined ? {} : { name }) });
   try {
-    return await work({ region, table, ...(await described(region, table)) });
+    return await work({ client, table, ...(await describeTable(client, table)) });
   } finally {
-    await region.close();
+    await client.close();
   }
 }
 
-async function described(region: Region, table: string): Promise<TableKeys & { itemCount: number }> {
-  const answer = await region.call('DescribeTable', { TableName: table }).catch(async (error: unknown) => {
+async function describeTable(client: Client, table: string): Promise<TableKeys & { itemCount: number }> {
+  const response = await client.call('DescribeTable', { TableName: table }).catch(async (error: unknown) => {
     if (!(error instanceof ServiceError) || error.name !== 'ResourceNotFoundException') throw error;
-    const { TableNames } = await region.call('ListTables', {});
+    const { TableNames } = await client.call('ListTables', {});
     const names = (TableNames as string[]).join(', ');
     throw new Error(`Table ${table} does not exist; available: ${names === '' ? 'none' : names}`);
   });
-  return { ...keysOf(answer['Table'] as Document), itemCount: Number((answer['Table'] as Document)['ItemCount']) };
+  return { ...keysOf(response['Table'] as Document), itemCount: Number((response['Table'] as Document)['ItemCount']) };
 }
 
 interface Named {
   readonly AttributeName: string;
 }
 
-/** What a description says of a table's keys. */
+/** Extracts the key schema from a table description. */
 export function keysOf(table: Document): TableKeys {
   const definitions = table['AttributeDefinitions'] as (Named & { AttributeType: 'S' | 'N' | 'B' })[];
   return {

@@ -1,6 +1,6 @@
-// What the commands share in reading their options.
+// Option parsers that the commands share.
 
-/** The options of a command are wrong. The message says how, and the command ends with code 2. */
+/** Invalid options. The command exits with code 2. */
 export class UsageError extends Error {}
 
 export function integer(option: string, text: string, max: number, min = 0): number {
@@ -11,21 +11,21 @@ export function integer(option: string, text: string, max: number, min = 0): num
   return value;
 }
 
-/** The two parts of `NAME=VALUE`. */
+/** Parses `NAME=VALUE`. */
 export function assignment(option: string, text: string): [string, string] {
   const sign = text.indexOf('=');
   if (sign < 1) throw new UsageError(`${option} must be NAME=VALUE, not '${text}'`);
   return [text.slice(0, sign), text.slice(sign + 1)];
 }
 
-/** The two parts of `ID:SECRET`. */
+/** Parses `ID:SECRET`. */
 export function accessKey(text: string): [string, string] {
   const colon = text.indexOf(':');
   if (colon < 1 || colon === text.length - 1) throw new UsageError('--access-key must be ID:SECRET');
   return [text.slice(0, colon), text.slice(colon + 1)];
 }
 
-/** A count as people read it. */
-export function count(amount: number, thing = 'item'): string {
-  return `${amount.toLocaleString('en')} ${thing}${amount === 1 ? '' : 's'}`;
+/** Formats a count, such as `1,200 items`. */
+export function count(amount: number, noun = 'item'): string {
+  return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
 }

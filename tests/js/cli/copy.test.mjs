@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import { Snowglobe } from 'snowglobe';
 import { cli } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
@@ -162,6 +163,18 @@ describe('a part of a table', () => {
     assert.match(stdout, /^shop-orders: 2 items copied$/m);
     assert.deepEqual(await idsOf(await Snowglobe.restore(await readFile(file))), [3, 5]);
   });
+
+  test('--keys reads gzip, and names the file of an error', async () => {
+    const keys = join(folder, 'keys.csv.gz');
+    const bytes = Buffer.concat([gzipSync('id\n3\n'), gzipSync('5\n')]);
+    const run = async (content, name) => {
+      await writeFile(keys, content);
+      return copy(['shop-orders', '--file', join(folder, name), '--keys', keys]);
+    };
+    assert.match((await run(bytes, 'gzip.snapshot')).stdout, /^shop-orders: 2 items copied$/m);
+    const { code, stderr } = await run(bytes.subarray(0, 15), 'truncated.snapshot');
+    assert.deepEqual([code, stderr], [1, `snowglobe: ${keys}: invalid gzip data: unexpected end of file\n`]);
+  });
 });
 
 for (const signal of ['SIGINT', 'SIGKILL']) {
@@ -273,15 +286,15 @@ test('refuses what cannot be copied, with a word on it', async () => {
     assert.equal(result.code, code, args.join(' '));
   }
   // Nothing is sent here: the address alone is looked at.
-  const { refuseTarget } = await load('cli/copy.js');
+  const { validateTarget } = await load('cli/copy.js');
   for (const address of ['aws', 'https://dynamodb.eu-west-1.amazonaws.com', 'https://123.ddb.eu-west-1.api.aws']) {
-    assert.throws(() => refuseTarget(new URL('http://127.0.0.1:8000'), address), /copy does not write to AWS/);
+    assert.throws(() => validateTarget(new URL('http://127.0.0.1:8000'), address), /copy does not write to AWS/);
   }
 });
 
 test('names and values of a filter become placeholders', async () => {
-  const { filterOf } = await load('cli/filter.js');
-  assert.deepEqual(filterOf("size(tags[0].`a b`) >= 2 AND size != 'it''s' and ok = true"), {
+  const { parseFilter } = await load('cli/filter.js');
+  assert.deepEqual(parseFilter("size(tags[0].`a b`) >= 2 AND size != 'it''s' and ok = true"), {
     FilterExpression: 'size(#n0[0].#n1) >= :v0 AND #n2 <> :v1 and #n3 = :v2',
     ExpressionAttributeNames: { '#n0': 'tags', '#n1': 'a b', '#n2': 'size', '#n3': 'ok' },
     ExpressionAttributeValues: { ':v0': { N: '2' }, ':v1': { S: "it's" }, ':v2': { BOOL: true } },
