@@ -81,11 +81,14 @@ async function inBrowsers(folder, { env, concurrency } = {}) {
   return add(outcome ?? NONE, withoutChromium(all.length - files.length));
 }
 
-/** In order; those that need the package come after its build, and do not run when it failed. */
+/**
+ * In order. `built` suites need the package, and do not run if its build failed. `concurrent` suites run at the same time: each spends
+ * most of its time in single-threaded phases of the compiler.
+ */
 const SUITES = {
   rust: { title: 'Rust: units, properties, doctests', run: rust },
-  browser: { title: 'Rust in Chromium', run: browser },
-  fuzz: { title: 'Fuzz targets', run: fuzz },
+  browser: { title: 'Rust in Chromium', concurrent: true, run: browser },
+  fuzz: { title: 'Fuzz targets', concurrent: true, run: fuzz },
   js: { title: 'JavaScript: the package in Node', built: true, run: () => node('js') },
   python: {
     title: 'boto3 over HTTP',
@@ -175,7 +178,13 @@ await main(async () => {
   };
 
   let packaged;
+  const running = [];
   for (const [, suite] of chosen) {
+    if (suite.concurrent) {
+      running.push(record(suite.title, suite.run));
+      continue;
+    }
+    await Promise.all(running);
     if (suite.built && packaged === undefined) {
       const built = await record('Build', async () => {
         await build(buildKind(values));
@@ -189,6 +198,7 @@ await main(async () => {
     }
     await record(suite.title, suite.run);
   }
+  await Promise.all(running);
 
   console.log();
   table(rows);

@@ -204,7 +204,9 @@ describe('the packed package', () => {
     await checkOwner(t, programs.Deno.stored, 'hold-plain.mjs', 'try-plain.mjs');
   });
 
-  test('Bun 1.1 and Deno 2.7 are new enough, and an older Deno is told so', { skip: !hasOldPrograms }, async () => {
+  test('Bun 1.1 and Deno 2.7 are new enough, and an older Deno is told so', {
+    skip: !hasOldPrograms && 'not applicable: needs Linux on x64',
+  }, async () => {
     const [, ...inMemory] = programs.Deno.all;
     const [, ...folder] = programs.Deno.stored;
     const least = { bun: oldProgram('bun-least', 'bin/bun'), deno: oldProgram('deno-least', 'deno') };

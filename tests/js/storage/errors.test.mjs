@@ -28,7 +28,9 @@ const refusal = (reason, message) => (error) => {
   return true;
 };
 
-test('denied: a folder that is there and may not be written to', { skip: process.platform === 'win32' }, async (t) => {
+test('denied: a folder that is there and may not be written to', {
+  skip: process.platform === 'win32' && 'not applicable: needs POSIX permissions',
+}, async (t) => {
   const directory = await folder(t);
   await mkdir(join(directory, 'entries'));
   await chmod(directory, 0o555);
@@ -44,7 +46,9 @@ test('denied: a folder that is there and may not be written to', { skip: process
   assert.match(message, /^the database directory .* is not accessible to this program: EACCES/);
 });
 
-test('full: a disk without room; the next write has everything', { skip: !existsSync('/dev/full') }, async (t) => {
+test('full: a disk without room; the next write has everything', {
+  skip: !existsSync('/dev/full') && 'not applicable: needs /dev/full',
+}, async (t) => {
   const directory = await folder(t);
   const db = await Snowglobe.open({ name: 'shop', storage: { directory } });
   const told = [];
