@@ -1,23 +1,23 @@
-// Errors that say what is wrong with what somebody has given.
+// Validation of arguments and options.
 
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** @throws TypeError if an object has a member that is not allowed */
-export function refuseUnknown(what: string, given: object, allowed: readonly string[]): void {
-  for (const name of Object.keys(given)) {
-    if (!allowed.includes(name)) throw new TypeError(`Unknown ${what} '${name}'; use one of ${allowed.join(', ')}`);
+/** @throws TypeError if the object has a field that is not allowed */
+export function refuseUnknown(kind: string, object: object, allowed: readonly string[]): void {
+  for (const name of Object.keys(object)) {
+    if (!allowed.includes(name)) throw new TypeError(`Unknown ${kind} '${name}'; use one of ${allowed.join(', ')}`);
   }
 }
 
-/** @throws TypeError with the option's name, its value and what it must be, unless `holds` */
-export function expect(holds: boolean, option: string, value: unknown, wanted: string): void {
-  if (holds) return;
-  throw new TypeError(`${option} is ${shown(value)}; it must be ${wanted}`);
+/** @throws TypeError with the option's name, its value and what is expected, unless `isValid` */
+export function expect(isValid: boolean, option: string, value: unknown, expected: string): void {
+  if (isValid) return;
+  throw new TypeError(`${option} is ${shown(value)}; it must be ${expected}`);
 }
 
-/** A value as a message shows it. */
+/** Formats a value for an error message. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
   if (typeof value === 'function') return 'a function';
@@ -26,7 +26,7 @@ export function shown(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch {
-    // It holds itself, or a bigint.
+    // It is circular, or contains a bigint.
     return 'an object';
   }
 }

@@ -1,4 +1,4 @@
-// CRC-32, for files that hosts encrypt, and for bodies that the server packs where Node has no `zlib.crc32`.
+// CRC-32, for encrypted frames, and for the server's responses where Node has no `zlib.crc32`.
 
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let remainder = byte;

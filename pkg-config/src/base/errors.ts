@@ -1,6 +1,6 @@
 // AWS's exceptions as classes, for `err instanceof` and `err.name` in applications written for the AWS SDK. Each class has the
-// SDK's shape id, so the SDK's own classes recognise these errors too. The members of version 2 errors (`code`, `statusCode`,
-// `retryable`...) are there as well.
+// SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
+// `code`, `statusCode` and `retryable`.
 import type { AttributeValue, CancellationReason, ThrottlingReason } from '../types/api.js';
 import type { ErrorMetadata } from '../types/document.js';
 
@@ -44,13 +44,13 @@ export class DynamoDBServiceException extends Error {
     super(failure.message ?? 'UnknownError');
     const isServer = failure.status >= 500;
     const isThrottling = throttling.has(failure.name);
-    // Enumerable both, as the AWS SDK's: an error that is logged as JSON says what it is.
+    // Both are enumerable, as in the AWS SDK, so that they appear when the error is logged as JSON.
     for (const [member, value] of Object.entries({ name: failure.name, message: this.message })) {
       Object.defineProperty(this, member, { value, writable: true, enumerable: true, configurable: true });
     }
     this.$fault = isServer ? 'server' : 'client';
     const { httpStatusCode, requestId, attempts, totalRetryDelay } = failure.metadata;
-    // Plain, so that whatever logs or copies the error gets all of it.
+    // A plain object, so that loggers and structured cloning see all fields.
     this.$metadata = { httpStatusCode, requestId, attempts, totalRetryDelay };
     this.$retryable = isThrottling ? { throttling: true } : undefined;
     this.__type = typeName(failure.name);
@@ -308,7 +308,7 @@ export function serviceException(failure: ServiceFailure): DynamoDBServiceExcept
   return new Exception(failure);
 }
 
-/** What the framework answers with before it looks at an operation; the engine's `Error::type_prefix` sorts them for bodies. */
+/** Errors that AWS's service framework returns before it dispatches an operation. `Error::type_prefix` is the engine's equivalent. */
 const coralServiceNames = new Set([
   'SerializationException',
   'UnknownOperationException',
@@ -322,7 +322,7 @@ const coralServiceNames = new Set([
   'ServiceUnavailable',
 ]);
 
-/** The name with the prefix under which the service sends it. */
+/** The fully qualified name, as in the response's `__type`. */
 function typeName(name: string): string {
   if (name === 'ValidationException') return `com.amazon.coral.validate#${name}`;
   return `${coralServiceNames.has(name) ? 'com.amazon.coral.service' : 'com.amazonaws.dynamodb.v20120810'}#${name}`;
@@ -384,7 +384,7 @@ export class AbortError extends Error {
   }
 }
 
-/** Whether an exception came out of wasm code that stopped where it stood. */
+/** Whether an exception is a WebAssembly trap. */
 export function isTrap(error: unknown): boolean {
   const name = error instanceof Error ? error.name : '';
   // An earlier trap has left the engine borrowed, and there was no stack left to report it.

@@ -1,5 +1,5 @@
-// The host's own classes for text in bytes. The bundler puts them in the place of the globals (scripts/setup/script-build.mjs),
-// because jsdom in Jest has none, and the module's glue asks for one as soon as it is imported.
+// TextDecoder and TextEncoder, with a fallback to Node's. The bundler substitutes them for the globals (scripts/setup/script-build.mjs),
+// because jsdom in Jest has neither, and the wasm glue needs them at import time.
 
 const host = globalThis as Partial<Pick<typeof globalThis, 'TextDecoder' | 'TextEncoder'>>;
 const node = host.TextDecoder === undefined ? globalThis.process?.getBuiltinModule?.('node:util') : undefined;

@@ -1,30 +1,30 @@
-// The host's own timers, as they were when the package was loaded. Test runners replace them with timers that stand still. The
-// package's own work goes on meanwhile: saving, retries, events. Only clocks use the replaced timers.
+// The host's real timers, captured at import time. Test runners install fake timers, but persistence, retries and events must
+// continue. Only clocks use the fake timers.
 
 const host = globalThis;
 
 export const { setTimeout: hostTimeout, clearTimeout: clearHostTimeout, queueMicrotask: hostMicrotask } = host;
 
-/** Resolves when the host has done what waits for the thread. */
+/** Yields to the event loop. */
 const pause = (): Promise<void> => new Promise((resolve) => hostTimeout(resolve, 0));
 
 const { setImmediate: hostImmediate } = host as { setImmediate?: (call: () => void) => unknown };
 
-/** Resolves when all promises have been followed as far as they go: whoever still waits does so for the host, or for a clock. */
+/** Resolves once the microtask queue is drained. Any promise that is still pending waits for I/O or for a clock. */
 export const hostIdle = (): Promise<void> =>
   hostImmediate === undefined ? pause() : new Promise((resolve) => void hostImmediate(resolve));
 
-/** How long work of the package holds the thread in one piece, about. */
+/** The approximate time for which long work blocks the event loop. */
 const SLICE_MS = 20;
 
-/** The data that a slice processes, about. It ends the slice where the clock stands still: hosted Workers advance it only after I/O. */
+/** Ends a slice by size where the clock does not advance: hosted Workers advance it only after I/O. */
 const SLICE_BYTES = 2 * 1024 * 1024;
-/** What a step counts for if its caller does not know its size. */
+/** The assumed size of a step if the caller does not know it. */
 const STEP_BYTES = SLICE_BYTES / 8;
 
 /**
- * Returns a function to be awaited between the steps of long work, with the bytes that the step has processed: every so often, the thread
- * is free for a moment.
+ * Returns a function to await between the steps of long work, with the number of bytes that the step processed. It yields to the event
+ * loop at the end of each time slice.
  */
 export function breather(): (bytes?: number) => Promise<void> {
   let since = elapsedMs();
@@ -46,5 +46,5 @@ export function breather(): (bytes?: number) => Promise<void> {
 const { performance } = host;
 const read = performance.now;
 
-/** Milliseconds since some moment in the past, whatever the time of day is said to be. */
+/** Monotonic milliseconds, unaffected by a fake `Date` or `performance.now`. */
 export const elapsedMs = (): number => read.call(performance);

@@ -1,5 +1,5 @@
-// Imports Node's modules on hosts that have them. Their names are known only at run time, because bundlers for browsers would
-// look for the modules and fail.
+// Imports Node's modules on hosts that have them. The specifier is a variable, because bundlers for browsers would otherwise
+// try to resolve it and fail.
 
 interface NodeModules {
   'node:crypto': typeof import('node:crypto');
@@ -10,12 +10,12 @@ interface NodeModules {
   'node:url': typeof import('node:url');
 }
 
-/** One of Node's modules. @throws what the host throws for modules that it has not */
+/** @throws the host's error if it lacks the module */
 export function nodeModule<Name extends keyof NodeModules>(name: Name): Promise<NodeModules[Name]> {
   return import(/* @vite-ignore */ /* webpackIgnore: true */ name) as Promise<NodeModules[Name]>;
 }
 
-/** Whether this is Node or Bun, be it one that a test runner has dressed up as a browser. */
+/** Whether this is Node or Bun, even if a test runner simulates a browser in it. */
 export function isNode(): boolean {
   return typeof process === 'object' && typeof process.versions?.node === 'string';
 }

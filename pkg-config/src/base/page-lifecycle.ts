@@ -1,6 +1,6 @@
-// The life cycle of a page: it is left by a reload, a link or a closed tab, and may be restored from the back/forward cache.
+// Page lifecycle events. A page is unloaded by a reload, a navigation or a closed tab, and may be restored from the back/forward cache.
 
-/** False in workers, and on other hosts than browsers. */
+/** False in workers, and outside browsers. */
 export const isPage = (): boolean =>
   (globalThis as { document?: unknown }).document !== undefined && typeof globalThis.addEventListener === 'function';
 
@@ -12,19 +12,19 @@ function listen(type: 'pagehide' | 'pageshow', handler: (isCached: boolean) => v
 }
 
 /**
- * Calls `left` when this page is left, with whether it may come back. Returns a function that removes the listener. `beforeunload` would not do:
- * it also fires when the user stays, and not whenever a tab is closed.
+ * Calls `left` on `pagehide`, with whether the page may be restored. Returns a function that removes the listener. `beforeunload` is unsuitable:
+ * it also fires when the user stays, and does not always fire when a tab is closed.
  */
 export const onPageLeft = (left: (isCached: boolean) => void): (() => void) => listen('pagehide', left);
 
-/** Calls `restored` when this page comes back from the back/forward cache. Returns a function that removes the listener. */
+/** Calls `restored` when this page is restored from the back/forward cache. Returns a function that removes the listener. */
 export const onPageRestored = (restored: () => void): (() => void) =>
   listen('pageshow', (isCached) => {
     if (isCached) restored();
   });
 
 /**
- * Calls `leaving` when this page may be left soon. WebKit drops a transaction that starts at `pagehide`, and commits one that starts now.
+ * Calls `leaving` when this page may be unloaded soon. WebKit drops a transaction that starts at `pagehide`, and commits one that starts now.
  * Returns a function that removes the listeners.
  */
 export function beforePageLeft(leaving: () => void): () => void {

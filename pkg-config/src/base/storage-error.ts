@@ -26,8 +26,8 @@ export class StorageError extends Error {
   }
 }
 
-/** What a failure of a host's own store means, by the codes of systems and the names that browsers and Deno give. */
-const MEANINGS: readonly (readonly [StorageErrorReason, string, readonly string[]])[] = [
+/** The reason and message for each system error code, and for the error names of browsers and Deno. */
+const KNOWN_ERRORS: readonly (readonly [StorageErrorReason, string, readonly string[]])[] = [
   ['full', 'is full', ['ENOSPC', 'EDQUOT', 'QuotaExceededError']],
   [
     'denied',
@@ -39,16 +39,16 @@ const MEANINGS: readonly (readonly [StorageErrorReason, string, readonly string[
   ['newer', 'was written by a newer release', ['VersionError']],
 ];
 
-/** The error for a failure of a host's own store. `store` names it for people, such as "the database folder /data". */
+/** Wraps an error of the host's storage. `store` describes the storage in the message, such as "the database folder /data". */
 export function storageError(store: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
   const { name = '', code, message = String(cause) } = (cause ?? {}) as { name?: string; code?: unknown; message?: string };
-  const known = MEANINGS.find(([, , words]) => words.includes(name) || words.includes(String(code)));
-  const [reason, sentence] = known ?? ['failed', 'cannot be used'];
-  return new StorageError(reason, `${store} ${sentence}: ${message}`, { cause });
+  const known = KNOWN_ERRORS.find(([, , codes]) => codes.includes(name) || codes.includes(String(code)));
+  const [reason, description] = known ?? ['failed', 'cannot be used'];
+  return new StorageError(reason, `${store} ${description}: ${message}`, { cause });
 }
 
-/** Waits for what a host's own store does. @throws StorageError if it fails */
+/** Awaits an operation of the host's storage. @throws StorageError if it fails */
 export async function fromStore<T>(store: string, work: Promise<T>): Promise<T> {
   try {
     return await work;

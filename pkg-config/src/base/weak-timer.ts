@@ -1,4 +1,4 @@
-// A timer that does not keep its owner from being garbage collected, unless it is told to.
+// A timer that does not keep its owner from being garbage collected, unless `retain` is called.
 
 type Timer = ReturnType<typeof setTimeout>;
 
@@ -33,7 +33,7 @@ export class WeakTimer<Owner extends object> {
     if (!keepsProcessAlive) (this.#timer as { unref?: () => void }).unref?.();
   }
 
-  /** Says whether the pending call, if there is one, keeps the owner alive. */
+  /** Sets whether the pending call, if there is one, keeps the owner alive. */
   retain(isRetained: boolean): void {
     this.#retained = isRetained && this.#timer !== undefined ? this.#owner.deref() : undefined;
   }

@@ -1,4 +1,4 @@
-// What an AWS SDK client is made with to use a database in the same process.
+// The configuration of AWS SDK clients for an in-process database.
 
 import type { Credentials } from '../options/options.js';
 import type { SdkRequestHandler } from './http.js';
@@ -14,7 +14,7 @@ export interface SdkClientConfig {
   signer?: { sign<Request>(request: Request): Promise<Request> };
 }
 
-/** The options for a client of a database that has these. */
+/** Uses the database's first access key, if it has any. */
 export function sdkClientConfig(
   { region, credentials }: { region: string; credentials: Credentials | undefined },
   requestHandler: SdkRequestHandler,

@@ -1,4 +1,4 @@
-// The options of a database: their types, their defaults, and errors that say what is wrong with them.
+// The options of a database: types, defaults and validation.
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { type ClockOption, clockStart, isClock } from '../base/clock.js';
 import { binaryBytes } from '../codec/binary.js';
@@ -126,7 +126,7 @@ export interface OpenOptions {
   cluster?: ClusterOptions;
 }
 
-/** Options with nothing left open. */
+/** Validated options with all defaults applied. */
 export interface Settings {
   readonly name: string;
   readonly storage: StorageOption;
@@ -144,7 +144,7 @@ export interface Settings {
   readonly cluster: ClusterOptions;
 }
 
-const known = [
+const OPTION_NAMES = [
   'name',
   'storage',
   'durability',
@@ -160,22 +160,22 @@ const known = [
   'onProgress',
   'cluster',
 ];
-const knownCluster = ['zones', 'network', 'throttling', 'transientStates', 'thresholds'];
+const CLUSTER_OPTION_NAMES = ['zones', 'network', 'throttling', 'transientStates', 'thresholds'];
 
-/** The least that a database of a few tables is of use with. */
+/** The minimum at which a database with a few tables is usable. */
 const MEMORY_BYTES_MIN = 64 * 2 ** 20;
 const MEMORY_BYTES_MAX = 2 ** 32;
-/** AWS's own limit. */
+/** AWS's limit for PITR. */
 const HISTORY_DAYS_MAX = 35;
 
 /**
- * Checks options and fills in what is not said.
+ * Validates options and applies defaults.
  *
- * @throws TypeError that names the option, says what it is and what it could be
+ * @throws TypeError with the option's name, its value and what is expected
  */
 export function settingsOf(options: OpenOptions = {}): Settings {
   expect(isRecord(options), 'options', options, 'an object');
-  refuseUnknown('option', options, known);
+  refuseUnknown('option', options, OPTION_NAMES);
   const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   expect(durability === 'strict' || durability === 'relaxed', 'durability', durability, "'strict' or 'relaxed'");
@@ -185,9 +185,9 @@ export function settingsOf(options: OpenOptions = {}): Settings {
   expect(isAccount, 'account', account, 'a string of 12 digits');
   const seed = options.seed ?? randomSeed();
   expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
-  const wantedClock =
+  const expectedClock =
     "'real', 'virtual', { virtual: a Date or epoch milliseconds }, or a function that returns epoch milliseconds";
-  expect(isClock(clock), 'clock', clock, wantedClock);
+  expect(isClock(clock), 'clock', clock, expectedClock);
   const { history, memoryLimitBytes } = options;
   const isDays = history === undefined || (Number.isInteger(history) && history >= 1 && history <= HISTORY_DAYS_MAX);
   expect(isDays, 'history', history, `an integer number of days from 1 to ${HISTORY_DAYS_MAX}`);
@@ -215,7 +215,7 @@ export function settingsOf(options: OpenOptions = {}): Settings {
   };
 }
 
-/** What the engine is told: everything but the storage, which is the host's, and how the clock starts. */
+/** The options for the engine, with the clock's initial state. Storage is the host's concern. */
 export function engineOptions(settings: Settings): object {
   const { name, region, account, seed, history, credentials, memoryLimitBytes, cluster } = settings;
   return {
@@ -224,16 +224,16 @@ export function engineOptions(settings: Settings): object {
     account,
     seed,
     history,
-    credentials: credentials && secrets(credentials),
+    credentials: credentials && expandSecrets(credentials),
     memoryLimitBytes,
-    // A virtual clock, or a function's, may stand still: there, nothing is left for later.
+    // A virtual or custom clock may never advance, so the engine must not defer work there.
     clock: { ...clockStart(settings.clock), isPaced: settings.clock === 'real' },
     cluster,
   };
 }
 
-/** Each secret in its long form. */
-function secrets(credentials: Credentials): Credentials {
+/** Expands each secret to a `KeySecret`. */
+function expandSecrets(credentials: Credentials): Credentials {
   const entries = Object.entries(credentials);
   return Object.fromEntries(
     entries.map(([id, secret]) => [id, typeof secret === 'string' ? { secretAccessKey: secret } : secret]),
@@ -256,8 +256,8 @@ function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
   if (typeof buckets === 'function') return buckets;
   expect(isRecord(buckets), 'buckets', buckets, 'an object that maps names to buckets, or a function');
   for (const [name, bucket] of Object.entries(buckets)) {
-    const wanted = '{ directory }, or an object with get, put and list';
-    expect(isFolder(bucket) || isBucket(bucket), `buckets.${name}`, bucket, wanted);
+    const expected = '{ directory }, or an object with get, put and list';
+    expect(isFolder(bucket) || isBucket(bucket), `buckets.${name}`, bucket, expected);
   }
   return buckets;
 }
@@ -267,33 +267,33 @@ function isFolder(storage: unknown): boolean {
   return typeof storage['directory'] === 'string' && storage['directory'] !== '';
 }
 
-/** @throws TypeError for anything but a key. It says what was given, and does not show it */
+/** @throws TypeError for an invalid key. The message never contains the key */
 export function checkedKey(key: EncryptionKey): OwnKey {
   const bytes = isRecord(key) ? binaryBytes(key) : undefined;
-  const fault = bytes === undefined ? faultOf(key) : bytes.length !== 32 && `${bytes.length} bytes`;
-  if (fault) throw new TypeError(`encryptionKey is ${fault}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
+  const invalid = bytes === undefined ? describeInvalidKey(key) : bytes.length !== 32 && `${bytes.length} bytes`;
+  if (invalid) throw new TypeError(`encryptionKey is ${invalid}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
   return bytes?.slice() ?? (key as CryptoKey);
 }
 
-/** What a key is that cannot be used; false if it can. */
-function faultOf(key: unknown): string | false {
+/** Describes an unusable key; false if it is usable. */
+function describeInvalidKey(key: unknown): string | false {
   if (key === undefined || key === null) return String(key);
   if (key instanceof Promise) return 'a promise';
   const { algorithm, usages = [] } = key as Partial<CryptoKey>;
   if (algorithm === undefined) return typeof key === 'string' ? 'a string' : `of type ${typeof key}`;
   if (algorithm.name !== 'AES-GCM') return `a CryptoKey for ${algorithm.name}`;
-  // What is encrypted with it could never be read.
+  // Without both usages, the data could not be read back.
   const missing = (['encrypt', 'decrypt'] as const).find((usage) => !usages.includes(usage));
   return missing !== undefined && `a CryptoKey without the '${missing}' usage`;
 }
 
 function credentialsOf(credentials: Credentials | undefined): Credentials | undefined {
   if (credentials === undefined) return undefined;
-  const wanted = 'a map from access key ID to secret access key, such as { AKIAEXAMPLE: secret }';
-  expect(isRecord(credentials), 'credentials', '(hidden)', wanted);
+  const expected = 'a map from access key ID to secret access key, such as { AKIAEXAMPLE: secret }';
+  expect(isRecord(credentials), 'credentials', '(hidden)', expected);
   const ids = Object.keys(credentials);
-  // The AWS SDK's credentials are of another shape, which would pass for two keys of these names.
-  expect(ids.length > 0 && !ids.includes('secretAccessKey'), 'credentials', '(hidden)', wanted);
+  // The AWS SDK's credentials object would otherwise pass as two keys named after its fields.
+  expect(ids.length > 0 && !ids.includes('secretAccessKey'), 'credentials', '(hidden)', expected);
   for (const secret of Object.values(credentials)) checkSecret(secret);
   return credentials;
 }
@@ -303,8 +303,8 @@ function checkSecret(secret: string | KeySecret): void {
   expect(isRecord(key), 'a secret in credentials', '(hidden)', 'a string or an object');
   const { secretAccessKey, sessionToken, principal, ...others } = key;
   refuseUnknown('credentials field', others, ['secretAccessKey', 'sessionToken', 'principal']);
-  const isText = typeof secretAccessKey === 'string' && secretAccessKey !== '';
-  expect(isText, 'credentials.secretAccessKey', '(hidden)', 'a non-empty string');
+  const isString = typeof secretAccessKey === 'string' && secretAccessKey !== '';
+  expect(isString, 'credentials.secretAccessKey', '(hidden)', 'a non-empty string');
   const isToken = sessionToken === undefined || (typeof sessionToken === 'string' && sessionToken !== '');
   expect(isToken, 'credentials.sessionToken', '(hidden)', 'a non-empty string');
   const isArn =
@@ -314,7 +314,7 @@ function checkSecret(secret: string | KeySecret): void {
 
 function checkCluster(cluster: ClusterOptions): void {
   expect(isRecord(cluster), 'cluster', cluster, 'an object');
-  refuseUnknown('cluster option', cluster, knownCluster);
+  refuseUnknown('cluster option', cluster, CLUSTER_OPTION_NAMES);
   const { zones, network, throttling, transientStates, thresholds } = cluster;
   expect(
     zones === undefined || zones === 3,
@@ -333,25 +333,25 @@ function checkCluster(cluster: ClusterOptions): void {
   if (network !== undefined) checkNetwork(network);
 }
 
-/** A heartbeat is no shorter than a few turns of a busy event loop, and no longer than a minute. */
+/** The minimum is a few turns of a busy event loop. */
 const HEARTBEAT_MS_MIN = 10;
 const HEARTBEAT_MS_MAX = 60_000;
-/** A partition holds a few items at least. */
+/** A partition must hold at least a few items. */
 const SPLIT_BYTES_MIN = 10_000;
 
 function checkThresholds(thresholds: ThresholdOptions): void {
   expect(isRecord(thresholds), 'cluster.thresholds', thresholds, 'an object');
   refuseUnknown('cluster.thresholds option', thresholds, ['heartbeatMs', 'splitBytes', 'collectionBytes']);
   const { heartbeatMs, splitBytes, collectionBytes } = thresholds;
-  const isSpan = typeof heartbeatMs === 'number' && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX;
-  const wanted = `a number of milliseconds from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`;
-  expect(heartbeatMs === undefined || isSpan, 'cluster.thresholds.heartbeatMs', heartbeatMs, wanted);
-  for (const [name, bytes, least] of [
+  const isInterval = typeof heartbeatMs === 'number' && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX;
+  const expected = `a number of milliseconds from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`;
+  expect(heartbeatMs === undefined || isInterval, 'cluster.thresholds.heartbeatMs', heartbeatMs, expected);
+  for (const [name, bytes, min] of [
     ['splitBytes', splitBytes, SPLIT_BYTES_MIN],
     ['collectionBytes', collectionBytes, 1],
   ] as const) {
-    const isSize = typeof bytes === 'number' && bytes >= least && bytes <= Number.MAX_SAFE_INTEGER;
-    expect(bytes === undefined || isSize, `cluster.thresholds.${name}`, bytes, `a number of bytes, at least ${least}`);
+    const isSize = typeof bytes === 'number' && bytes >= min && bytes <= Number.MAX_SAFE_INTEGER;
+    expect(bytes === undefined || isSize, `cluster.thresholds.${name}`, bytes, `a number of bytes, at least ${min}`);
   }
 }
 
@@ -369,20 +369,20 @@ export function checkNetwork(network: NetworkOptions): void {
       latencyMs[1] >= latencyMs[0] &&
       latencyMs[1] <= DAY_MS);
   expect(isRange, 'cluster.network.latencyMs', latencyMs, '[min, max] in milliseconds, at most one day');
-  expect(isShare(loss) && loss !== 1, 'cluster.network.loss', loss, 'a fraction from 0 to less than 1');
-  expect(isShare(reorder), 'cluster.network.reorder', reorder, 'a fraction from 0 to 1');
+  expect(isFraction(loss) && loss !== 1, 'cluster.network.loss', loss, 'a fraction from 0 to less than 1');
+  expect(isFraction(reorder), 'cluster.network.reorder', reorder, 'a fraction from 0 to 1');
 }
 
-/** The longest time that a message may take. */
+/** The maximum latency of a message. */
 const DAY_MS = 86_400_000;
 
-function isShare(value: unknown): boolean {
+function isFraction(value: unknown): boolean {
   return value === undefined || (typeof value === 'number' && value >= 0 && value <= 1);
 }
 
 /**
- * Where no seed is given, databases differ from each other. What follows from a seed is no secret; `crypto` would cost a new Node process
- * 4 ms, for it loads Node's streams.
+ * Makes databases without a seed differ. Nothing derived from the seed is secret, and `crypto` would add 4 ms to Node's start-up because
+ * it loads the streams module.
  */
 function randomSeed(): number {
   return Math.floor(Math.random() * 2 ** 32);

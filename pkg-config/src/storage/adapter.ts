@@ -46,7 +46,7 @@ export interface StorageAdapter {
   sync?(): Promise<void>;
 }
 
-/** Whether `value` has a store's methods. */
+/** Whether `value` implements `StorageAdapter`. */
 export function isStorageAdapter(value: unknown): value is StorageAdapter {
   if (typeof value !== 'object' || value === null) return false;
   const candidate = value as Partial<StorageAdapter>;

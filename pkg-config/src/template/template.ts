@@ -1,5 +1,5 @@
-// Tables from what describes them: templates of CloudFormation, SAM and the CDK, plans and states of Terraform, saved requests and answers.
-// It is a file of its own, which is loaded when `createFrom` is called for the first time.
+// Creates tables from CloudFormation, SAM and CDK templates, Terraform plans and states, and saved requests and responses. This module is
+// loaded on the first call of `createFrom`.
 import { isTemplate, type Stack, stackTables } from './cloudformation.js';
 import { createTable, type Target, type TemplateTable } from './create.js';
 import type { TableDefinition } from './definition.js';
@@ -11,25 +11,26 @@ import { isTerraform, terraformTables } from './terraform.js';
 export { definitionAt } from './create.js';
 export { createTable };
 
-/** The region for which a template is read. */
-export interface Place {
+/** The region and account in which a template is deployed. */
+export interface Environment {
   readonly region: string;
   readonly account: string;
 }
 
-/** Creates the tables of a template that are not there. @throws Error that lists what the template leaves open */
+/** Creates the template's missing tables. @throws Error that lists the unresolved parameters */
 export async function createFrom(
   target: Target,
-  place: Place,
+  environment: Environment,
   source: unknown,
   parameters: Parameters,
 ): Promise<TemplateTable[]> {
   const tables: TemplateTable[] = [];
-  for (const definition of await definitionsOf(place, source, parameters)) tables.push(await createTable(target, definition));
+  for (const definition of await readDefinitions(environment, source, parameters))
+    tables.push(await createTable(target, definition));
   return tables;
 }
 
-async function definitionsOf(place: Place, source: unknown, parameters: Parameters): Promise<TableDefinition[]> {
+async function readDefinitions(environment: Environment, source: unknown, parameters: Parameters): Promise<TableDefinition[]> {
   const open = new OpenNames(parameters);
   const definitions: TableDefinition[] = [];
   const stacks: Stack[] = [];
@@ -37,17 +38,17 @@ async function definitionsOf(place: Place, source: unknown, parameters: Paramete
     const { template } = stack;
     if (isTemplate(template)) stacks.push(stack);
     else if (isTerraform(template)) definitions.push(...terraformTables(template, open));
-    else definitions.push(...(savedTables(template) ?? refuse(template)));
+    else definitions.push(...(savedTables(template) ?? rejectUnknownFormat(template)));
   }
-  definitions.push(...(await stackTables(stacks, { ...place, open })));
+  definitions.push(...(await stackTables(stacks, { ...environment, open })));
   open.check();
   if (definitions.length === 0) throw new Error('The template contains no DynamoDB tables');
   return definitions;
 }
 
-function refuse(template: object): never {
-  const members = Object.keys(template).slice(0, 5).join(', ');
+function rejectUnknownFormat(template: object): never {
+  const fields = Object.keys(template).slice(0, 5).join(', ');
   throw new Error(
-    `A template must have Resources (CloudFormation), planned_values or values (terraform show -json), or a KeySchema; this has ${members}`,
+    `A template must have Resources (CloudFormation), planned_values or values (terraform show -json), or a KeySchema; this has ${fields}`,
   );
 }

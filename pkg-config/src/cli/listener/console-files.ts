@@ -19,14 +19,14 @@ const mediaTypes: Record<string, string> = {
   '.woff2': 'font/woff2',
 };
 
-/** The console's file for a path: at `/` only for those who accept a page, everyone else asks after the endpoint's health. */
+/** Resolves a path to a file. `/` is the page only for clients that accept HTML; for all others it is the health check. */
 async function consoleFile(folder: string, url: string, accept: string): Promise<string | undefined> {
   const path = pathOf(url);
   if (path === undefined || (path === '/' && !accept.includes('text/html'))) return undefined;
-  const wanted = join(folder, path === '/' ? 'index.html' : path);
+  const requested = join(folder, path === '/' ? 'index.html' : path);
   try {
-    // Links are followed before the check, so that none leads out of the folder.
-    const file = await realpath(wanted);
+    // Symbolic links are resolved before the check, so that none escapes the folder.
+    const file = await realpath(requested);
     if (!file.startsWith(folder + sep)) return undefined;
     return (await stat(file)).isFile() ? file : undefined;
   } catch {
@@ -43,14 +43,14 @@ function pathOf(url: string): string | undefined {
   }
 }
 
-/** Returns the function that finds the file for a request. */
+/** Returns the handler for the console's files. */
 export async function consoleFiles(given: string): Promise<(request: ServerRequest) => Promise<BodyReply | undefined>> {
   const folder = await realpath(given);
   return async ({ path, headers }) => {
     const file = await consoleFile(folder, path, headers['accept'] ?? '');
     if (file === undefined) return undefined;
     const type = mediaTypes[extname(file).toLowerCase()] ?? 'application/octet-stream';
-    const own = { 'content-type': type, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
-    return { status: 200, headers: own, body: await readFile(file) };
+    const responseHeaders = { 'content-type': type, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
+    return { status: 200, headers: responseHeaders, body: await readFile(file) };
   };
 }

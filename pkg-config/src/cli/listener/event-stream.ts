@@ -4,8 +4,8 @@ import type { EventReply } from '../../server/messages.js';
 
 /** A comment line keeps proxies from closing an idle connection. */
 const KEEP_ALIVE_MS = 15_000;
-/** A client that is this far behind is disconnected. When it reconnects, it gets the whole state. */
-const BEHIND_BYTES_MAX = 4 * 1024 * 1024;
+/** A client with this much unsent data is disconnected. When it reconnects, it gets the whole state. */
+const BACKLOG_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The open event streams of a server. */
 export class EventStreams {
@@ -21,7 +21,7 @@ export class EventStreams {
     }
     const write = (text: string): void => {
       if (response.writableEnded) return;
-      if (response.writableLength > Math.max(BEHIND_BYTES_MAX, text.length)) response.destroy();
+      if (response.writableLength > Math.max(BACKLOG_BYTES_MAX, text.length)) response.destroy();
       else response.write(text);
     };
     response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });

@@ -1,67 +1,66 @@
-// Reads and unpacks the bodies of requests that `node:http` has received.
+// Reads and decompresses request bodies on `node:http`.
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { bodyBytesMax, joined } from '../../base/bytes.js';
 
-/** Where a body that is too long is not even read past any more. */
-const skippedBytesMax = 8 * bodyBytesMax;
+/** An oversized body is drained up to this length, and then abandoned. */
+const drainedBytesMax = 8 * bodyBytesMax;
 
-/** What was read of a body. */
 export interface Body {
   readonly bytes: Uint8Array;
-  /** False if more of it may still be coming. */
-  readonly isWhole: boolean;
+  /** False if the client may still be sending it. */
+  readonly isComplete: boolean;
 }
 
-/** How many requests of a connection are being read whose bodies had not arrived with them. */
-const unread = new WeakMap<Socket, number>();
+/** The number of requests per connection that are waiting for their body. */
+const pendingBodies = new WeakMap<Socket, number>();
 
-/** Reads and unpacks a body, no further than the engine takes it; undefined when the client is gone. */
+/** Reads a body up to the engine's size limit. Returns undefined if the client disconnected. */
 export async function readBody(request: IncomingMessage): Promise<Body | undefined> {
-  // What came together with the headers can be read once the parser has handed it over.
+  // Lets the parser deliver the data that arrived with the headers.
   await undefined;
-  const bytes = arrived(request) ?? (await awaited(request));
-  return bytes && { bytes, isWhole: request.complete || bytes.length === Number(request.headers['content-length']) };
+  const bytes = readBuffered(request) ?? (await readInOrder(request));
+  return bytes && { bytes, isComplete: request.complete || bytes.length === Number(request.headers['content-length']) };
 }
 
 /**
- * The body of nearly every request: it needs no unpacking and is there already. To wait for the end of its stream takes a tenth of the
- * server's time for a small request. Behind a request that is still being read, it has to wait: requests of a connection are carried out in their order.
+ * The fast path for a body that is uncompressed and already buffered. Waiting for the end of the stream costs a tenth of the server's
+ * time for a small request. It does not apply while an earlier body is pending, because a connection's requests must execute in order.
  */
-function arrived(request: IncomingMessage): Uint8Array | undefined {
+function readBuffered(request: IncomingMessage): Uint8Array | undefined {
   const { 'content-length': length, 'content-encoding': encoding } = request.headers;
-  const isThere = request.readableLength > 0 && request.readableLength === Number(length);
-  if (!isThere || encoding !== undefined || unread.has(request.socket)) return undefined;
+  const isBuffered = request.readableLength > 0 && request.readableLength === Number(length);
+  if (!isBuffered || encoding !== undefined || pendingBodies.has(request.socket)) return undefined;
   return request.read() as Buffer;
 }
 
-/** Waits for a body. What follows on the connection waits as well. */
-async function awaited(request: IncomingMessage): Promise<Uint8Array | undefined> {
+/** Waits for a body. Later requests on the connection wait too. */
+async function readInOrder(request: IncomingMessage): Promise<Uint8Array | undefined> {
   const { socket } = request;
-  unread.set(socket, (unread.get(socket) ?? 0) + 1);
-  const bytes = await readOn(request);
-  const left = (unread.get(socket) ?? 1) - 1;
-  if (left > 0) unread.set(socket, left);
-  else unread.delete(socket);
+  pendingBodies.set(socket, (pendingBodies.get(socket) ?? 0) + 1);
+  const bytes = await readStream(request);
+  const left = (pendingBodies.get(socket) ?? 1) - 1;
+  if (left > 0) pendingBodies.set(socket, left);
+  else pendingBodies.delete(socket);
   return bytes;
 }
 
 /**
- * Reads a body to its end. One that cannot be unpacked is as good as none. (By events: iterating over the stream takes as long as everything
- * that `node:http` does for a small request.)
+ * Reads a body to its end. Invalid compressed data counts as an empty body. It uses events, because async iteration takes as long as
+ * everything else that `node:http` does for a small request.
  */
-function readOn(request: IncomingMessage): Promise<Uint8Array | undefined> {
-  const body = unpacked(request);
+function readStream(request: IncomingMessage): Promise<Uint8Array | undefined> {
+  const body = decompressed(request);
   return new Promise((resolve) => {
     const chunks: Uint8Array[] = [];
     let length = 0;
     body.on('data', (chunk: Uint8Array) => {
-      // What follows on too much is read past, so that the client gets to read why it was refused.
+      // The excess is drained, so that the client can read the error response.
       if (length <= bodyBytesMax) chunks.push(chunk);
       length += chunk.length;
-      if (length <= skippedBytesMax) return;
+      if (length <= drainedBytesMax) return;
       body.pause();
       resolve(joined(chunks));
     });
@@ -71,9 +70,9 @@ function readOn(request: IncomingMessage): Promise<Uint8Array | undefined> {
   });
 }
 
-function unpacked(request: IncomingMessage): Readable {
+function decompressed(request: IncomingMessage): Readable {
   const encoding = request.headers['content-encoding']?.trim().toLowerCase();
-  const unpack =
+  const decompressor =
     encoding === 'gzip' || encoding === 'x-gzip'
       ? createGunzip()
       : encoding === 'deflate'
@@ -81,7 +80,7 @@ function unpacked(request: IncomingMessage): Readable {
         : encoding === 'br'
           ? createBrotliDecompress()
           : undefined;
-  if (unpack === undefined) return request;
-  request.on('error', (error) => unpack.destroy(error));
-  return request.pipe(unpack);
+  if (decompressor === undefined) return request;
+  request.on('error', (error) => decompressor.destroy(error));
+  return request.pipe(decompressor);
 }

@@ -15,11 +15,11 @@ import { readBody } from './request-body.js';
 
 export interface ServeOptions extends Omit<RouteOptions, 'files'> {
   port: number;
-  /** Where to listen; by default on this machine only. */
+  /** The address to listen on; loopback by default. */
   host?: string;
-  /** A folder with the console's page; it is shown to browsers. */
+  /** The folder with the console's static files. */
   console?: string | undefined;
-  /** How long a request may take to arrive, in milliseconds: a client that dribbles is cut off. */
+  /** The timeout for receiving a request, in milliseconds. Slower clients are disconnected. */
   requestTimeoutMs?: number;
 }
 
@@ -28,22 +28,22 @@ export interface RunningServer {
   readonly url: string;
   /** The routes that need no key although the database has keys. */
   readonly openRoutes: readonly string[];
-  /** Takes no new requests, finishes those under way, and closes. */
+  /** Stops accepting requests, finishes those in flight, and closes. */
   stop(): Promise<void>;
 }
 
 /** How long connections may take to finish once the server stops. */
 const graceMs = 5_000;
 
-/** Shortest answer that is worth packing. */
+/** The minimum size of a response that is worth compressing. */
 const gzipBytesMin = 4_096;
 
-const pack = promisify(zlib.gzip);
+const gzip = promisify(zlib.gzip);
 
 /** Node's own checksum is ten times as fast as the engine's. Node before 20.15 has none. */
-const sum: typeof crc32 = zlib.crc32 ?? crc32;
+const checksum: typeof crc32 = zlib.crc32 ?? crc32;
 
-/** Starts serving. @throws Error with the reason in plain words when the port is taken or not allowed */
+/** Starts serving. @throws Error that explains the cause if the port is in use or not permitted */
 export async function serve(endpoint: Endpoint, options: ServeOptions): Promise<RunningServer> {
   const { port, host = '127.0.0.1', requestTimeoutMs = 60_000 } = options;
   const files = options.console === undefined ? undefined : await consoleFiles(options.console);
@@ -61,7 +61,7 @@ export async function serve(endpoint: Endpoint, options: ServeOptions): Promise<
   const streams = new EventStreams();
   let stopping = false;
   server.on('request', (request, response) => {
-    answer(router, streams, request, response, () => stopping).catch((error: unknown) => fail(response, error));
+    handleRequest(router, streams, request, response, () => stopping).catch((error: unknown) => fail(response, error));
   });
   return {
     url: `http://${urlHost(host)}:${address.port}`,
@@ -101,14 +101,14 @@ function listenError(error: NodeJS.ErrnoException, port: number, host: string): 
 const nextImmediate = promisify(setImmediate);
 
 async function stop(server: Server): Promise<void> {
-  // When a port closes, the system resets the connections on it that the server has not fetched yet. The event loop fetches them between
+  // When a port closes, the system resets the connections on it that the server has not accepted yet. The event loop accepts them between
   // one immediate and the next.
   await nextImmediate();
   await nextImmediate();
   await new Promise<void>((resolve, reject) => {
-    const impatience = setTimeout(() => server.closeAllConnections(), graceMs);
+    const deadline = setTimeout(() => server.closeAllConnections(), graceMs);
     server.close((error) => {
-      clearTimeout(impatience);
+      clearTimeout(deadline);
       if (error === undefined) resolve();
       else reject(error);
     });
@@ -116,7 +116,7 @@ async function stop(server: Server): Promise<void> {
   });
 }
 
-async function answer(
+async function handleRequest(
   router: Router,
   streams: EventStreams,
   request: IncomingMessage,
@@ -126,39 +126,38 @@ async function answer(
   const { method = 'GET', url: path = '/', socket } = request;
   const sourceIp = socket.remoteAddress;
   const body = await readBody(request);
-  // The client has gone away in the middle of its request.
+  // The client disconnected during its request.
   if (body === undefined) return;
   const reply = await router.answer({ method, path, headers: headersOf(request), body: body.bytes, sourceIp });
   if ('subscribe' in reply) return streams.open(response, reply);
   const sent = 'api' in reply ? await encoded(request, reply.api) : reply;
-  // The rest of a body that was too long may still be coming; and a request in flight at a stop is the last on its connection.
-  if (!body.isWhole || isStopping()) response.setHeader('connection', 'close');
+  // The rest of a body that was too long may still be arriving, and a request in flight during shutdown is the last on its connection.
+  if (!body.isComplete || isStopping()) response.setHeader('connection', 'close');
   send(response, sent);
 }
 
 /** A response of DynamoDB's API with its checksum, compressed if that is worthwhile. */
 async function encoded(request: IncomingMessage, reply: HttpResponse): Promise<HttpResponse> {
   const isLong = reply.body.length >= gzipBytesMin;
-  const sent = isLong && takesGzip(request.headers['accept-encoding']) ? await packed(reply) : reply;
+  const sent = isLong && acceptsGzip(request.headers['accept-encoding']) ? await compressed(reply) : reply;
   // A browser decompresses what it hands to a page, and the AWS SDK's version 2 would check that against the checksum of what was sent.
-  if (sent === reply || request.headers.origin === undefined) sent.headers['x-amz-crc32'] ??= String(sum(sent.body));
+  if (sent === reply || request.headers.origin === undefined) sent.headers['x-amz-crc32'] ??= String(checksum(sent.body));
   return sent;
 }
 
-/** True for clients that say so, with a weight that is not zero. */
-function takesGzip(accepted: string | string[] | undefined): boolean {
+/** Whether `Accept-Encoding` lists gzip with a non-zero weight. */
+function acceptsGzip(accepted: string | string[] | undefined): boolean {
   const codings = String(accepted ?? '').split(',');
   return codings.some((coding) => /^\s*(?:x-)?gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*$).*)?$/i.test(coding));
 }
 
-/** A response with its body packed. */
-async function packed(reply: HttpResponse): Promise<HttpResponse> {
-  // Most clients are on this machine: little effort goes a long way.
-  const body = new Uint8Array(await pack(reply.body, { level: 1 }));
+async function compressed(reply: HttpResponse): Promise<HttpResponse> {
+  // Most clients are local, so speed matters more than size.
+  const body = new Uint8Array(await gzip(reply.body, { level: 1 }));
   return { status: reply.status, headers: { ...reply.headers, 'content-encoding': 'gzip' }, body };
 }
 
-/** `node:http` joins header values that came several times as HTTP allows, but for this one, which only servers are to send. */
+/** `node:http` joins repeated headers into one string, except for `set-cookie`. */
 function headersOf({ headers }: IncomingMessage): Record<string, string> {
   const cookies = headers['set-cookie'];
   return (cookies === undefined ? headers : { ...headers, 'set-cookie': cookies.join(', ') }) as Record<string, string>;

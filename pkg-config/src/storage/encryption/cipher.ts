@@ -1,14 +1,14 @@
-// AES-256-GCM of the host. Node's own module is ten times as fast as WebCrypto for short values.
+// AES-256-GCM of the host. `node:crypto` is ten times as fast as WebCrypto for short values.
 import { isNode, nodeModule } from '../../base/node-modules.js';
 
-/** The host's `CryptoKey`. Without the types of pages, Node's types have no global of this name. */
+/** The host's `CryptoKey`. Without the DOM types, Node's types have no global of this name. */
 export type CryptoKey = Parameters<typeof crypto.subtle.exportKey>[1];
 
-/** A key that seals bytes, each time with another nonce. */
+/** Authenticated encryption with one key. A nonce must never be reused. */
 export interface Cipher {
-  /** `context` must be the same when the bytes are opened. */
+  /** `context` is the associated data: `open` needs the same. */
   seal(bytes: Uint8Array, nonce: Uint8Array, context: Uint8Array): Promise<Uint8Array>;
-  /** Undefined if the bytes were changed, or sealed with another key. */
+  /** Returns undefined if authentication fails: the bytes were modified, or the key is wrong. */
   open(sealed: Uint8Array, nonce: Uint8Array, context: Uint8Array): Promise<Uint8Array | undefined>;
 }
 
@@ -17,23 +17,22 @@ export const KEY_BYTES = 32;
 
 const INFO = new TextEncoder().encode('snowglobe');
 
-/** Random bytes. */
 export const randomBytes = (count: number): Uint8Array<ArrayBuffer> => crypto.getRandomValues(new Uint8Array(count));
 
-/** WebCrypto. @throws Error where there is none, as on pages that came over plain HTTP */
+/** @throws Error outside a secure context */
 function webCrypto(): SubtleCrypto {
   const subtle = globalThis.crypto?.subtle as SubtleCrypto | undefined;
   if (subtle !== undefined) return subtle;
   throw new Error('Encryption requires a secure context: browsers do not provide WebCrypto to pages served over plain HTTP');
 }
 
-/** The cipher of a key that an application has given. */
+/** The cipher for the application's key. */
 export async function cipherOf(key: Uint8Array | CryptoKey): Promise<Cipher> {
-  if (ArrayBuffer.isView(key)) return isNode() ? nodeCipher(key) : webCipher(await imported(key));
+  if (ArrayBuffer.isView(key)) return isNode() ? nodeCipher(key) : webCipher(await importKey(key));
   return webCipher(key);
 }
 
-/** A cipher that follows from a key and a salt. */
+/** A cipher whose key is derived with HKDF. */
 export async function derivedCipher(key: Uint8Array, salt: Uint8Array): Promise<Cipher> {
   if (isNode()) {
     const { hkdfSync } = await nodeModule('node:crypto');
@@ -47,7 +46,7 @@ export async function derivedCipher(key: Uint8Array, salt: Uint8Array): Promise<
   );
 }
 
-const imported = (key: Uint8Array): Promise<CryptoKey> =>
+const importKey = (key: Uint8Array): Promise<CryptoKey> =>
   webCrypto().importKey('raw', key as BufferSource, 'AES-GCM', false, ['encrypt', 'decrypt']);
 
 function webCipher(key: CryptoKey): Cipher {

@@ -1,13 +1,13 @@
-// Encryption at rest: a storage around another one, which seals every value before it is stored. It is a file of its own, which is loaded
-// if a database has a key.
+// Encryption at rest: a storage adapter that wraps another and encrypts every value. It is loaded only if a database has a key.
+// It uses envelope encryption: the application's master key wraps a random data key.
 //
 // ```text
-// value := header salt:16 frame*                           frames: `encryption/frames.ts`
-// key   := header isWhole:u8 nonce:12 sealed               the database's own key, sealed by the application's
+// value := header salt:16 frame*                           frames: `frames.ts`
+// key   := header isWhole:u8 nonce:12 sealed               the data key, wrapped by the master key
 // ```
 //
-// Each opening seals with a key of its own, which follows from the database's key and a random salt. So a number never comes twice under one
-// key, also if a copied folder is opened in two places. The name of a value is sealed with it: values that were exchanged are noticed.
+// Each session derives its own key from the data key and a random salt. So a nonce is never reused with one key, even if a copied
+// folder is opened twice. The name of a value is associated data, so swapped values are detected.
 import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
@@ -16,17 +16,17 @@ import { getValue } from '../values.js';
 import { type Cipher, type CryptoKey, cipherOf, derivedCipher, KEY_BYTES, randomBytes, TAG_BYTES } from './cipher.js';
 import { deleteBallots, storeFirstKey } from './first-key.js';
 import { FRAME_HEAD_BYTES, NONCE_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
-import { beginsValue, HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf } from './header.js';
+import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, startsValue } from './header.js';
 
 /** An encryption key: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 
-/** A key after it was checked. */
+/** A validated master key. */
 export type OwnKey = Uint8Array | CryptoKey;
 
 const SALT_BYTES = 16;
-/** What a value takes beside its bytes. */
-const MORE_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
+/** The overhead of an encrypted value. */
+const OVERHEAD_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
 
 const utf8 = new TextEncoder();
 
@@ -36,25 +36,25 @@ export class EncryptedStorage implements StorageAdapter {
   readonly maxAppendedBytes?: number;
   readonly append?: (key: string, bytes: Uint8Array) => Promise<void>;
   readonly sync?: () => Promise<void>;
-  /** Set if other databases share the application's key: it changes the key of all. */
+  /** Set if other databases share the master key. It rotates the key of all of them. */
   onKeyChange: ((key: OwnKey) => Promise<void>) | undefined;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #key: Uint8Array;
   readonly #salt: Uint8Array;
-  readonly #own: Cipher;
-  /** The ciphers of earlier openings, by their salts. */
+  readonly #sessionCipher: Cipher;
+  /** The ciphers of earlier sessions, by salt. */
   readonly #ciphers = new Map<string, Promise<Cipher>>();
   readonly #close: () => Promise<void>;
-  #number = 0;
-  /** False while values of before the encryption may be there. */
+  #nextNonce = 0;
+  /** False while plaintext values from before the encryption may remain. */
   #isWhole: boolean;
 
   private constructor(
     storage: StorageAdapter,
     database: string,
-    { key, isWhole }: DatabaseKey,
-    [salt, own]: [Uint8Array, Cipher],
+    { key, isWhole }: DataKey,
+    [salt, sessionCipher]: [Uint8Array, Cipher],
     close: () => Promise<void>,
   ) {
     this.#storage = storage;
@@ -62,18 +62,18 @@ export class EncryptedStorage implements StorageAdapter {
     this.#key = key;
     this.#isWhole = isWhole;
     this.#salt = salt;
-    this.#own = own;
+    this.#sessionCipher = sessionCipher;
     this.#close = close;
-    if (storage.maxValueBytes !== undefined) this.maxValueBytes = storage.maxValueBytes - MORE_BYTES;
+    if (storage.maxValueBytes !== undefined) this.maxValueBytes = storage.maxValueBytes - OVERHEAD_BYTES;
     if (storage.maxAppendedBytes !== undefined) this.maxAppendedBytes = storage.maxAppendedBytes;
     if (storage.append !== undefined) this.append = (name, bytes) => this.#append(name, bytes);
     if (storage.sync !== undefined) this.sync = () => storage.sync!();
   }
 
   /**
-   * Opens the values of a database with the application's key. `stored` are the names of values that tell its state.
+   * Opens a database's values with the master key. `stored` names existing values that show whether it is already encrypted.
    *
-   * @throws StorageError `key` if that is another one, or the database's own key is missing
+   * @throws StorageError `key` if the master key is wrong, or the data key is missing
    */
   static async open(
     storage: StorageAdapter,
@@ -82,28 +82,28 @@ export class EncryptedStorage implements StorageAdapter {
     stored: readonly string[],
     close: () => Promise<void>,
   ): Promise<EncryptedStorage> {
-    const own = (await databaseKey(storage, database, key)) ?? (await firstKey(storage, database, key, stored));
+    const dataKey = (await databaseKey(storage, database, key)) ?? (await createDataKey(storage, database, key, stored));
     const salt = randomBytes(SALT_BYTES);
-    return new EncryptedStorage(storage, database, own, [salt, await derivedCipher(own.key, salt)], close);
+    return new EncryptedStorage(storage, database, dataKey, [salt, await derivedCipher(dataKey.key, salt)], close);
   }
 
   get isExclusive(): boolean {
     return this.#storage.isExclusive === true;
   }
 
-  /** Whether nothing is there from before the encryption. */
+  /** Whether no plaintext values remain. */
   get isWhole(): boolean {
     return this.#isWhole;
   }
 
-  /** Seals the database's key with another one of the application. No value is written again. */
+  /** Rotates the master key by rewrapping the data key. No value is rewritten. */
   changeKey(key: OwnKey): Promise<void> {
     return this.onKeyChange?.(key) ?? this.commitKey(key);
   }
 
   /** Lets a second key open the database, until {@link commitKey}. */
   async prepareKey(key: OwnKey): Promise<void> {
-    await this.#storage.put(nextCipherKey(this.#database), await sealedKey({ key: this.#key, isWhole: this.#isWhole }, key));
+    await this.#storage.put(nextCipherKey(this.#database), await wrapKey({ key: this.#key, isWhole: this.#isWhole }, key));
   }
 
   async hasPreparedKey(): Promise<boolean> {
@@ -113,18 +113,18 @@ export class EncryptedStorage implements StorageAdapter {
   /** Makes this the only key that opens the database. */
   async commitKey(key: OwnKey): Promise<void> {
     await deleteBallots(this.#storage, this.#database);
-    await this.#storage.put(keyName(this.#database), await sealedKey({ key: this.#key, isWhole: this.#isWhole }, key));
+    await this.#storage.put(keyName(this.#database), await wrapKey({ key: this.#key, isWhole: this.#isWhole }, key));
     if (await this.hasPreparedKey()) await this.#storage.delete(nextCipherKey(this.#database));
   }
 
-  /** Notes that all values are encrypted now. */
+  /** Records that all values are encrypted now. */
   async finish(key: OwnKey): Promise<void> {
     this.#isWhole = true;
     await this.changeKey(key);
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
-    // Whoever looks for it has no key.
+    // Callers read it only to detect encryption without a key, so it is hidden here.
     if (name === keyName(this.#database)) return undefined;
     const value = await getValue(this.#storage, name);
     if (value === undefined) return undefined;
@@ -136,7 +136,7 @@ export class EncryptedStorage implements StorageAdapter {
       if (opened !== undefined) return opened;
       throw new StorageError('damaged', `the value "${name}" was modified after it was encrypted`);
     }
-    // What is shorter than a header holds no data: a crash has torn it.
+    // A value shorter than a header is a torn write, and holds no data.
     if (!this.#isWhole || value.length < HEADER_BYTES) return value;
     // Recovery reports a later release's value as `newer`. If it opens with this release's cipher, only its header is damaged.
     if (isOfLaterCipher(value) && (await openFrame(await cipher(), frames, context)) === undefined) return value;
@@ -144,11 +144,11 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   async put(name: string, value: Uint8Array): Promise<void> {
-    await this.#storage.put(name, await this.#sealed(name, value));
+    await this.#storage.put(name, await this.#sealValue(name, value));
   }
 
   async #append(name: string, bytes: Uint8Array): Promise<void> {
-    const sealed = beginsValue(bytes) ? await this.#sealed(name, bytes) : await this.#frame(name, bytes);
+    const sealed = startsValue(bytes) ? await this.#sealValue(name, bytes) : await this.#frame(name, bytes);
     await this.#storage.append!(name, sealed);
   }
 
@@ -162,7 +162,7 @@ export class EncryptedStorage implements StorageAdapter {
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     const sealed = operations.map(async ({ key, value }) =>
-      value === undefined ? { key } : { key, value: await this.#sealed(key, value) },
+      value === undefined ? { key } : { key, value: await this.#sealValue(key, value) },
     );
     await this.#storage.batch(await Promise.all(sealed));
   }
@@ -171,17 +171,17 @@ export class EncryptedStorage implements StorageAdapter {
     return this.#close();
   }
 
-  async #sealed(name: string, value: Uint8Array): Promise<Uint8Array> {
+  async #sealValue(name: string, value: Uint8Array): Promise<Uint8Array> {
     return joined([headerOf(Kind.Value), this.#salt, await this.#frame(name, value)]);
   }
 
   #frame(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const number = this.#number;
-    this.#number += 1;
-    return sealFrame(this.#own, number, bytes, this.#context(name));
+    const nonce = this.#nextNonce;
+    this.#nextNonce += 1;
+    return sealFrame(this.#sessionCipher, nonce, bytes, this.#context(name));
   }
 
-  /** A database keeps its values when its folder gets another name. */
+  /** The associated data omits the database's name, so that its folder can be renamed. */
   #context(name: string): Uint8Array {
     return utf8.encode(name.slice(this.#database.length));
   }
@@ -194,13 +194,13 @@ export class EncryptedStorage implements StorageAdapter {
   }
 }
 
-interface DatabaseKey {
+interface DataKey {
   readonly key: Uint8Array;
   readonly isWhole: boolean;
 }
 
-/** The key is stored before any value that it has sealed. Without it, the database would look as if a crash had left nothing of it. */
-async function refuseIfEncrypted(storage: StorageAdapter, database: string, names: readonly string[]): Promise<void> {
+/** The data key is stored before any value encrypted with it. If it is lost, the database would otherwise look empty, as after a crash. */
+async function rejectIfEncrypted(storage: StorageAdapter, database: string, names: readonly string[]): Promise<void> {
   for (const name of names) {
     const value = await getValue(storage, name);
     if (value === undefined || !isEncrypted(value)) continue;
@@ -209,48 +209,53 @@ async function refuseIfEncrypted(storage: StorageAdapter, database: string, name
   }
 }
 
-/** Gives a database its key, unless another process does so first. Returns the key that it has. */
-async function firstKey(
+/** Creates the data key, unless another process does so first. Returns the stored key. */
+async function createDataKey(
   storage: StorageAdapter,
   database: string,
-  own: OwnKey,
+  masterKey: OwnKey,
   stored: readonly string[],
-): Promise<DatabaseKey> {
-  await refuseIfEncrypted(storage, database, stored);
-  await storeFirstKey(storage, database, await sealedKey({ key: randomBytes(KEY_BYTES), isWhole: stored.length === 0 }, own));
-  const key = await databaseKey(storage, database, own);
+): Promise<DataKey> {
+  await rejectIfEncrypted(storage, database, stored);
+  await storeFirstKey(
+    storage,
+    database,
+    await wrapKey({ key: randomBytes(KEY_BYTES), isWhole: stored.length === 0 }, masterKey),
+  );
+  const key = await databaseKey(storage, database, masterKey);
   if (key === undefined) throw new StorageError('failed', `the storage did not persist the value "${keyName(database)}"`);
   return key;
 }
 
-async function sealedKey({ key, isWhole }: DatabaseKey, own: OwnKey): Promise<Uint8Array> {
+async function wrapKey({ key, isWhole }: DataKey, masterKey: OwnKey): Promise<Uint8Array> {
   const head = joined([headerOf(Kind.Key), Uint8Array.of(isWhole ? 1 : 0)]);
   const nonce = randomBytes(NONCE_BYTES);
-  return joined([head, nonce, await (await cipherOf(own)).seal(key, nonce, head)]);
+  return joined([head, nonce, await (await cipherOf(masterKey)).seal(key, nonce, head)]);
 }
 
 /**
- * The key of a database; undefined if it has none.
+ * The data key of a database; undefined if it has none.
  *
- * @throws StorageError `key` if the application's key does not open it
+ * @throws StorageError `key` if the master key does not unwrap it
  */
 export async function databaseKey(
   storage: Pick<StorageAdapter, 'get'>,
   database: string,
-  own: OwnKey,
-): Promise<DatabaseKey | undefined> {
+  masterKey: OwnKey,
+): Promise<DataKey | undefined> {
   const stored = await getValue(storage, keyName(database));
   if (stored === undefined) return undefined;
-  const key = (await openedKey(stored, own)) ?? (await openedKey(await getValue(storage, nextCipherKey(database)), own));
+  const key =
+    (await unwrapKey(stored, masterKey)) ?? (await unwrapKey(await getValue(storage, nextCipherKey(database)), masterKey));
   if (key !== undefined) return key;
   throw new StorageError('key', `the database "${database}" is encrypted with a different key. Nothing was changed`);
 }
 
-async function openedKey(stored: Uint8Array | undefined, own: OwnKey): Promise<DatabaseKey | undefined> {
+async function unwrapKey(stored: Uint8Array | undefined, masterKey: OwnKey): Promise<DataKey | undefined> {
   if (stored === undefined) return undefined;
   const headEnd = HEADER_BYTES + 1;
   const [head, nonce] = [stored.subarray(0, headEnd), stored.subarray(headEnd, headEnd + NONCE_BYTES)];
   const isKey = isEncrypted(stored) && kindOf(stored) === Kind.Key && nonce.length === NONCE_BYTES;
-  const key = isKey ? await (await cipherOf(own)).open(stored.subarray(headEnd + NONCE_BYTES), nonce, head) : undefined;
+  const key = isKey ? await (await cipherOf(masterKey)).open(stored.subarray(headEnd + NONCE_BYTES), nonce, head) : undefined;
   return key && { key, isWhole: head[HEADER_BYTES] === 1 };
 }

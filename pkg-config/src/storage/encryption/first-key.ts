@@ -1,11 +1,11 @@
 // Stores the key of a new database where several processes may open it at once. A storage has no conditional write, and a second key would
-// make everything unreadable that the first has sealed. So the processes agree on one value before any of them writes it, by single-decree
+// make everything encrypted with the first unreadable. So the processes agree on one value before any of them writes it, by single-decree
 // Paxos with the storage as the only acceptor:
 //
-// 1. Store a ballot, then list. Give way to a higher ballot; otherwise adopt the value of the highest proposal, if there is one.
+// 1. Store a ballot, then list. Yield to a higher ballot; otherwise adopt the value of the highest proposal, if there is one.
 // 2. Store the proposal, then list. Without a higher ballot, the value is chosen: every later ballot will find and adopt it.
 //
-// Nobody waits for another process, so one that crashes blocks nobody.
+// No process waits for another, so a crash blocks none of them.
 import { hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter } from '../adapter.js';
@@ -59,7 +59,7 @@ async function latestProposal(
   return undefined;
 }
 
-/** Proposals contain the database's key, sealed with the application's key of that time, so none may outlive a change of that key. */
+/** Proposals contain the data key, wrapped by the master key of that time, so none may outlive a key rotation. */
 export async function deleteBallots(storage: StorageAdapter, database: string): Promise<void> {
   for (const key of await storedKeys(storage, ballotPrefix(database))) await storage.delete(key);
 }

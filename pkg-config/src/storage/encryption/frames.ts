@@ -50,8 +50,8 @@ async function isTorn(cipher: Cipher, tail: Uint8Array, context: Uint8Array): Pr
   const hasContent = tail.subarray(FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + TAG_BYTES).some((byte) => byte !== 0);
   if (hasContent && (frameBytes(tail) === tail.length || isAlmostHead(tail))) return false;
   // A frame is appended only after the one before it is stored.
-  for (let at = 1; at < tail.length; at += 1) {
-    const rest = tail.subarray(at);
+  for (let offset = 1; offset < tail.length; offset += 1) {
+    const rest = tail.subarray(offset);
     if (hasHead(rest) && (await openFrame(cipher, rest, context)) !== undefined) return false;
   }
   return true;
@@ -69,10 +69,10 @@ function hasUnwrittenPart(sealed: Uint8Array): boolean {
 
 /** Whether `bytes` begins with a frame's head in which one byte has changed. */
 function isAlmostHead(bytes: Uint8Array): boolean {
-  for (let at = 0; at < FRAME_HEAD_BYTES; at += 1) {
+  for (let offset = 0; offset < FRAME_HEAD_BYTES; offset += 1) {
     const head = Uint8Array.from(bytes.subarray(0, FRAME_HEAD_BYTES));
     for (let byte = 0; byte < 256; byte += 1) {
-      head[at] = byte;
+      head[offset] = byte;
       if (hasHead(head)) return true;
     }
   }
