@@ -55,7 +55,7 @@ export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
 export { NumberValue, type NumberValueInput } from './codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
 export { Regions } from './database/regions.js';
-export { type CreateFromOptions, Snowglobe } from './database/snowglobe.js';
+export { type ConnectedSnowglobe, type CreateFromOptions, Snowglobe } from './database/snowglobe.js';
 export { type ModuleAddresses, provideFiles } from './engine/module-files.js';
 export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './engine/module-source.js';
 export type { AutoscaleOptions, Autoscaling, CapacityTarget, KnownTarget } from './metrics/autoscale.js';

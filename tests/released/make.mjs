@@ -58,7 +58,7 @@ for (const storage of [{ directory }, pairs]) {
   if (remembers) {
     await remember(db);
     // A checkpoint that has this, too. Otherwise, the database makes one after megabytes of changes.
-    await db.keeper.storeAll();
+    await (db.keeper ?? db.session.persistence).storeAll();
     await rememberMore(db);
   }
   await change(db);

@@ -81,6 +81,8 @@ export function clockStart(option: ClockOption): ClockStart {
   }
 }
 
+export const isVirtual = (option: ClockOption): boolean => virtualStart(option) !== undefined;
+
 /** Where a virtual clock starts; undefined for the others. */
 function virtualStart(option: ClockOption): number | undefined {
   if (option === 'virtual') return virtualEpochMs;

@@ -1,17 +1,15 @@
-// Makes one call: writes the request into the engine's memory, calls the engine and reads its answer where it lies, all before
-// the caller gets the promise. Only a call that must wait (for simulated latency, or for the bytes of a Blob) takes longer.
-
-import { AbortError, type DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
+// Makes one call: encodes the request into the backend's request area, and decodes the response where it lies. On a local database in memory,
+// all of that happens before the caller gets the promise, unless the call waits for simulated latency or for the bytes of a Blob.
+import { AbortError, DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { Rerouted } from '../base/rerouted.js';
 import type { Decoder } from '../codec/decoder.js';
 import type { DocumentEncoder } from '../codec/encoder.js';
 import { HalfPairError } from '../codec/half-pairs.js';
 import { requestShape } from '../codec/request-shapes.js';
 import type { Shape } from '../codec/shapes.js';
-import { Status } from '../engine/engine.js';
-import type { Session } from '../engine/session.js';
-import { type Deferred, DynamoRequest, deferred } from './request.js';
+import type { Backend, EncodedResponse } from '../engine/backend.js';
+import { Pending } from '../engine/pending.js';
+import { DynamoRequest, deferred } from './request.js';
 
 /** An operation as a caller knows it. */
 export interface Operation {
@@ -37,54 +35,57 @@ export interface CallOptions {
 
 export class Caller {
   constructor(
-    private readonly session: Session,
+    private readonly backend: Backend,
     private readonly encoder: DocumentEncoder,
     private readonly decoder: Decoder,
   ) {}
 
   /** The operation of that name. */
   operation(name: string): Operation {
-    return { name, number: this.session.operationNumber(name), shape: requestShape(name) };
+    return { name, number: this.backend.operationNumber(name), shape: requestShape(name) };
   }
 
   /** Makes a call. Whatever goes wrong comes out of the promise. */
   call<Output>(operation: Operation, request: unknown): DynamoRequest<Output> {
-    const session = this.session;
-    if (session.busy) return this.later(operation, request);
+    const backend = this.backend;
+    if (backend.busy) return this.later(operation, request);
     try {
-      session.check();
-      if (operation.number === undefined) throw unknownOperation(operation, session.metadata(400));
-      session.busy = true;
+      backend.check();
+      if (operation.number === undefined) throw unknownOperation(operation, backend.metadata(400));
+      backend.busy = true;
       const length = this.encoder.encode(request, operation.shape);
       if (length === 0) {
-        session.busy = false;
+        backend.busy = false;
         return this.afterBlobs(operation, request);
       }
-      return this.send(operation, length, true);
+      const result = backend.call(operation, length, this) as Output | Pending<Output>;
+      backend.busy = false;
+      return result instanceof Pending ? this.pending(operation, result) : DynamoRequest.done(result);
     } catch (error) {
-      session.busy = false;
-      return DynamoRequest.failed(error instanceof HalfPairError ? refusedText(error, session.metadata(400)) : error);
+      backend.busy = false;
+      return DynamoRequest.failed(this.explained(operation, error));
     }
   }
 
-  /** Sends the request that has been written. The session is busy. */
-  private send<Output>(operation: Operation, length: number, mayRetry: boolean): DynamoRequest<Output> {
-    const session = this.session;
-    const status = session.call(operation.number!, length);
-    if (status === Status.Done) {
-      const output = this.read<Output>(session.answer);
-      session.busy = false;
-      const stored = session.whenStored();
-      if (stored === undefined) return DynamoRequest.done(output);
-      return this.once(stored, operation, length, mayRetry, (request) => request.resolve(output));
+  read(response: EncodedResponse): unknown {
+    return this.decode(response, { $metadata: this.backend.metadata(200) });
+  }
+
+  private decode({ address, window }: EncodedResponse, into: object): unknown {
+    const { backend } = this;
+    const wasBusy = backend.busy;
+    backend.busy = true;
+    try {
+      return this.decoder.decode(address, into, window);
+    } finally {
+      backend.busy = wasBusy;
     }
-    session.busy = false;
-    if (status === Status.Pending) return this.pending(operation, mayRetry ? session.copyRequest(length) : undefined);
-    const told = session.takeFailure();
-    const failure = told.name === 'UnknownOperationException' ? unknownOperation(operation, told.$metadata) : told;
-    const stored = session.whenStored(true);
-    if (stored === undefined) return DynamoRequest.failed(failure);
-    return this.once(stored, operation, length, mayRetry, (request) => request.reject(failure));
+  }
+
+  private explained(operation: Operation, error: unknown): unknown {
+    if (error instanceof HalfPairError) return refusedText(error, this.backend.metadata(400));
+    const isUnknown = error instanceof DynamoDBServiceException && error.name === 'UnknownOperationException';
+    return isUnknown ? unknownOperation(operation, error.$metadata) : error;
   }
 
   /** The same, to be given up when `signal` says so. */
@@ -106,7 +107,7 @@ export class Caller {
    * Whatever goes wrong comes to `fail`.
    */
   follow<News>(operation: Operation, request: unknown, take: (news: News) => void, fail: (error: Error) => void): () => void {
-    const { session } = this;
+    const { backend } = this;
     let isEnded = false;
     let close = (): void => {};
     const give = (error: unknown): void => {
@@ -116,29 +117,29 @@ export class Caller {
     };
     const open = (): void => {
       if (isEnded) return;
-      if (session.busy) {
+      if (backend.busy) {
         hostMicrotask(open);
         return;
       }
       try {
-        session.check();
-        session.busy = true;
+        backend.check();
+        backend.busy = true;
         let length: number;
         try {
           length = this.encoder.encode(request, operation.shape);
         } finally {
-          session.busy = false;
+          backend.busy = false;
         }
         if (length === 0) {
           this.encoder.readBlobs().then(open, give);
           return;
         }
-        close = session.followers.open(operation.number, length, {
-          take: (address) => {
-            const news = this.decoder.decode(address, {}) as News;
-            return () => take(news);
+        close = backend.subscribe(operation.name, backend.copyRequest(length), {
+          read: (response) => {
+            const update = this.decode(response, {}) as News;
+            return () => take(update);
           },
-          fail: (error, address) => give(address === undefined ? error : session.readFailure(address)),
+          fail: give,
         });
       } catch (error) {
         // Whoever has called gets what ends the query first.
@@ -152,85 +153,10 @@ export class Caller {
     };
   }
 
-  private read<Output>(address: number): Output {
-    return this.decoder.decode(address, { $metadata: this.session.metadata(200) }) as Output;
-  }
-
-  /** A call that is answered once everything it can show is stored. */
-  private once<Output>(
-    stored: Promise<void>,
-    operation: Operation,
-    length: number,
-    mayRetry: boolean,
-    answer: (request: Deferred<Output>) => void,
-  ): DynamoRequest<Output> {
-    const made = deferred<Output>();
-    const sent = mayRetry && !this.session.isWrite ? this.session.copyRequest(length) : undefined;
-    stored.then(() => answer(made), this.onUnconfirmed(made, operation, sent));
-    made.request.cancel = made.reject;
-    return made.request;
-  }
-
-  /** Returns what to do if the last response must not be sent. `sent` is its request, if that may be retried. */
-  private onUnconfirmed<Output>(made: Deferred<Output>, operation: Operation, sent: Uint8Array | undefined) {
-    const { session } = this;
-    const { isWrite } = session;
-    return (cause: unknown): void => {
-      if (cause instanceof Rerouted) {
-        cause.resend();
-        this.pending<Output>(operation, sent).then(made.resolve, made.reject);
-      } else if (isWrite) made.reject(session.notStored(cause));
-      else if (sent === undefined) made.reject(session.unavailable(cause));
-      else this.retry<Output>(operation, sent).then(made.resolve, made.reject);
-    };
-  }
-
-  private retry<Output>(operation: Operation, sent: Uint8Array): DynamoRequest<Output> {
-    const { session } = this;
-    try {
-      session.check();
-      session.busy = true;
-      return this.send(operation, session.writeRequest(sent), false);
-    } catch (error) {
-      session.busy = false;
-      return DynamoRequest.failed(error);
-    }
-  }
-
-  private pending<Output>(operation: Operation, sent: Uint8Array | undefined): DynamoRequest<Output> {
-    const made = deferred<Output>();
-    const { request, resolve, reject } = made;
-    const takeBack = this.session.wait({
-      done: (address) => {
-        request.cancel = undefined;
-        this.session.busy = true;
-        let output: Output;
-        try {
-          output = this.read(address);
-        } finally {
-          this.session.busy = false;
-        }
-        const stored = this.session.whenStored();
-        if (stored === undefined) resolve(output);
-        else stored.then(() => resolve(output), this.onUnconfirmed(made, operation, sent));
-      },
-      refused: (address) => {
-        request.cancel = undefined;
-        const error = this.session.readFailure(address);
-        const stored = this.session.whenStored(true);
-        if (stored === undefined) reject(error);
-        else stored.then(() => reject(error), this.onUnconfirmed(made, operation, sent));
-      },
-      failed: (error) => {
-        request.cancel = undefined;
-        reject(error);
-      },
-    });
-    request.cancel = (reason) => {
-      request.cancel = undefined;
-      takeBack();
-      reject(reason);
-    };
+  private pending<Output>(operation: Operation, pending: Pending<Output>): DynamoRequest<Output> {
+    const { request, resolve, reject } = deferred<Output>();
+    request.cancel = (reason) => pending.cancel(reason);
+    pending.listen(resolve, (error) => reject(this.explained(operation, error)));
     return request;
   }
 

@@ -6,7 +6,7 @@ import { DocumentSet } from '../codec/document-set.js';
 import { DocumentEncoder } from '../codec/encoder.js';
 import { JsonEncoder } from '../codec/json-encoder.js';
 import type { MarshallOptions, UnmarshallOptions } from '../codec/options.js';
-import type { Session } from '../engine/session.js';
+import type { Backend } from '../engine/backend.js';
 import type * as types from '../types/document.js';
 import { Caller, type CallOptions, type Operation } from './caller.js';
 import { checkClientOptions, type DocumentClientOptions } from './client-options.js';
@@ -71,9 +71,9 @@ export class DocumentClient {
   private readonly json: Caller;
   private readonly operations: Record<Names | Statements, Operation>;
 
-  constructor(session: Session, config: ClientConfig, options: DocumentClientOptions = {}) {
+  constructor(backend: Backend, config: ClientConfig, options: DocumentClientOptions = {}) {
     // In version 2 of the SDK this is how one is made.
-    if ((session as Session | undefined)?.window === undefined) {
+    if ((backend as Backend | undefined)?.window === undefined) {
       throw new TypeError('Create a document client with `db.documentClient()`');
     }
     checkClientOptions(options);
@@ -81,13 +81,13 @@ export class DocumentClient {
     const marshallOptions = { convertEmptyValues: options.convertEmptyValues === true, ...options.marshallOptions };
     const unmarshallOptions = { wrapNumbers: options.wrapNumbers, ...options.unmarshallOptions };
     this.config = { ...config, translateConfig: { marshallOptions, unmarshallOptions } };
-    const { window } = session;
+    const { window } = backend;
     this.native = new Caller(
-      session,
-      new DocumentEncoder(window, session, marshallOptions),
+      backend,
+      new DocumentEncoder(window, backend, marshallOptions),
       new Decoder(window, 'native', unmarshallOptions),
     );
-    this.json = new Caller(session, new JsonEncoder(window, session), new Decoder(window, 'json'));
+    this.json = new Caller(backend, new JsonEncoder(window, backend), new Decoder(window, 'json'));
     const names = Object.entries(operationNames).map(([method, name]) => [method, this.native.operation(name)]);
     this.operations = Object.fromEntries(names) as Record<Names | Statements, Operation>;
     if (options.instanceOf !== undefined) Object.setPrototypeOf(this, prototypeUnder(options.instanceOf.prototype));

@@ -1,14 +1,13 @@
 // HTTP without a server: hands an exchange to the engine, for the web's fetch and for the AWS SDK's request handlers. The engine
 // decides the answer (operations, errors, health, CORS, signatures, checksums). This file handles bodies, headers and aborts.
 import { bodyBytesMax, joined } from '../base/bytes.js';
-import { AbortError } from '../base/errors.js';
+import { AbortError, type DynamoDBServiceException } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { Rerouted } from '../base/rerouted.js';
 import { Decoder } from '../codec/decoder.js';
 import { Tag } from '../codec/layout.js';
 import { FlatWriter } from '../codec/writer.js';
-import { Status } from '../engine/engine.js';
-import type { Session } from '../engine/session.js';
+import type { Backend, EncodedResponse, ResponseReader } from '../engine/backend.js';
+import { Pending } from '../engine/pending.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
 
 /** A parsed HTTP request. Header names are lowercase. */
@@ -94,106 +93,63 @@ export class HttpEndpoint {
   private readonly decoder: Decoder;
   private second = Number.NaN;
   private dateText = '';
+  private readonly reader: ResponseReader<HttpResponse> = {
+    read: (response) => this.read(response),
+    isRejection: ({ status }) => status >= 400,
+    unconfirmed: errorResponse,
+  };
 
-  constructor(private readonly session: Session) {
-    this.writer = new ExchangeWriter(session.window, session);
-    this.decoder = new Decoder(session.window, 'json');
+  constructor(private readonly backend: Backend) {
+    this.writer = new ExchangeWriter(backend.window, backend);
+    this.decoder = new Decoder(backend.window, 'json');
   }
 
   /** What the cluster looks like now. */
   describe(): unknown {
-    return this.session.describe();
+    return this.backend.describe();
   }
 
   /** A number that changes with the definitions of tables, including their policies and tags. */
   catalogVersion(): number {
-    return this.session.use((engine) => engine.catalogVersion());
+    return this.backend.use((state) => state.catalogVersion());
   }
 
   /** Calls `listener` soon after {@link catalogVersion} has changed. Returns the function that unsubscribes. */
   onCatalogChange(listener: () => void): () => void {
     let seen = this.catalogVersion();
     const compare = (): void => {
-      const version = this.session.isOpen ? this.catalogVersion() : seen;
+      const version = this.backend.isOpen ? this.catalogVersion() : seen;
       if (version === seen) return;
       seen = version;
       listener();
     };
-    return this.session.onTouched(() => hostMicrotask(compare));
+    return this.backend.onChange(() => hostMicrotask(compare));
   }
 
   /** Answers one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
-  exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
-    return this.send(request, signal, true);
-  }
-
-  private async send(request: HttpRequest, signal: AbortSignalLike | undefined, mayRetry: boolean): Promise<HttpResponse> {
+  async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (signal?.aborted === true) throw new AbortError(signal.reason);
-    // A body may come from a caller's code in the middle of another request; it takes its turn behind that one.
-    while (this.session.busy) await undefined;
-    this.session.check();
-    const length = this.writer.encode(request);
-    if (this.session.exchange(length) !== Status.Pending) {
-      const response = this.read(this.session.answer);
-      // A check shows no data, and must work while the storage fails.
-      if (request.check !== undefined) return response;
-      const stored = this.session.whenStored(response.status >= 400);
-      return stored === undefined ? response : this.once(stored, response, mayRetry ? request : undefined);
-    }
-    return this.pending(signal, mayRetry ? request : undefined);
+    // Application code may send a request while another one is being encoded.
+    while (this.backend.busy) await undefined;
+    this.backend.check();
+    // An access check shows no data, and must work while the storage fails.
+    const reader = request.check === undefined ? this.reader : { ...this.reader, skipsStorage: true };
+    const result = this.backend.exchange(this.writer.encode(request), reader);
+    if (!(result instanceof Pending)) return result;
+    const response = result.promise();
+    if (signal !== undefined) onAbort(signal, response, () => result.cancel(new AbortError(signal.reason)));
+    return response;
   }
 
-  /** The response to the last exchange, which the engine has not answered yet. */
-  private pending(signal: AbortSignalLike | undefined, retried: HttpRequest | undefined): Promise<HttpResponse> {
-    let takeBack: () => void = () => undefined;
-    let giveUp: (reason: unknown) => void = () => undefined;
-    const pending = new Promise<HttpResponse>((resolve, reject) => {
-      const done = (address: number): void => {
-        const response = this.read(address);
-        const stored = this.session.whenStored(response.status >= 400);
-        resolve(stored === undefined ? response : this.once(stored, response, retried));
-      };
-      takeBack = this.session.wait({ done, failed: reject });
-      giveUp = reject;
-    });
-    if (signal !== undefined) {
-      onAbort(signal, pending, () => {
-        takeBack();
-        giveUp(new AbortError(signal.reason));
-      });
-    }
-    return pending;
-  }
-
-  /** The response, once everything that it can show is stored. If that fails, a read is retried as `retried`. */
-  private async once(stored: Promise<void>, response: HttpResponse, retried: HttpRequest | undefined): Promise<HttpResponse> {
-    const { isWrite } = this.session;
-    try {
-      await stored;
-      return response;
-    } catch (cause) {
-      if (cause instanceof Rerouted) {
-        cause.resend();
-        return this.pending(undefined, retried);
-      }
-      if (!isWrite && retried !== undefined) return this.send(retried, undefined, false);
-      const { name, message, $metadata } = isWrite ? this.session.notStored(cause) : this.session.unavailable(cause);
-      const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));
-      // These are about the other body.
-      const { 'x-amz-crc32': _, 'content-encoding': __, 'content-length': ___, ...headers } = response.headers;
-      return { status: $metadata.httpStatusCode, headers, body };
-    }
-  }
-
-  private read(address: number): HttpResponse {
-    const response = this.decoder.decode(address, {}) as HttpResponse;
+  private read({ address, window }: EncodedResponse): HttpResponse {
+    const response = this.decoder.decode(address, {}, window) as HttpResponse;
     response.headers['date'] = this.date();
     return response;
   }
 
   /** The time by which signatures are judged. The AWS SDK sets its clock by it when a signature was refused for its date. */
   private date(): string {
-    const second = Math.floor(this.session.clock.callersNow() / 1000);
+    const second = Math.floor(this.backend.clock.callersNow() / 1000);
     if (second !== this.second) {
       this.second = second;
       this.dateText = new Date(second * 1000).toUTCString();
@@ -225,6 +181,13 @@ export interface SdkRequestHandler {
 }
 
 const utf8 = new TextEncoder();
+
+/** Replaces a response by an error, and keeps the headers that do not describe its body. */
+function errorResponse(response: HttpResponse, { name, message, $metadata }: DynamoDBServiceException): HttpResponse {
+  const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));
+  const { 'x-amz-crc32': _, 'content-encoding': __, 'content-length': ___, ...headers } = response.headers;
+  return { status: $metadata.httpStatusCode, headers, body };
+}
 
 /** Makes a request handler of an endpoint. */
 export function sdkRequestHandler(endpoint: HttpEndpoint): SdkRequestHandler {

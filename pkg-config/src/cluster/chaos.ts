@@ -26,17 +26,22 @@ interface Victim {
   readonly words: string;
 }
 
-/** Returns the seed. @throws TypeError for wrong options */
-export async function shakeCluster(
-  cluster: Cluster,
-  options: ShakeClusterOptions = {},
-  pause: (ms: number) => Promise<void>,
-): Promise<number> {
+/** Fills in the defaults. @throws TypeError for invalid options */
+export function chaosOptions(options: ShakeClusterOptions = {}): Required<ShakeClusterOptions> {
   expect(isRecord(options), 'The argument of cluster.shake()', options, 'an object such as { seed: 1 }');
   refuseUnknown('option of cluster.shake()', options, ['seed', 'onFault']);
   const { seed = Math.floor(Math.random() * SEEDS), onFault = () => undefined } = options;
   expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
   expect(typeof onFault === 'function', 'onFault', onFault, 'a function');
+  return { seed, onFault };
+}
+
+/** Returns the seed. */
+export async function shakeCluster(
+  cluster: Cluster,
+  { seed, onFault }: Required<ShakeClusterOptions>,
+  pause: (ms: number) => Promise<void>,
+): Promise<number> {
   await new Shaker(cluster, new Dice(seed), onFault).shake(pause);
   return seed;
 }

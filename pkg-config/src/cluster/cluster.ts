@@ -1,11 +1,14 @@
 // `db.cluster`: describes the cluster inside a database, controls its network and its time, and causes faults in it.
+// biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
 import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
+import type { Backend } from '../engine/backend.js';
+import type { controlMethods } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import { checkNetwork, type NetworkOptions } from '../options/options.js';
 import type { ClusterDescription, Contributors } from '../types/cluster.js';
-import { type ShakeClusterOptions, shakeCluster } from './chaos.js';
+import { chaosOptions, type ShakeClusterOptions, shakeCluster } from './chaos.js';
 import { type ClusterEvent, type ClusterEventHandler, type ClusterEventName, ClusterEvents } from './events.js';
 import { whenRecovered } from './recovery.js';
 import { type ClusterTarget, keyValues, targetName, targetNames, unknownTarget } from './targets.js';
@@ -26,16 +29,16 @@ export class Cluster {
   private readonly views: ClusterWatch;
 
   constructor(
-    private readonly session: Session,
+    private readonly backend: Backend,
     private readonly heartbeatMs?: number,
   ) {
-    this.events = new ClusterEvents(session);
-    this.views = new ClusterWatch(session);
+    this.events = new ClusterEvents(backend);
+    this.views = new ClusterWatch(backend);
   }
 
   /** Describes all partitions and replicas as they are now. */
   describe(): ClusterDescription {
-    return this.session.describe() as ClusterDescription;
+    return this.backend.describe();
   }
 
   /**
@@ -49,9 +52,11 @@ export class Cluster {
     if (typeof table !== 'string' || (index !== undefined && typeof index !== 'string')) {
       throw new TypeError('cluster.contributors() takes the name of a table, and that of an index');
     }
-    const counted = this.session.contributors(table, index);
-    if (counted !== undefined) return counted as Contributors;
-    throw noPlace(table, index);
+    return this.control('contributors', [table, index], (session) => {
+      const counted = session.inspect((engine) => engine.contributors(table, index));
+      if (counted === undefined) throw noPlace(table, index);
+      return counted as Contributors;
+    });
   }
 
   /**
@@ -61,14 +66,13 @@ export class Cluster {
    */
   advance(ms: number): void {
     if (!(ms >= 0) || !Number.isFinite(ms)) throw new TypeError(`cluster.advance() takes milliseconds, not ${shown(ms)}`);
-    this.session.check();
-    this.session.advanceTo(this.session.clock.now() + ms);
+    return this.control('advance', [ms], (session) => session.advanceTo(session.clock.now() + ms));
   }
 
   /** Returns the last 1,024 events, the oldest first. */
   trace(): ClusterEvent[] {
-    this.session.check();
-    return this.session.chronicle(0).notes;
+    this.backend.check();
+    return this.backend.eventLog(0).notes as ClusterEvent[];
   }
 
   /**
@@ -80,7 +84,7 @@ export class Cluster {
    * @throws TypeError for an unknown event
    */
   on<Name extends ClusterEventName>(event: Name, handler: ClusterEventHandler<Name>): () => void {
-    this.session.check();
+    this.backend.check();
     return this.events.on(event, handler);
   }
 
@@ -91,7 +95,7 @@ export class Cluster {
    * @throws TypeError for wrong options
    */
   watch(handler: ClusterViewHandler, options?: WatchOptions): () => void {
-    this.session.check();
+    this.backend.check();
     return this.views.watch(handler, options);
   }
 
@@ -115,8 +119,10 @@ export class Cluster {
       ...(loss !== undefined && { loss }),
       ...(reorder !== undefined && { reorder }),
     };
-    this.session.use((engine) => engine.setNetwork(network));
-    this.views.touch();
+    return this.control('setNetwork', [network], (session) => {
+      session.use((engine) => engine.setNetwork(network));
+      this.views.touch();
+    });
   }
 
   /**
@@ -126,7 +132,7 @@ export class Cluster {
    * @throws TypeError if there is no such target
    */
   kill(target: ClusterTarget): void {
-    this.strike('kill', target, (engine, name) => engine.kill(name));
+    return this.injectAt('kill', [target], (engine, name) => engine.kill(name));
   }
 
   /**
@@ -136,7 +142,7 @@ export class Cluster {
    */
   loseZone(zone: string): void {
     expect(typeof zone === 'string', 'The argument of cluster.loseZone()', zone, "the name of a zone such as 'a'");
-    this.strike('loseZone', zone, (engine, name) => engine.loseZone(name));
+    return this.injectAt('loseZone', [zone], (engine, name) => engine.loseZone(name));
   }
 
   /**
@@ -146,7 +152,7 @@ export class Cluster {
    */
   corrupt(id: number): void {
     expect(typeof id === 'number', 'The argument of cluster.corrupt()', id, 'the id of a replica');
-    this.strike('corrupt', id, (engine, name) => engine.corrupt(name));
+    return this.injectAt('corrupt', [id], (engine, name) => engine.corrupt(name));
   }
 
   /**
@@ -155,7 +161,7 @@ export class Cluster {
    * @throws TypeError if there is no such target
    */
   restart(target?: ClusterTarget): void {
-    this.end('restart', target, (engine, name) => engine.restart(name));
+    return this.clearAt('restart', target, (engine, name) => engine.restart(name));
   }
 
   /**
@@ -164,7 +170,7 @@ export class Cluster {
    * @throws TypeError if there is no such target
    */
   pause(target: ClusterTarget): void {
-    this.strike('pause', target, (engine, name) => engine.pause(name));
+    return this.injectAt('pause', [target], (engine, name) => engine.pause(name));
   }
 
   /**
@@ -173,7 +179,7 @@ export class Cluster {
    * @throws TypeError if there is no such target
    */
   resume(target?: ClusterTarget): void {
-    this.end('resume', target, (engine, name) => engine.resume(name));
+    return this.clearAt('resume', target, (engine, name) => engine.resume(name));
   }
 
   /**
@@ -187,7 +193,9 @@ export class Cluster {
     const { oneWay = false } = options;
     expect(typeof oneWay === 'boolean', 'oneWay', oneWay, 'true or false');
     const [from, to] = [targetNames('cut', some), targetNames('cut', others)];
-    this.apply('cut', `${from} ${to}`, (engine) => engine.cut(from, to, oneWay));
+    return this.control('cut', [[...some], [...others], { oneWay }], (session) =>
+      inject(session, 'cut', `${from} ${to}`, (engine) => engine.cut(from, to, oneWay)),
+    );
   }
 
   /**
@@ -197,11 +205,12 @@ export class Cluster {
    */
   heal(some?: ClusterTarget[], others?: ClusterTarget[]): void {
     if (some === undefined && others === undefined) {
-      this.session.change((engine) => engine.heal());
-      return;
+      return this.control('heal', [], (session) => session.change((engine) => engine.heal()));
     }
     const [one, other] = [targetNames('heal', some), targetNames('heal', others)];
-    this.apply('heal', `${one} ${other}`, (engine) => engine.mend(one, other));
+    return this.control('heal', [[...some!], [...others!]], (session) =>
+      inject(session, 'heal', `${one} ${other}`, (engine) => engine.mend(one, other)),
+    );
   }
 
   /**
@@ -212,7 +221,7 @@ export class Cluster {
   slow(target: ClusterTarget, ms: number): void {
     const isDelay = typeof ms === 'number' && ms >= 0 && ms <= SLOW_MS_MAX;
     expect(isDelay, 'The delay of cluster.slow()', ms, 'a number of milliseconds, a day at most');
-    this.strike('slow', target, (engine, name) => engine.slow(name, ms));
+    return this.injectAt('slow', [target, ms], (engine, name) => engine.slow(name, ms));
   }
 
   /**
@@ -222,10 +231,13 @@ export class Cluster {
    * @throws TypeError if there is no such target
    */
   skewClock(target: ClusterTarget, ms: number): void {
-    const most = this.session.use((engine) => engine.skewMaxMs());
-    const isSkew = typeof ms === 'number' && ms >= -most && ms <= most;
-    expect(isSkew, 'The time of cluster.skewClock()', ms, `a number of milliseconds from -${most} to ${most}`);
-    this.strike('skewClock', target, (engine, name) => engine.skewClock(name, ms));
+    const name = targetName('skewClock', target);
+    return this.control('skewClock', [target, ms], (session) => {
+      const most = session.use((engine) => engine.skewMaxMs());
+      const isSkew = typeof ms === 'number' && ms >= -most && ms <= most;
+      expect(isSkew, 'The time of cluster.skewClock()', ms, `a number of milliseconds from -${most} to ${most}`);
+      inject(session, 'skewClock', name, (engine) => engine.skewClock(name, ms));
+    });
   }
 
   /**
@@ -235,7 +247,7 @@ export class Cluster {
    */
   promote(id: number): void {
     expect(typeof id === 'number', 'The argument of cluster.promote()', id, 'the id of a replica');
-    this.strike('promote', id, (engine, name) => engine.promote(name));
+    return this.injectAt('promote', [id], (engine, name) => engine.promote(name));
   }
 
   /**
@@ -247,9 +259,11 @@ export class Cluster {
     // The engine takes 32 bits of it.
     const isId = Number.isInteger(partition) && partition >>> 0 === partition;
     expect(isId, 'The argument of cluster.split()', partition, 'the id of a partition');
-    if (this.session.change((engine) => engine.split(partition))) return;
-    const ids = this.describe().partitions.map(({ id }) => id);
-    throw new TypeError(`cluster.split() finds no partition ${partition}; there are ${ids.join(', ') || 'none'}`);
+    return this.control('split', [partition], (session) => {
+      if (session.change((engine) => engine.split(partition))) return;
+      const ids = this.describe().partitions.map(({ id }) => id);
+      throw new TypeError(`cluster.split() finds no partition ${partition}; there are ${ids.join(', ') || 'none'}`);
+    });
   }
 
   /**
@@ -262,17 +276,19 @@ export class Cluster {
     const areNames = typeof table === 'string' && (index === undefined || typeof index === 'string');
     if (!areNames) throw new TypeError('cluster.leaderOf() takes the name of a table, a key, and the name of an index');
     const values = keyValues(key);
-    const leader = this.session.look((engine) => engine.leaderOf(table, index, values));
-    if (leader === undefined) throw noPlace(table, index);
-    return leader;
+    return this.control('leaderOf', [table, values, index], (session) => {
+      const leader = session.inspect((engine) => engine.leaderOf(table, index, values));
+      if (leader === undefined) throw noPlace(table, index);
+      return leader;
+    });
   }
 
   /**
    * Resolves when every partition has a leader and three replicas that are up and have its data. A virtual clock moves as far as that needs.
    * Rejects after two minutes of the database's time, or after 80 heartbeats if they take longer.
    */
-  recovered(): Promise<void> {
-    return whenRecovered(this.session, this.heartbeatMs);
+  async recovered(): Promise<void> {
+    return this.control('recovered', [], (session) => whenRecovered(session, this.heartbeatMs));
   }
 
   /**
@@ -283,25 +299,34 @@ export class Cluster {
    * @throws TypeError for wrong options
    */
   async shake(options?: ShakeClusterOptions): Promise<number> {
-    const { session } = this;
-    const pause = (ms: number): Promise<void> => session.sleepUntil(session.look((engine) => engine.now()) + ms);
-    return shakeCluster(this, options, pause);
+    const checked = chaosOptions(options);
+    const run = (session: Session): Promise<number> =>
+      shakeCluster(this, checked, (ms) => session.sleepUntil(session.inspect((engine) => engine.now()) + ms));
+    return this.backend.control('cluster.shake', [{ seed: checked.seed }], run, checked.onFault);
   }
 
-  private strike(method: string, target: unknown, fault: (engine: Engine, name: string) => boolean): void {
-    const name = targetName(method, target);
-    this.apply(method, name, (engine) => fault(engine, name));
+  private control<Result>(method: Method, args: readonly unknown[], run: (session: Session) => Result): Result {
+    this.backend.check();
+    return this.backend.control(`cluster.${method}`, args, run);
   }
 
-  /** Ends a fault, by default everywhere: also where there is nothing yet. */
-  private end(method: string, target: unknown, fault: (engine: Engine, name: string) => boolean): void {
-    if (target === undefined) this.session.change((engine) => fault(engine, ''));
-    else this.strike(method, target, fault);
+  /** Injects a fault whose target is the first argument. */
+  private injectAt(method: Method, args: readonly unknown[], fault: (engine: Engine, name: string) => boolean): void {
+    const name = targetName(method, args[0]);
+    return this.control(method, args, (session) => inject(session, method, name, (engine) => fault(engine, name)));
   }
 
-  private apply(method: string, names: string, fault: (engine: Engine) => boolean): void {
-    if (!this.session.change(fault)) throw unknownTarget(method, names, this.describe());
+  /** Ends a fault. Without a target it ends everywhere, even if there is no replica yet. */
+  private clearAt(method: Method, target: unknown, clear: (engine: Engine, name: string) => boolean): void {
+    if (target !== undefined) return this.injectAt(method, [target], clear);
+    return this.control(method, [], (session) => void session.change((engine) => clear(engine, '')));
   }
+}
+
+type Method = (typeof controlMethods.cluster)[number];
+
+function inject(session: Session, method: Method, names: string, fault: (engine: Engine) => boolean): void {
+  if (!session.change(fault)) throw unknownTarget(method, names, session.describe());
 }
 
 function noPlace(table: string, index?: string): TypeError {

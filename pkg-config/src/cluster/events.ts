@@ -2,6 +2,7 @@
 
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
+import type { Backend, EventLog } from '../engine/backend.js';
 import type { ClusterTarget } from './targets.js';
 
 /** The names of all events. */
@@ -94,13 +95,6 @@ export interface ClusterEvent {
   oneWay?: true;
 }
 
-/** A part of the trace. */
-export interface Chronicle {
-  /** The number of events so far, also of those that are no longer kept. */
-  noted: number;
-  notes: ClusterEvent[];
-}
-
 /** The members that an event always has, beside those of all events. */
 interface Particulars {
   tableCreated: 'table';
@@ -144,14 +138,6 @@ interface Listener {
   readonly after: number;
 }
 
-/** The source of events. */
-export interface EventSource {
-  /** The events after the first `after`, as far as they are kept. */
-  chronicle(after: number): Chronicle;
-  /** Calls `told` after each new event, until the returned function is called. */
-  onNoted(told: () => void): () => void;
-}
-
 /** Calls the handlers of events: soon after each event, and never while the engine is at work. */
 export class ClusterEvents {
   private readonly listeners = new Set<Listener>();
@@ -159,17 +145,17 @@ export class ClusterEvents {
   private isDue = false;
   private unwatch: (() => void) | undefined;
 
-  constructor(private readonly source: EventSource) {}
+  constructor(private readonly backend: Backend) {}
 
   on<Name extends ClusterEventName>(name: Name, handler: ClusterEventHandler<Name>): () => void {
     if (!clusterEventNames.includes(name)) {
       throw new TypeError(`There is no event '${String(name)}'; use one of ${clusterEventNames.join(', ')}`);
     }
     if (typeof handler !== 'function') throw new TypeError('cluster.on() takes a function that is called with each event');
-    const after = this.source.chronicle(Number.MAX_SAFE_INTEGER).noted;
+    const after = this.backend.eventLog(Number.MAX_SAFE_INTEGER).noted;
     if (this.unwatch === undefined) {
       this.seen = after;
-      this.unwatch = this.source.onNoted(() => this.deliverSoon());
+      this.unwatch = this.backend.onEvent(() => this.deliverSoon());
     }
     const listener: Listener = { name, handler: handler as Handler, after };
     this.listeners.add(listener);
@@ -198,7 +184,7 @@ export class ClusterEvents {
   private deliver(): void {
     this.isDue = false;
     if (this.listeners.size === 0) return;
-    const { noted, notes } = this.source.chronicle(this.seen);
+    const { noted, notes } = this.backend.eventLog(this.seen) as EventLog<ClusterEvent>;
     this.seen = noted;
     for (const [at, note] of notes.entries()) {
       const number = noted - notes.length + at;

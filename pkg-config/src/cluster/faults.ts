@@ -1,9 +1,12 @@
 // `db.faults`: lets chosen requests fail, come late or lose their answer, as they may on AWS. The engine decides which requests those are and
 // what they are answered with.
+// biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
-import type { Session } from '../engine/session.js';
+import type { Backend } from '../engine/backend.js';
+import { type ControlName, RemoteResult } from '../engine/control.js';
+import type { Engine } from '../engine/engine.js';
 
 /** The errors that a fault can answer with. */
 export type FaultError =
@@ -62,7 +65,11 @@ const COUNT_MAX = 2 ** 32 - 1;
 
 /** `db.faults`: errors, throttling and delays for chosen requests. */
 export class Faults {
-  constructor(private readonly session: Session) {}
+  private readonly controls: FaultControls;
+
+  constructor(private readonly backend: Backend) {
+    this.controls = new FaultControls(backend);
+  }
 
   /**
    * Lets the next matching request fail or come late, however it reaches the database. `after` and `times` choose others than the next one.
@@ -70,16 +77,7 @@ export class Faults {
    * @throws TypeError for wrong options, and for an error that DynamoDB does not answer that operation with
    */
   next(options: FaultOptions): Fault {
-    expect(isRecord(options), 'The fault', options, 'an object');
-    refuseUnknown('fault option', options, known);
-    const { operation, table, after = 0, times = 1, ...effect } = options;
-    expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
-    const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));
-    expect(isName, 'table', table, 'the name of a table, and no ARN');
-    expect(isCount(after), 'after', after, 'a whole number from 0 on');
-    expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a whole number from 1 on, or Infinity');
-    checkEffect(effect);
-    return this.set({ ...effect, operation, table, after, times: times === Infinity ? undefined : times });
+    return this.handle('faults.next', this.controls.next(options));
   }
 
   /**
@@ -90,34 +88,90 @@ export class Faults {
    * @throws TypeError for anything else than such a text, and for an unknown trouble
    */
   loseKey(key: string, trouble: KeyTrouble = 'disabled'): Fault {
-    expect(typeof key === 'string' && key !== '', 'key', key, "a key such as 'alias/orders'");
-    expect(troubles.includes(trouble), 'trouble', trouble, `one of ${troubles.join(', ')}`);
-    return this.handle(this.session.use((engine) => engine.loseKey(key, trouble)));
+    return this.handle('faults.loseKey', this.controls.loseKey(key, trouble));
   }
 
-  private set(options: object): Fault {
-    return this.handle(this.session.use((engine) => engine.setFault(options)));
+  /** Takes all faults back. */
+  clear(): void {
+    return this.controls.clear();
   }
 
-  private handle(id: number): Fault {
-    const { session } = this;
-    const clear = (): void => {
-      if (session.isOpen) session.use((engine) => engine.clearFault(id));
-    };
+  /** On a remote database, `id` and the result are promises. */
+  private handle(name: ControlName, id: FaultId | Promise<FaultId>): Fault {
+    if (id instanceof Promise) {
+      const fault = id.then((known) => this.handle(name, known));
+      return RemoteResult.of(name, fault) as unknown as Fault;
+    }
+    const { backend, controls } = this;
+    const clear = (): void => (backend.isOpen ? controls.clearOne(id) : undefined);
     return {
       get strikes() {
-        return session.use((engine) => engine.strikes(id));
+        return controls.strikes(id);
       },
       clear,
       [Symbol.dispose]: clear,
     };
   }
+}
 
-  /** Takes all faults back. */
+/** Each engine numbers its own faults. The tag keeps a handle from reaching another fault after a failover or a reload. */
+type FaultId = readonly [engineTag: number, number: number];
+
+const engineTags = new WeakMap<Engine, number>();
+
+/** The control methods behind {@link Faults}. They use ids in place of handles, which cannot be sent to another thread. */
+export class FaultControls {
+  constructor(private readonly backend: Backend) {}
+
+  next(options: FaultOptions): FaultId {
+    expect(isRecord(options), 'The fault', options, 'an object');
+    refuseUnknown('fault option', options, known);
+    const { operation, table, after = 0, times = 1, ...effect } = options;
+    expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
+    const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));
+    expect(isName, 'table', table, 'the name of a table, and no ARN');
+    expect(isCount(after), 'after', after, 'a whole number from 0 on');
+    expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a whole number from 1 on, or Infinity');
+    checkEffect(effect);
+    const fault = { ...effect, operation, table, after };
+    return this.add('faults.next', [{ ...fault, times }], (engine) =>
+      engine.setFault({ ...fault, times: times === Infinity ? undefined : times }),
+    );
+  }
+
+  loseKey(key: string, trouble: KeyTrouble): FaultId {
+    expect(typeof key === 'string' && key !== '', 'key', key, "a key such as 'alias/orders'");
+    expect(troubles.includes(trouble), 'trouble', trouble, `one of ${troubles.join(', ')}`);
+    return this.add('faults.loseKey', [key, trouble], (engine) => engine.loseKey(key, trouble));
+  }
+
+  strikes([tag, number]: FaultId): number {
+    return this.use('faults.strikes', [[tag, number]], (engine) => (isOwn(engine, tag) ? engine.strikes(number) : 0));
+  }
+
+  clearOne([tag, number]: FaultId): void {
+    return this.use('faults.clearOne', [[tag, number]], (engine) =>
+      isOwn(engine, tag) ? engine.clearFault(number) : undefined,
+    );
+  }
+
   clear(): void {
-    this.session.use((engine) => engine.clearFaults());
+    return this.use('faults.clear', [], (engine) => engine.clearFaults());
+  }
+
+  private add(name: ControlName, args: readonly unknown[], add: (engine: Engine) => number): FaultId {
+    return this.use(name, args, (engine) => {
+      if (!engineTags.has(engine)) engineTags.set(engine, Math.random());
+      return [engineTags.get(engine)!, add(engine)];
+    });
+  }
+
+  private use<Result>(name: ControlName, args: readonly unknown[], use: (engine: Engine) => Result): Result {
+    return this.backend.control(name, args, (session) => session.use(use));
   }
 }
+
+const isOwn = (engine: Engine, tag: number): boolean => engineTags.has(engine) && engineTags.get(engine) === tag;
 
 function checkEffect({ error, carriedOut, throttled, delayMs }: FaultOptions): void {
   expect(error === undefined || typeof error === 'string', 'error', error, "a name such as 'InternalServerError'");

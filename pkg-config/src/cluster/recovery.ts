@@ -11,12 +11,12 @@ const PATIENCE_HEARTBEATS = 80;
 export async function whenRecovered(session: Session, heartbeatMs = 0): Promise<void> {
   const patienceMs = Math.max(PATIENCE_MS_MIN, PATIENCE_HEARTBEATS * heartbeatMs);
   const committed = new Map<number, number>();
-  const start = session.look((engine) => engine.now());
-  const standings = (): Float64Array => session.look((engine) => engine.standings());
+  const start = session.inspect((engine) => engine.now());
+  const standings = (): Float64Array => session.inspect((engine) => engine.standings());
   while (!haveRecovered(standings(), committed)) {
-    const next = session.nextDeadline();
+    const next = session.use((engine) => engine.nextDeadline());
     // Also on NaN: nothing is to happen any more.
-    if (!(next - start <= patienceMs)) throw notRecovered(session.describe() as ClusterDescription, patienceMs);
+    if (!(next - start <= patienceMs)) throw notRecovered(session.describe(), patienceMs);
     await session.sleepUntil(next);
   }
 }

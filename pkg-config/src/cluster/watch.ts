@@ -4,7 +4,7 @@
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../base/host-timers.js';
-import type { Session } from '../engine/session.js';
+import type { Backend } from '../engine/backend.js';
 import type { PartitionDescription } from '../types/cluster.js';
 import type { ClusterEvent } from './events.js';
 
@@ -122,7 +122,7 @@ export class ClusterWatch {
   /** When the storage took the last changes: the host's time, and the database's. */
   private stored = { elapsed: Number.NaN, at: 0 };
 
-  constructor(private readonly session: Session) {}
+  constructor(private readonly backend: Backend) {}
 
   /** @throws TypeError for anything but a function, and for wrong options */
   watch(handler: ClusterViewHandler, options: WatchOptions = {}): () => void {
@@ -134,7 +134,7 @@ export class ClusterWatch {
     this.begin();
     this.look();
     const view = this.take(true);
-    const events = this.session.chronicle(0).notes;
+    const events = this.backend.eventLog(0).notes as ClusterEvent[];
     const first: ClusterView = { ...view, control: true, events, messages: [], traffic: [] };
     const watcher: Watcher = { handler, everyMs, since: elapsedMs(), news: undefined, cancel: undefined };
     this.watchers.add(watcher);
@@ -156,10 +156,9 @@ export class ClusterWatch {
 
   /** Lets happen what is due, and has the engine note what passes from now on. */
   private begin(): void {
-    this.session.look((engine) => {
-      if (this.unwatch === undefined) engine.observe(true);
-    });
-    this.unwatch ??= this.session.onTouched(() => this.touch());
+    this.backend.tick();
+    if (this.unwatch === undefined) this.backend.observe(true);
+    this.unwatch ??= this.backend.onChange(() => this.touch());
   }
 
   private remove(watcher: Watcher): void {
@@ -167,7 +166,7 @@ export class ClusterWatch {
     if (!this.watchers.delete(watcher) || this.watchers.size > 0) return;
     this.unwatch?.();
     this.unwatch = undefined;
-    if (this.session.isOpen) this.session.use((engine) => engine.observe(false));
+    if (this.backend.isOpen) this.backend.observe(false);
   }
 
   private tellLater(watcher: Watcher): void {
@@ -188,7 +187,7 @@ export class ClusterWatch {
   }
 
   private tell(watcher: Watcher): void {
-    if (!this.session.isOpen) {
+    if (!this.backend.isOpen) {
       this.close();
       return;
     }
@@ -198,12 +197,12 @@ export class ClusterWatch {
     watcher.news = undefined;
     watcher.since = elapsedMs();
     // The computer may have slept since the news came.
-    hand(watcher, { ...news, now: this.session.time() });
+    hand(watcher, { ...news, now: this.backend.time() });
   }
 
   /** Asks the engine what is new, if there may be anything, and keeps it for every watcher. */
   private look(): void {
-    const [activity, storage] = this.session.use((engine) => [engine.activity(), this.storageAt(engine.now())] as const);
+    const [activity, storage] = this.backend.use((engine) => [engine.activity(), this.storageAt(engine.now())] as const);
     const isStorageNew = !isSame(storage, this.storage);
     if (activity === this.seen && !isStorageNew) return;
     this.seen = activity;
@@ -214,12 +213,12 @@ export class ClusterWatch {
   }
 
   private take(isWhole: boolean): ClusterView {
-    const view = this.session.use((engine) => engine.view(isWhole) as ClusterView);
+    const view = this.backend.use((engine) => engine.view(isWhole) as ClusterView);
     return this.storage === undefined ? view : { ...view, storage: this.storage };
   }
 
   private storageAt(now: number): ClusterStorage | undefined {
-    const state = this.session.storageState();
+    const state = this.backend.storageState();
     if (state === undefined) return undefined;
     const { isSaved, fault, savedAtElapsed } = state;
     if (savedAtElapsed !== undefined && savedAtElapsed !== this.stored.elapsed) {

@@ -36,7 +36,7 @@ export class Decoder implements RecordSource {
   private readonly wrapSets: boolean;
 
   constructor(
-    private readonly window: MemoryWindow,
+    private window: MemoryWindow,
     form: ValueForm,
     options: UnmarshallOptions = {},
   ) {
@@ -56,7 +56,8 @@ export class Decoder implements RecordSource {
   }
 
   /** Reads a response tree at `address` and puts its members into `into`. */
-  decode<Into extends object>(address: number, into: Into): Into {
+  decode<Into extends object>(address: number, into: Into, window = this.window): Into {
+    this.window = window;
     this.names.prune();
     this.look();
     this.at = address + 1;

@@ -1,5 +1,4 @@
-// Opens the storage that an option means on this host, and the engine with the database in it. `keeper.ts` imports this when the first such
-// database is opened: most tests have theirs in memory, and need none of it.
+// Opens the storage that an option selects on this host, and the database in it. `open.ts` imports this on first use.
 
 import { SnapshotError } from '../base/errors.js';
 import { breather } from '../base/host-timers.js';
@@ -9,11 +8,11 @@ import { ObjectDatabase, type Opener } from '../durable-object/object-database.j
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { engineOptions, type Settings, type StorageOption } from '../options/options.js';
+import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
 import { type Found, NOTHING_STORED, recover, stateKeys } from '../persistence/recovery.js';
 import { release, share } from '../persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
-import type { SharedDatabase } from '../remote/shared-database.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
@@ -22,43 +21,37 @@ import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { refusalOf } from '../storage/indexeddb-connection.js';
 import type { HeldLock } from '../storage/web-lock.js';
 import { sharedOptions } from '../tabs/options.js';
-import { type LocalDatabase, type OpenHere, type OwnedDatabase, Tab } from '../tabs/tab.js';
+import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
 import { lazyModule } from './lazy-modules.js';
-import { type Kept, openInMemory, refuseKey } from './open.js';
+import { inMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
 
-export { Connection } from '../remote/connection.js';
+export { connect } from '../remote/connection.js';
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';
 export { Folder };
 
-/** Keeps a database in a storage: told of changes, asked to store them, closed. */
-export type Keeper = Persistence<Engine & StoredEngine>;
-
-/**
- * The engine that the settings ask for, with what its store holds.
- *
- * @throws Error when a store is asked for by name and this host has none of its kind, or when what is stored cannot be read
- */
-export async function openStored(settings: Settings, seed: number | undefined): Promise<Kept> {
+/** @throws Error if this host has no storage of the requested kind, or if the stored data cannot be read */
+export async function openStored(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {
   if (isShared(settings)) {
     const keys: Keys = { encryptionKey: settings.encryptionKey };
-    const openIt: OpenHere = (lock, tell) => openHere(settings, keys, lock, tell);
+    const openLocal: OpenLocal = (lock, notify) => openInTab(settings, keys, lock, notify);
     try {
-      const tab = await Tab.open(settings.name, sharedOptions(settings, seed), openIt, keys);
-      if (tab.here === undefined) await checkKey(settings, tab);
-      return keptBy(tab);
+      const tab = await Tab.open(settings, sharedOptions(settings, seed), openLocal, keys);
+      if (tab.backend.session === undefined) await checkKey(settings, tab);
+      return tab;
     } catch (error) {
       throw refusalOf(settings.name, error);
     }
   }
   const { storage } = settings;
-  return storage instanceof DurableObjectStorage ? ObjectDatabase.open(storage, settings, reopen, reopen) : openAlone(settings);
+  if (storage instanceof DurableObjectStorage) return ObjectDatabase.open(storage, settings, reopen, reopen);
+  return withSession(await openAlone(settings), settings);
 }
 
-const reopen: Opener = (module, settings, storage, tell) => fromStorage(module, settings, settings, storage, tell);
+const reopen: Opener = (module, settings, storage, notify) => fromStorage(module, settings, settings, storage, notify);
 
-/** The same for a database that no other tab shares. */
-export async function openAlone(settings: Settings): Promise<Kept> {
+/** Opens a database with one engine for its lifetime. */
+export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   const events = new StorageEvents();
   const open = (module: EngineModule, storage: StorageAdapter) =>
     reopen(module, settings, storage, (event) => events.tell(event));
@@ -69,44 +62,31 @@ export async function openAlone(settings: Settings): Promise<Kept> {
   return storage === undefined ? openInMemory(settings) : { ...(await open(module, storage)), events };
 }
 
-/** Whether other tabs may have the database open: they use it together. */
+/** Whether other tabs may share the database. */
 function isShared({ storage }: Settings): boolean {
   const isIndexedDb = storage === 'indexeddb' || storage === 'auto';
   return isIndexedDb && 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis;
 }
 
-/** What a database works on that others use, too. */
-export function keptBy(tab: SharedDatabase): Kept {
-  const { engine, keeper, events } = tab;
-  return { module: engine.module, engine, keeper, events, tab };
-}
-
-/** The key of a database, which may change while it is open. */
-export interface Keys {
-  encryptionKey: OwnKey | undefined;
-  /** The one before: nobody knows whether a change has come to its end if its tab is gone. */
-  formerKey?: OwnKey | undefined;
-}
-
-/** Another tab has the database open, and does not ask this one for its key. If the key is changed from now on, this tab is told. */
+/** The leader does not check a follower's key. If the key changes from now on, this tab is notified. */
 async function checkKey({ name, encryptionKey }: Settings, tab: Tab): Promise<void> {
   if (encryptionKey === undefined) return;
   try {
     const { databaseKey } = await lazyModule('encryption');
     await IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, encryptionKey));
   } catch (error) {
-    await tab.keeper.close();
+    await tab.close();
     throw error;
   }
 }
 
 /** Opens a stored database in this tab. */
-async function openHere(
+async function openInTab(
   settings: Settings,
   keys: Keys,
   lock: HeldLock | undefined,
-  tell: (event: StorageEvent) => void,
-): Promise<OwnedDatabase> {
+  notify: (event: StorageEvent) => void,
+): Promise<LockedDatabase> {
   // The module is loaded while the store is opened.
   const loading = engineModule();
   loading.catch(() => {});
@@ -117,77 +97,77 @@ async function openHere(
     await release(storage);
     throw error;
   });
-  return { ...(await fromStorage(module, settings, keys, storage, tell)), ownership: storage.ownership, lock };
+  return { ...(await fromStorage(module, settings, keys, storage, notify)), ownership: storage.ownership, lock };
 }
 
 /**
- * The engine that a snapshot's bytes make, stored where the settings say before it is handed out.
+ * Restores a snapshot, and stores it before it returns.
  *
- * @throws SnapshotError for bytes that are no whole snapshot; Error when the store has a database of that name already
+ * @throws SnapshotError if the bytes are not a complete snapshot; Error if the storage has a database of that name already
  */
-export async function restoreKept(settings: Settings, seed: number | undefined, bytes: Uint8Array): Promise<Kept> {
+export async function restoreDatabase(settings: Settings, seed: number | undefined, bytes: Uint8Array): Promise<OpenDatabase> {
   if (settings.storage instanceof DurableObjectStorage) return restoreInObject(settings.storage, settings, bytes);
   const module = await engineModule();
   const engine = (await restored(module, settings, bytes)) as Engine & StoredEngine;
   try {
     if (isShared(settings)) {
       const keys: Keys = { encryptionKey: settings.encryptionKey };
-      const store = async (tell: (event: StorageEvent) => void): Promise<OwnedDatabase> => {
+      const store = async (notify: (event: StorageEvent) => void): Promise<LockedDatabase> => {
         const storage = (await openStorage(settings)) as IndexedDbStorage;
         const { ownership, lock } = storage;
-        return { ...(await intoStorage(module, settings, storage, engine, tell)), ownership, lock };
+        return { ...(await intoStorage(module, settings, storage, engine, notify)), ownership, lock };
       };
-      const openIt: OpenHere = (lock, tell) => openHere(settings, keys, lock, tell);
-      return keptBy(await Tab.around(settings.name, sharedOptions(settings, seed), store, openIt, keys));
+      const openLocal: OpenLocal = (lock, notify) => openInTab(settings, keys, lock, notify);
+      return await Tab.restore(settings, sharedOptions(settings, seed), store, openLocal, keys);
     }
     const storage = await openStorage(settings);
     if (storage === undefined) {
-      refuseKey(settings);
-      return { module, engine, keeper: undefined, events: new StorageEvents() };
+      rejectKey(settings);
+      return withSession(inMemory(module, engine), settings);
     }
     const events = new StorageEvents();
-    return { ...(await intoStorage(module, settings, storage, engine, (event) => events.tell(event))), events };
+    const stored = await intoStorage(module, settings, storage, engine, (event) => events.tell(event));
+    return withSession({ ...stored, events }, settings);
   } catch (error) {
     engine.free();
     throw error;
   }
 }
 
-function restoreInObject(objectStorage: DurableObjectStorage, settings: Settings, bytes: Uint8Array): Promise<Kept> {
-  const restore: Opener = async (module, _settings, storage, tell) =>
-    intoStorage(module, settings, storage, (await restored(module, settings, bytes)) as Engine & StoredEngine, tell);
+function restoreInObject(objectStorage: DurableObjectStorage, settings: Settings, bytes: Uint8Array): Promise<OpenDatabase> {
+  const restore: Opener = async (module, _settings, storage, notify) =>
+    intoStorage(module, settings, storage, (await restored(module, settings, bytes)) as Engine & StoredEngine, notify);
   return ObjectDatabase.open(objectStorage, settings, restore, reopen);
 }
 
-/** Bytes that are taken in at once. */
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 async function restored(module: EngineModule, settings: Settings, bytes: Uint8Array): Promise<Engine> {
   const job = new module.RestoreJob(engineOptions(settings));
   const breath = breather();
   try {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      job.feed(bytes.subarray(at, at + PIECE_BYTES));
-      await breath(PIECE_BYTES);
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      job.feed(bytes.subarray(at, at + CHUNK_BYTES));
+      await breath(CHUNK_BYTES);
     }
   } catch (error) {
     job.free();
-    throw refusal(error);
+    throw snapshotError(error);
   }
   try {
-    return await settled(job.finish());
+    return await backfilled(job.finish());
   } catch (error) {
-    throw refusal(error);
+    throw snapshotError(error);
   }
 }
 
-function refusal(cause: unknown): unknown {
+function snapshotError(cause: unknown): unknown {
   const { name, message, isNewer } = cause as Error & { isNewer?: boolean };
   return name === 'SnapshotError' ? new SnapshotError(message, isNewer === true, cause) : cause;
 }
 
-/** An engine whose indexes are complete: those of large tables are filled in slices. */
-async function settled<E extends Engine>(engine: E): Promise<E> {
+/** Completes the backfill of indexes, which large tables do in slices. */
+async function backfilled<E extends Engine>(engine: E): Promise<E> {
   const breath = breather();
   while (engine.hasPostponed()) {
     await breath();
@@ -201,8 +181,8 @@ async function intoStorage(
   settings: Settings,
   storage: StorageAdapter,
   engine: Engine & StoredEngine,
-  tell: (event: StorageEvent) => void,
-): Promise<LocalDatabase> {
+  notify: (event: StorageEvent) => void,
+): Promise<StoredDatabase> {
   const format = formatOf(module);
   const keys = await stateKeys(format, storage, settings.name).catch(async (error) => {
     await release(storage);
@@ -215,12 +195,12 @@ async function intoStorage(
     );
   }
   const encryption = await encrypted(module, settings.name, settings.encryptionKey, storage);
-  const keeper = keep(format, settings, encryption ?? storage, engine, { ...NOTHING_STORED, isSnapshot: true }, tell);
+  const persistence = persist(format, settings, encryption ?? storage, engine, { ...NOTHING_STORED, isSnapshot: true }, notify);
   try {
-    await keeper.storeAll();
-    return { module, engine, keeper, ...(encryption && { encryption }) };
+    await persistence.storeAll();
+    return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
-    await keeper.abandon(error);
+    await persistence.abandon(error);
     throw error;
   }
 }
@@ -235,32 +215,32 @@ async function fromStorage(
   settings: Settings,
   keys: Keys,
   given: StorageAdapter,
-  tell: (event: StorageEvent) => void,
-): Promise<LocalDatabase> {
+  notify: (event: StorageEvent) => void,
+): Promise<StoredDatabase> {
   let storage = given;
   try {
-    const encryptionKey = await presentKey(keys, given, settings.name);
+    const encryptionKey = await currentKey(keys, given, settings.name);
     const encryption = await encrypted(module, settings.name, encryptionKey, given);
     storage = encryption ?? given;
     const options = engineOptions(settings);
     const format = formatOf(module);
     const found = await recover(format, storage, settings.name, options, settings.onProgress);
     for (const reason of found.refused) warn(settings.name, reason);
-    const engine = await settled(found.engine ?? (new module.Engine(options) as Engine & StoredEngine));
-    const keeper = keep(format, settings, storage, engine, found, tell);
+    const engine = await backfilled(found.engine ?? (new module.Engine(options) as Engine & StoredEngine));
+    const persistence = persist(format, settings, storage, engine, found, notify);
     if (encryption?.isWhole === false) {
-      await keeper.storeAll();
+      await persistence.storeAll();
       await encryption.finish(encryptionKey!);
     }
-    return { module, engine, keeper, ...(encryption && { encryption }) };
+    return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
-    // The store's lock must not outlive an attempt that failed.
+    // The storage's lock must not outlive a failed attempt.
     await release(storage);
     throw error;
   }
 }
 
-async function presentKey({ encryptionKey, formerKey }: Keys, storage: StorageAdapter, name: string) {
+async function currentKey({ encryptionKey, formerKey }: Keys, storage: StorageAdapter, name: string) {
   if (encryptionKey === undefined || formerKey === undefined) return encryptionKey;
   const { databaseKey } = await lazyModule('encryption');
   const isFormer = await databaseKey(storage, name, formerKey).then(
@@ -283,18 +263,18 @@ async function encrypted(
   return share(await EncryptedStorage.open(storage, name, key, stored, () => release(storage))) as EncryptedStorage;
 }
 
-function keep(
+function persist(
   format: StoredFormat<unknown>,
   { durability, name }: Settings,
   storage: StorageAdapter,
   engine: Engine & StoredEngine,
   found: Omit<Found<unknown>, 'engine' | 'refused'>,
-  tell: (event: StorageEvent) => void,
-): Keeper {
-  return new Persistence(format, storage, name, engine, found, durability, tell);
+  notify: (event: StorageEvent) => void,
+): StoredDatabase['persistence'] {
+  return new Persistence(format, storage, name, engine, found, durability, notify);
 }
 
-/** The database opens as it was, from more than its newest checkpoint: whoever keeps the log should know that the storage has a fault. */
+/** No data is lost, but the operator should know that the storage has a fault. */
 function warn(name: string, { message }: StorageError): void {
   console.warn(
     `snowglobe: the newest checkpoint of the database "${name}" cannot be read (${message}); the one before it was opened`,

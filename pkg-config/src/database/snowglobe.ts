@@ -1,9 +1,7 @@
 // The class of a database: open, fork, save, close, and the ways to reach its data.
 
-import { joined } from '../base/bytes.js';
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
-import { type Clock, makeClock, patientClock } from '../base/clock.js';
-import { breather } from '../base/host-timers.js';
+import { isVirtual, patientClock } from '../base/clock.js';
 import { Caller, type CallOptions } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
@@ -13,32 +11,36 @@ import { methodName, type Operations, operationNames } from '../client/operation
 import type { Callback, DynamoRequest } from '../client/request.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { Cluster } from '../cluster/cluster.js';
-import { Faults } from '../cluster/faults.js';
+import { type Fault, FaultControls, Faults } from '../cluster/faults.js';
 import { binaryBytes } from '../codec/binary.js';
 import { Decoder } from '../codec/decoder.js';
 import { JsonEncoder } from '../codec/json-encoder.js';
+import type { Backend } from '../engine/backend.js';
+import type { Controls } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
-import { Session } from '../engine/session.js';
+import type { Session } from '../engine/session.js';
+import type { StoredEngine } from '../engine/stored-format.js';
 import { type Around, worldOf } from '../engine/test-hook.js';
 import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../metrics/autoscale.js';
 import { Metrics } from '../metrics/metrics.js';
 import { checkedKey, type OpenOptions, type Settings, settingsOf } from '../options/options.js';
-import { type StorageEventHandler, StorageEvents } from '../persistence/storage-events.js';
+import type { StorageEventHandler } from '../persistence/storage-events.js';
 import type { ConnectOptions } from '../remote/connection.js';
-import { drawOwner } from '../remote/protocol.js';
+import { nextOwnerId } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
-import type { SharedDatabase } from '../remote/shared-database.js';
 import { isPort, type Port } from '../remote/transport.js';
-import type { EncryptedStorage, EncryptionKey } from '../storage/encryption/encrypted-storage.js';
-import { Positions } from '../streams/positions.js';
+import type { EncryptionKey } from '../storage/encryption/encrypted-storage.js';
+import { type PositionCommand, Positions } from '../streams/positions.js';
 import { Streams } from '../streams/streams.js';
+import { sleep, streamsAdvanced } from '../streams/waits.js';
 import type { TemplateTable } from '../template/create.js';
 import type { Parameters } from '../template/open-names.js';
-import type { TransferHost } from '../transfers/transfers.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
+import { type Copy, forkOf, pastOf, snapshotOf } from './copies.js';
 import { lazyModule } from './lazy-modules.js';
-import { changeKeyOf, type DatabaseKeeper, type Kept, openKept, type Reloadable } from './open.js';
+import { inMemory, type OpenDatabase, openDatabase, withSession } from './open.js';
 import { Regions } from './regions.js';
+import { runTransfers } from './transfers.js';
 
 type Item = Record<string, AttributeValue>;
 
@@ -47,6 +49,20 @@ export interface CreateFromOptions {
   /** Values of what the template leaves open: parameters without a default, imports, names that only AWS knows. */
   parameters?: Parameters;
 }
+
+/** The same methods, returning promises. */
+type Promised<Methods> = {
+  [Name in keyof Methods]: Methods[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Promise<Result extends Fault ? Omit<Fault, 'strikes'> & { readonly strikes: Promise<number> } : Result>
+    : never;
+};
+
+/** A database that another thread owns. The methods whose results only the owner knows return promises. */
+export type ConnectedSnowglobe = {
+  readonly cluster: Promised<Pick<Cluster, 'contributors' | 'leaderOf'>>;
+  readonly faults: Promised<Pick<Faults, 'next' | 'loseKey'>>;
+  readonly metrics: Promised<Metrics>;
+} & Snowglobe;
 
 // The operations' methods are made from their names below.
 /** A DynamoDB region in this process. Every operation of the API is a method that takes and returns DynamoDB JSON. */
@@ -62,86 +78,57 @@ export class Snowglobe {
   readonly metrics: Metrics;
   /** Calls functions with the changes of tables. */
   readonly streams: Streams;
-  private readonly session: Session;
+  private readonly backend: Backend;
   private readonly endpoint: HttpEndpoint;
   private readonly json: Caller;
   private readonly positions: Positions;
+  private readonly servers = new Set<DatabaseServer>();
   private closing: Promise<void> | undefined;
 
-  private readonly keeper: DatabaseKeeper | undefined;
-  private readonly events: StorageEvents;
-  /** Set if the database is shared with other tabs, or is elsewhere. */
-  private readonly tab: SharedDatabase | undefined;
-  private readonly encryption: EncryptedStorage | undefined;
-  private readonly reloadable: Reloadable | undefined;
-  private readonly servers = new Set<DatabaseServer>();
-
   private constructor(
-    kept: Kept,
+    private readonly opened: OpenDatabase,
     private readonly settings: Settings,
-    clock: Clock,
   ) {
     // The constructor is private to TypeScript only.
-    if (kept?.engine === undefined) throw new TypeError('A database is opened with `await Snowglobe.open()`');
-    const { module, engine, keeper, events, tab } = kept;
-    this.keeper = keeper;
-    this.events = events;
-    this.tab = tab;
-    this.encryption = kept.encryption;
-    this.session = new Session(engine, module, clock, settings.seed, keeper);
-    this.reloadable = kept.reloadable;
-    this.reloadable?.connect(this.session, () => this.streams.rewind());
-    this.cluster = new Cluster(this.session, settings.cluster.thresholds?.heartbeatMs);
-    this.faults = new Faults(this.session);
-    this.metrics = new Metrics(this.session);
-    this.endpoint = new HttpEndpoint(this.session);
-    const { window } = this.session;
-    this.json = new Caller(this.session, new JsonEncoder(window, this.session), new Decoder(window, 'json'));
-    this.positions = new Positions({
-      session: this.session,
-      forward: (command) => (this.isElsewhere ? tab!.position(command) : undefined),
-      withEngine: (work) => (this.reloadable === undefined ? work() : this.reloadable.withEngine(work)),
-      flush: () => this.flush(),
-    });
-    this.streams = new Streams(this.session, this.json, this.positions);
-    this.session.onTransfer = () => this.transfer();
-    tab?.serve(this.served());
+    if (opened?.backend === undefined) throw new TypeError('A database is opened with `await Snowglobe.open()`');
+    const { backend } = opened;
+    this.backend = backend;
+    this.cluster = new Cluster(backend, settings.cluster.thresholds?.heartbeatMs);
+    this.faults = new Faults(backend);
+    this.metrics = new Metrics(backend);
+    this.endpoint = new HttpEndpoint(backend);
+    this.json = new Caller(backend, new JsonEncoder(backend.window, backend), new Decoder(backend.window, 'json'));
+    this.positions = new Positions(backend);
+    this.streams = new Streams(backend, this.json, this.positions);
+    backend.onSession((session) => runTransfers(session, settings.buckets));
+    opened.onRewind?.(() => this.streams.rewind());
+    opened.serve?.(this.served());
   }
 
-  /** What those need who use this database from another tab or a worker. */
-  private served(): Omit<Served, 'options' | 'isStored'> {
-    const { session, cluster, events } = this;
-    return {
-      session,
-      cluster,
-      events,
+  /** @throws Error if the engine is not in this thread, or was evicted */
+  private get session(): Session {
+    const { session } = this.backend;
+    if (session !== undefined) return session;
+    throw new Error('This needs a database whose engine is in this thread: pass `await db.fork()` instead');
+  }
+
+  /** What the clients in other threads reach. */
+  private served(): Served {
+    const { backend, cluster, metrics } = this;
+    const database: Controls['database'] = {
       flush: () => this.flush(),
       snapshot: () => this.snapshot(),
-      changeKey: (key) => this.changeKey(key),
-      position: (command) => this.positions.runStored(command),
+      at: async (ms: number) => {
+        const past = await this.at(ms);
+        return past.snapshot().finally(() => past.close());
+      },
+      changeKey: (key: EncryptionKey) => this.changeKey(key),
+      position: (command: PositionCommand) => this.positions.runStored(command),
+      streamsAdvanced: () => streamsAdvanced(backend),
+      sleep: (ms: number) => sleep(backend, ms),
     };
-  }
-
-  /** Carries out exports and imports that have been begun. */
-  private transfer(): void {
-    const { session } = this;
-    // The engine may be in the middle of a call.
-    session.onTransfer = undefined;
-    const host: TransferHost = {
-      use: (use) => session.use(use),
-      change: (change) => session.change(change),
-      putLine: (id, line) => session.putLine(id, line),
-      now: () => session.clock.now(),
-      isOpen: () => session.isOpen,
-      buckets: this.settings.buckets,
-    };
-    void lazyModule('transfers').then(async ({ beginTransfers }) => {
-      // An export must not publish unstored writes.
-      if (session.isOpen) await session.whenStateStored()?.catch(() => {});
-      await session.whenRecovered();
-      session.onTransfer = () => this.transfer();
-      if (session.isOpen) beginTransfers(host);
-    });
+    const controls = { cluster, metrics, faults: new FaultControls(backend), database };
+    return { backend, controls, events: this.opened.events, watch: (handler) => cluster.watch(handler) };
   }
 
   /**
@@ -151,8 +138,7 @@ export class Snowglobe {
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
     const settings = settingsOf(options);
-    const kept = await openKept(settings, options?.seed);
-    return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
+    return new Snowglobe(await openDatabase(settings, options?.seed), settings);
   }
 
   /**
@@ -163,8 +149,8 @@ export class Snowglobe {
    */
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
     const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
-    const joined = await openRegions(regions, options, opener, (kept, settings, clock) => {
-      const database = new Snowglobe(kept, settings, clock);
+    const joined = await openRegions(regions, options, opener, (local, settings, clock) => {
+      const database = new Snowglobe(withSession(local, settings, clock), settings);
       return { name: settings.region, database, session: database.session, endpoint: database.endpoint };
     });
     return new Regions(joined);
@@ -182,9 +168,8 @@ export class Snowglobe {
     // Bytes of another realm too, such as those that a test runner's file system gives.
     const snapshot = typeof bytes === 'object' && bytes !== null ? binaryBytes(bytes) : undefined;
     if (snapshot === undefined) throw new TypeError('Snowglobe.restore() takes the bytes that db.snapshot() returned');
-    const { restoreKept } = await lazyModule('storing');
-    const kept = await restoreKept(settings, options?.seed, snapshot);
-    return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
+    const { restoreDatabase } = await lazyModule('storing');
+    return new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
   }
 
   /** Returns a document client that is an `instanceof` the given class too, such as `DynamoDBDocument` of lib-dynamodb. */
@@ -194,7 +179,7 @@ export class Snowglobe {
   /** Returns a document client, which takes and returns plain JavaScript values. */
   documentClient(options?: DocumentClientOptions): DocumentClient;
   documentClient(options?: DocumentClientOptions): DocumentClient {
-    return new DocumentClient(this.session, this.config(), options);
+    return new DocumentClient(this.backend, this.config(), options);
   }
 
   private config(): ClientConfig {
@@ -236,10 +221,14 @@ export class Snowglobe {
    */
   serve(port: Port): () => void {
     if (!isPort(port)) throw new TypeError('db.serve() takes a MessagePort, a worker, or the global scope inside a worker');
-    this.session.check();
-    const { region, account } = this.settings;
-    const served: Served = { ...this.served(), options: { region, account }, isStored: false };
-    const server = new DatabaseServer(served, drawOwner(), port, () => this.servers.delete(server));
+    this.backend.check();
+    const { region, account, clock } = this.settings;
+    const server = new DatabaseServer(this.served(), port, {
+      owner: nextOwnerId(),
+      options: { region, account, isVirtual: isVirtual(clock) },
+      hasFailover: false,
+      onEnd: () => this.servers.delete(server),
+    });
     this.servers.add(server);
     server.welcome();
     return () => server.leave();
@@ -251,12 +240,13 @@ export class Snowglobe {
    *
    * @throws TypeError for anything but a port; Error if the database is closed there, or if nobody serves one for `timeoutMs`
    */
-  static async connect(port: Port, options?: ConnectOptions): Promise<Snowglobe> {
-    const { Connection, keptBy } = await lazyModule('storing');
-    const connection = await Connection.open(port, options);
-    const { region, account } = connection.known as Pick<OpenOptions, 'region' | 'account'>;
-    const settings = settingsOf({ storage: 'memory', ...(region && { region }), ...(account && { account }) });
-    return new Snowglobe(keptBy(connection), settings, makeClock('real', 0));
+  static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
+    const { connect } = await lazyModule('storing');
+    const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
+    const { region, account, isVirtual } = connection.options as Pick<OpenOptions, 'region' | 'account'> & { isVirtual?: true };
+    const clock = isVirtual ? 'virtual' : 'real';
+    const settings = settingsOf({ storage: 'memory', clock, ...(region && { region }), ...(account && { account }) });
+    return new Snowglobe(connection, settings) as ConnectedSnowglobe;
   }
 
   /** Answers a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
@@ -270,54 +260,15 @@ export class Snowglobe {
    * that get changes or events of this database get none of the copy's. The copy has no faults.
    */
   async fork(): Promise<Snowglobe> {
-    const settings: Settings = { ...this.settings, storage: 'memory' };
-    if (this.isElsewhere) {
-      const { restoreKept } = await lazyModule('storing');
-      const kept = await restoreKept(settings, undefined, await this.snapshot());
-      return new Snowglobe(kept, settings, makeClock(settings.clock, kept.engine.now()));
-    }
-    const clock = this.session.clock.fork();
-    const engine = await this.storedCopy((original) => original.fork()).catch((error) => this.throwUnlessMoved(error));
-    return engine === undefined ? this.fork() : new Snowglobe(this.inMemory(engine), settings, clock);
+    return this.openCopy(await this.backend.control('database.snapshot', [], forkOf));
   }
 
-  /** If another tab has taken over while a copy was made, that tab is asked for it. */
-  private throwUnlessMoved(error: unknown): undefined {
-    if (!this.isElsewhere) throw error;
-  }
-
-  /** Takes a copy of the database, and returns it once it is stored. If it cannot be, the copy is of the last stored state. */
-  private async storedCopy<Copy extends { free(): void } | undefined>(take: (engine: Engine) => Copy): Promise<Copy> {
-    const { session } = this;
-    for (;;) {
-      session.check();
-      const state = session.storageState();
-      if (state?.isTaken === true) throw session.unavailable(state.error);
-      const [copy, stored] = await this.withEngine((engine) => [take(engine), session.whenStateStored()] as const);
-      try {
-        await stored;
-        return copy;
-      } catch {
-        if (!session.hasFailed) copy?.free();
-      }
-    }
-  }
-
-  /** Uses the engine, synchronously unless it has to be reloaded. */
-  private withEngine<Result>(use: (engine: Engine) => Result): Result | Promise<Result> {
-    const work = (): Result => this.session.use(use);
-    this.session.check();
-    return this.reloadable === undefined ? work() : this.reloadable.withEngine(work);
-  }
-
-  /** Whether another tab or a worker has the database open. */
-  private get isElsewhere(): boolean {
-    return this.tab !== undefined && this.tab.here === undefined;
-  }
-
-  private inMemory(engine: Engine): Kept {
-    const { module } = this.tab?.here ?? this.reloadable ?? this.session;
-    return { module, engine, keeper: undefined, events: new StorageEvents() };
+  /** Opens a copy in memory. The owner of a remote database sends a snapshot in its place. */
+  private async openCopy(copy: Copy | Uint8Array): Promise<Snowglobe> {
+    const settings: Settings = { ...this.settings, storage: 'memory', encryptionKey: undefined };
+    if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
+    const { restoreDatabase } = await lazyModule('storing');
+    return new Snowglobe(await restoreDatabase(settings, undefined, copy), settings);
   }
 
   /**
@@ -327,49 +278,27 @@ export class Snowglobe {
   async at(time: Date | number): Promise<Snowglobe> {
     const ms = typeof time === 'number' ? time : time?.getTime?.();
     if (!Number.isFinite(ms)) throw new TypeError(`db.at() takes a Date or milliseconds since 1970, not ${String(time)}`);
-    const now = Math.max(
-      this.session.clock.now(),
-      this.session.use((present) => present.now()),
-    );
-    if (ms > now) throw new RangeError(`${new Date(ms).toISOString()} is still to come: db.at() shows the past`);
-    const engine = await this.storedCopy((present) => present.at(Math.floor(ms / 1000)));
-    if (engine === undefined) {
-      throw new RangeError(
-        `No table remembers ${new Date(ms).toISOString()}. Enable point-in-time recovery, or open the database with the option history`,
-      );
-    }
-    const settings: Settings = { ...this.settings, storage: 'memory' };
-    return new Snowglobe(this.inMemory(engine), settings, this.session.clock.fork());
+    const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms));
+    const past = await this.openCopy(copy);
+    // A snapshot does not record that it is read-only.
+    if (!('local' in copy))
+      past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a view of the past'));
+    return past;
   }
 
-  /** A copy as {@link fork} makes it, for `snowglobe/testing`: time and the network are in the hands of who shakes it. */
+  /** A copy as {@link fork} makes it, for `snowglobe/testing`, which controls its time and its network. */
   [worldOf](around: Around): Snowglobe {
-    const engine = around(this.session.use((original) => original.fork()));
+    const { session } = this;
+    const engine = around(session.use((original) => original.fork()));
     engine.setNetwork({});
     const settings: Settings = { ...this.settings, storage: 'memory', clock: 'virtual' };
-    const clock = patientClock(Math.max(this.session.clock.now(), engine.now()));
-    return new Snowglobe(this.inMemory(engine), settings, clock);
+    const clock = patientClock(Math.max(session.clock.now(), engine.now()));
+    return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }
 
   /** Returns the whole database as bytes. {@link Snowglobe.restore} opens them. */
   async snapshot(): Promise<Uint8Array> {
-    if (this.isElsewhere) {
-      this.session.check();
-      return this.tab!.snapshot();
-    }
-    const job = await this.storedCopy((engine) => engine.startSnapshot()).catch((error) => this.throwUnlessMoved(error));
-    if (job === undefined) return this.snapshot();
-    const pieces: Uint8Array[] = [];
-    const breath = breather();
-    try {
-      for (let piece = job.nextPiece(); piece !== undefined; piece = this.session.use(() => job.nextPiece())) {
-        pieces.push(piece);
-        await breath(piece.length);
-      }
-    } finally {
-      if (!this.session.hasFailed) job.free();
-    }
-    return joined(pieces);
+    return this.backend.control('database.snapshot', [], snapshotOf);
   }
 
   /**
@@ -386,7 +315,7 @@ export class Snowglobe {
     const { region, account = '000000000000', clock } = this.settings;
     const wait = async (): Promise<void> => {
       if (clock === 'real') await new Promise((resolve) => setTimeout(resolve, 50));
-      else this.cluster.advance(1_000);
+      else await this.cluster.advance(1_000);
     };
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input, []) as Promise<object>;
     const { createFrom } = await lazyModule('template');
@@ -409,7 +338,7 @@ export class Snowglobe {
    * host's log says so.
    */
   on(event: 'storage', handler: StorageEventHandler): () => void {
-    return this.events.on(event, handler);
+    return this.opened.events.on(event, handler);
   }
 
   /**
@@ -420,34 +349,28 @@ export class Snowglobe {
    */
   async changeKey(key: EncryptionKey): Promise<void> {
     const checked = checkedKey(key);
-    this.session.check();
-    await ((this.tab ?? this.reloadable)?.changeKey(checked) ?? changeKeyOf(this.encryption, checked));
+    this.backend.check();
+    await this.backend.control('database.changeKey', [checked], () => this.opened.changeKey?.(checked));
   }
 
   /** Resolves when every write answered so far is stored. */
-  async flush(): Promise<void> {
-    this.session.check();
-    await this.keeper?.save();
+  flush(): Promise<void> {
+    return this.backend.flush();
   }
 
   /** Answers the requests under way, stores the data and closes the database. Later calls fail. Closing twice is fine. */
   close(): Promise<void> {
-    this.closing ??= this.shut();
+    this.closing ??= this.shutDown();
     return this.closing;
   }
 
-  private async shut(): Promise<void> {
+  private async shutDown(): Promise<void> {
     this.streams.close();
     for (const server of [...this.servers]) server.leave();
-    await this.session.drain(typeof this.settings.clock !== 'function');
+    await this.backend.drain(typeof this.settings.clock !== 'function');
     this.cluster.close();
     await this.streams.finish();
-    // After a failure of the engine, this only waits until the storage is closed.
-    try {
-      await this.keeper?.close();
-    } finally {
-      if (!this.session.hasFailed) this.session.engine.free();
-    }
+    await this.opened.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

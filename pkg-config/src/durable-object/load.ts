@@ -1,17 +1,17 @@
 // Loads a database from a Durable Object's storage, under a lease of the registry.
 import { type EngineModule, engineModule } from '../engine/engine.js';
 import type { Settings } from '../options/options.js';
+import type { StoredDatabase } from '../persistence/local-database.js';
 import { share } from '../persistence/sharing.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import type { DurableObjectStorage } from '../storage/durable-object.js';
-import type { LocalDatabase } from '../tabs/tab.js';
 import { GuardedStorage } from './guarded-storage.js';
 import { type Lease, Workload } from './lease.js';
 import { leasedModule, unleased } from './leased-module.js';
 import { registry } from './registry.js';
 
 /** Creates an engine and its persistence. */
-export type Opener = (module: EngineModule, storage: StorageAdapter) => Promise<LocalDatabase>;
+export type Opener = (module: EngineModule, storage: StorageAdapter) => Promise<StoredDatabase>;
 
 /** How a database that can reload takes part. */
 export interface Reloader {
@@ -20,7 +20,7 @@ export interface Reloader {
   onRevoked(lease: Lease): void;
 }
 
-export interface Loaded extends LocalDatabase {
+export interface Loaded extends StoredDatabase {
   readonly lease: Lease;
   readonly guard: GuardedStorage;
 }
@@ -67,11 +67,11 @@ export async function load(
 }
 
 /** Loads a database that cannot reload: a region, whose state is tied to the other regions. Once stored data is removed, it fails. */
-export async function loadOnce(storage: DurableObjectStorage, settings: Settings, open: Opener): Promise<LocalDatabase> {
+export async function loadOnce(storage: DurableObjectStorage, settings: Settings, open: Opener): Promise<StoredDatabase> {
   const loaded = await load(storage, settings, open);
-  const { guard, keeper } = loaded;
-  const whenStored = keeper.whenStored.bind(keeper);
-  keeper.whenStored = (kind) => {
+  const { guard, persistence } = loaded;
+  const whenStored = persistence.whenStored.bind(persistence);
+  persistence.whenStored = (kind) => {
     const stored = whenStored(kind);
     if (kind === 'state' || guard.isIntactNow()) return stored;
     const checked = Promise.all([stored, guard.rejectIfEmptied()]).then(() => {});

@@ -1,25 +1,23 @@
 // A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
-import { DatabaseClosedError, isTrap } from '../base/errors.js';
-import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
+import { DatabaseClosedError } from '../base/errors.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
-import { changeKeyOf, type DatabaseKeeper, type Kept, type Reloadable } from '../database/open.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
-import type { ResponseKind, Session, StorageState } from '../engine/session.js';
 import { engineOptions, type Settings } from '../options/options.js';
+import { changeKeyOf, type StoredDatabase } from '../persistence/local-database.js';
 import { release, share } from '../persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { type DurableObjectStorage, hostStorageOf } from '../storage/durable-object.js';
 import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
-import type { LocalDatabase } from '../tabs/tab.js';
 import { emptiedError, type GuardedStorage } from './guarded-storage.js';
 import { Workload } from './lease.js';
 import { unleased } from './leased-module.js';
 import { EvictedError, type Loaded, load } from './load.js';
 import { registry } from './registry.js';
-import { type EngineSource, ReloadingEngine } from './reloading-engine.js';
+import { type EngineSource, ReloadingBackend } from './reloading-backend.js';
 
 /** Creates an engine and its persistence. */
 export type Opener = (
@@ -27,7 +25,7 @@ export type Opener = (
   settings: Settings,
   storage: StorageAdapter,
   tell: (event: StorageEvent) => void,
-) => Promise<LocalDatabase>;
+) => Promise<StoredDatabase>;
 
 /** How long an opening waits for another one in the same object that makes no progress. */
 const HANDOVER_MS = 1_000;
@@ -35,27 +33,24 @@ const HANDOVER_MS = 1_000;
 /** By `ctx.storage` and name, the opening that may write. If a database is opened twice, the two take turns. */
 const writers = new WeakMap<object, Map<string, ObjectDatabase>>();
 
-export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable {
+export class ObjectDatabase implements EngineSource {
   readonly workload = new Workload();
-  onTrap: (cause: unknown) => void = () => {};
-  onSettled: () => void = () => {};
-  readonly #engine = new ReloadingEngine(this);
-  readonly #events = new StorageEvents();
+  readonly backend: ReloadingBackend;
+  readonly events = new StorageEvents();
+  /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
+  fault: string | undefined;
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
   #settings: Settings;
   #module: EngineModule | undefined;
-  #session: Session | undefined;
-  #rewound: (() => void) | undefined;
+  #onRewind: (() => void) | undefined;
   #loaded: Loaded | undefined;
   #loading: Promise<void> | undefined;
   /** The guard of the last engine, if that had stored everything. */
   #previous: GuardedStorage | undefined;
   readonly #waiting = new Set<Promise<unknown>>();
   #isFailing = false;
-  /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
-  #fault: string | undefined;
   /** Why nothing is loaded any more. */
   #ended: Error | undefined;
 
@@ -63,13 +58,14 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
     this.#storage = storage;
     this.#settings = settings;
     this.#reopen = reopen;
+    this.backend = new ReloadingBackend(this, settings);
     const host = hostStorageOf(storage);
     this.#writers = writers.get(host) ?? new Map();
     writers.set(host, this.#writers);
   }
 
   /** `first` creates the first engine, and `reopen` the later ones. */
-  static async open(storage: DurableObjectStorage, settings: Settings, first: Opener, reopen: Opener): Promise<Kept> {
+  static async open(storage: DurableObjectStorage, settings: Settings, first: Opener, reopen: Opener): Promise<ObjectDatabase> {
     const database = new ObjectDatabase(share(storage) as DurableObjectStorage, settings, reopen);
     try {
       await database.#hold(database.#load(first));
@@ -78,44 +74,15 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
       throw error;
     }
     database.#settings = { ...settings, onProgress: undefined };
-    const engine = database.#engine;
-    return {
-      module: engine.module,
-      engine: engine as unknown as Engine,
-      keeper: database,
-      events: database.#events,
-      reloadable: database,
-    };
+    return database;
   }
 
-  get module(): EngineModule {
-    return this.#module!;
+  onRewind(listener: () => void): void {
+    this.#onRewind = listener;
   }
 
-  connect(session: Session, rewound: () => void): void {
-    this.#rewound = rewound;
-    this.#session = session;
-    this.#engine.onBufferReplaced = () => {
-      session.base = 0;
-      session.limit = 0;
-    };
-  }
-
-  notify(): void {
-    try {
-      this.#session?.pass();
-    } catch {
-      // A clock function that throws fails the next call, too, which has a caller to tell.
-    }
-  }
-
-  withEmptyEngine<Result>(use: (engine: Engine) => Result): Result {
-    const engine = new this.module.Engine(engineOptions(this.#settings));
-    try {
-      return use(engine);
-    } finally {
-      engine.free();
-    }
+  emptyEngine(): Engine {
+    return new this.#module!.Engine(engineOptions(this.#settings));
   }
 
   checkLease(): void {
@@ -131,13 +98,8 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
     return this.#current?.guard.isIntactNow() === true;
   }
 
-  whenReady<Result>(work: () => Result): Promise<Result> {
+  whenReady(work: () => void): Promise<void> {
     return this.#hold(this.#verify(work));
-  }
-
-  withEngine<Result>(work: () => Result): Result | Promise<Result> {
-    if (this.#engine.isQueueEmpty && this.isReady()) return work();
-    return this.#engine.queueExecuted().then(() => this.whenReady(work));
   }
 
   /** Keeps the engine from being evicted as idle while `work` runs. */
@@ -151,7 +113,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
     return held;
   }
 
-  async #verify<Result>(work: () => Result): Promise<Result> {
+  async #verify(work: () => void): Promise<void> {
     for (;;) {
       if (this.#ended !== undefined) throw this.#ended;
       const loaded = this.#current;
@@ -160,7 +122,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
           this.#loading = undefined;
         });
         await this.#loading.catch((error) => {
-          this.#fault = String(error);
+          this.fault = String(error);
           throw error;
         });
         continue;
@@ -173,12 +135,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
         this.#unload(error);
         continue;
       }
-      try {
-        return work();
-      } catch (error) {
-        if (isTrap(error)) this.onTrap(error);
-        throw error;
-      }
+      return work();
     }
   }
 
@@ -195,46 +152,48 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
         onRevoked: () => this.checkLease(),
       },
     );
-    const { engine, keeper, lease, module } = loaded;
+    const { engine, persistence, lease, module } = loaded;
     if (this.#ended !== undefined || this.#writers.get(settings.name) !== this) {
       registry.revoke(lease);
-      void keeper.abandon(new EvictedError());
+      void persistence.abandon(new EvictedError());
       return;
     }
     this.#loaded = loaded;
     this.#module = module;
     this.#previous = undefined;
-    keeper.onTrap = (cause) => this.onTrap(cause);
-    keeper.onSettled = () => {
-      if (!lease.isRevoked && keeper.state().isSaved) lease.markSaved(unleased(engine));
-      this.onSettled();
+    this.fault = undefined;
+    this.backend.load(loaded, isUnchanged);
+    // The session has set these.
+    const session = this.backend.session!;
+    const [{ onSettled }, { onFailure }] = [persistence, session];
+    persistence.onSettled = () => {
+      if (!lease.isRevoked && persistence.state().isSaved) lease.markSaved(unleased(engine));
+      onSettled();
     };
-    this.#engine.attach(engine, module, isUnchanged);
-    if (!isUnchanged && this.#session?.isOpen === true) this.#rewound?.();
+    session.onFailure = (failure) => {
+      onFailure?.(failure);
+      this.#abandon(failure);
+    };
+    if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
     if (this.#isFailing) this.#tell({ state: 'saved' });
-    if (this.#fault === undefined) return;
-    this.#fault = undefined;
-    this.onSettled();
   }
 
   #tell(event: StorageEvent): void {
     if (event.state !== 'growing') this.#isFailing = event.state === 'failing';
-    this.#events.tell(event);
+    this.events.tell(event);
   }
 
   /** Drops the engine. Only called in this object's own context. */
   #unload(reason: Error): void {
     const loaded = this.#loaded;
     if (loaded === undefined) return;
-    const { guard, keeper, lease } = loaded;
+    const { guard, persistence, lease } = loaded;
     this.#loaded = undefined;
     registry.revoke(lease);
     this.#previous = lease.wasSaved ? guard : undefined;
-    void keeper.abandon(reason);
-    if (!lease.wasSaved) this.#fault = reason.message;
-    const hasFailedRequests = this.#engine.detach(lease.summary, reason, lease.wasSaved);
-    // The session may be in the middle of a call.
-    if (hasFailedRequests || !lease.wasSaved) hostMicrotask(() => this.notify());
+    void persistence.abandon(reason);
+    if (!lease.wasSaved) this.fault = reason.message;
+    this.backend.unload(reason);
   }
 
   /** Waits until another opening of the same database has finished its work, and unloads it. */
@@ -261,7 +220,7 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
   async #makesProgress(): Promise<boolean> {
     const finish = async (): Promise<boolean> => {
       await Promise.allSettled(this.#waiting);
-      await this.#current?.keeper.save();
+      await this.#current?.persistence.save();
       // A checkpoint or a request with simulated latency has no promise to wait for.
       if (this.#isBusy) await new Promise((resolve) => hostTimeout(resolve, 1));
       return true;
@@ -276,39 +235,26 @@ export class ObjectDatabase implements DatabaseKeeper, EngineSource, Reloadable 
 
   changeKey(key: OwnKey): Promise<void> {
     const change = async (): Promise<void> => {
-      await this.whenReady(() => changeKeyOf(this.#loaded?.encryption, key));
+      await changeKeyOf(this.#loaded?.encryption, key);
       this.#settings = { ...this.#settings, encryptionKey: key };
     };
     return this.#hold(change());
   }
 
-  touch(): void {
-    this.#current?.keeper.touch();
-  }
-
-  whenStored(kind: ResponseKind): Promise<void> | undefined {
-    return this.#current?.keeper.whenStored(kind);
-  }
-
-  state(): StorageState {
-    return this.#current?.keeper.state() ?? { isSaved: true, savedAtElapsed: undefined, fault: this.#fault };
-  }
-
   async save(): Promise<void> {
-    await this.#engine.queueExecuted();
-    await (this.#current?.keeper.save() ?? this.#storage.sync());
+    await (this.#current?.persistence.save() ?? this.#storage.sync());
   }
 
   async close(): Promise<void> {
     await Promise.allSettled(this.#waiting);
     try {
-      if (this.#ended === undefined) await (this.#current?.keeper.close() ?? this.#storage.sync());
+      if (this.#ended === undefined) await (this.#current?.persistence.close() ?? this.#storage.sync());
     } finally {
       await this.#end(new DatabaseClosedError());
     }
   }
 
-  abandon(failure: Error): void {
+  #abandon(failure: Error): void {
     this.#loaded?.lease.noteTrap();
     this.#end(failure).catch(() => {});
     // The other databases reload in a new instance.

@@ -1,426 +1,200 @@
-// A session connects one engine with all its users: it passes calls on, keeps those without an answer, and lets time pass for
-// them. It takes no more calls when the database is closed or the engine has failed.
+// The local backend: one engine in this thread. It executes requests in place, holds each response until the storage has what it shows,
+// and advances time for requests that wait. It accepts no more requests once it is closed or superseded, or the engine has trapped.
 
 import type { Clock } from '../base/clock.js';
 import {
   DatabaseClosedError,
   type DynamoDBServiceException,
   EngineFailedError,
-  type ErrorMetadata,
   isTrap,
   serviceException,
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { responseMetadata } from '../base/metadata.js';
-import type { Chronicle } from '../cluster/events.js';
 import { Decoder } from '../codec/decoder.js';
 import { MemoryWindow } from '../codec/memory.js';
-import { Followers } from '../live/followers.js';
-import type { Feed } from '../types/feed.js';
+import {
+  Backend,
+  type EncodedRequest,
+  type EncodedResponse,
+  type EventLog,
+  type RequestId,
+  type RequestIds,
+  type ResponseReader,
+  type StorageState,
+  type Subscriber,
+} from './backend.js';
+import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Register, Status } from './engine.js';
+import { Pending } from './pending.js';
+import type { StoredEngine } from './stored-format.js';
+import { Subscribers } from './subscribers.js';
 
-/** Somebody who waits for a ticket. */
-export interface Waiter {
-  /** Reads the answer at `address`; runs while the registers still point to it. */
-  done(address: number): void;
-  failed(error: unknown): void;
-  /** Takes an error as the engine has written it, instead of `failed`. */
-  refused?(address: number): void;
-}
-
-/** What a response is to: a request that may have changed something, any other request, or a reader of the whole state, such as a live query. */
+/** What a response belongs to: a request that may have changed something, any other request, or a reader of the state such as a live query. */
 export type ResponseKind = 'write' | 'read' | 'state';
 
-/** Keeps a session's database in a store. */
-export interface SessionKeeper {
-  /** Told after whatever may have changed the database. */
+/** Stores a session's database. */
+export interface SessionPersistence {
+  /** Called after anything that may have changed the database. */
   touch(): void;
   /** What a response has to wait for; undefined if nothing. It rejects if the response must not be sent. */
   whenStored(kind: ResponseKind): Promise<void> | undefined;
-  /** To be called if the engine fails while it is asked for what is to be stored. */
-  onTrap: (cause: unknown) => void;
-  /** Told when the engine has failed. */
-  abandon(failure: Error): void;
-  /** What is stored. */
   state(): StorageState;
-  /** To be called when that has changed without a call. */
+  /** Resolves once the current state is stored. */
+  save(): Promise<void>;
+  close(): Promise<void>;
+  /** Releases the storage without writing. */
+  abandon(failure: Error): void;
+  /** Set by the session. Called if the engine traps while its changes are read. */
+  onTrap: (cause: unknown) => void;
+  /** Set by the session. Called when changes were stored, or could not be. */
   onSettled: () => void;
 }
 
-/** Whether everything is stored. */
-export interface StorageState {
-  readonly isSaved: boolean;
-  /** When the storage last took changes, as `elapsedMs()` counts. */
-  readonly savedAtElapsed: number | undefined;
-  /** Why it takes none. */
-  readonly fault: string | undefined;
-  /** The storage's error, in the thread that owns the database. */
-  readonly error?: unknown;
-  /** Whether another process has the database, so that every call fails. */
-  readonly isTaken?: boolean;
+/** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
+export class SupersededError extends Error {
+  /** @param giveUp produces the outcome of a request that cannot be retried, if there is a more specific one than this error */
+  constructor(
+    message: string,
+    readonly mayHaveWritten = true,
+    readonly giveUp?: () => unknown,
+  ) {
+    super(message);
+  }
 }
+
+/** A request whose response cannot be returned synchronously. */
+interface Execution<Result> {
+  readonly operation: number;
+  readonly length: number;
+  readonly reader: ResponseReader<Result>;
+  readonly id: RequestId | undefined;
+  /** A read whose response cannot be confirmed is retried once, and then sees the stored state. */
+  readonly mayRetry: boolean;
+  /** The copy for that retry. */
+  bytes: Uint8Array | undefined;
+}
+
+interface Waiter {
+  /** Runs while the registers describe the response. */
+  complete(): void;
+  fail(error: unknown): void;
+}
+
+/** Stands for an HTTP exchange in place of an operation number. */
+const EXCHANGE = -1;
+/** The engine rejects it with UnknownOperationException. */
+const UNKNOWN = Number.MAX_SAFE_INTEGER;
 
 const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
   Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
 
-const windows = new WeakMap<object, MemoryWindow>();
+/** What the sessions of one wasm instance share. */
+const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
 
-function windowOf(memory: EngineModule['memory']): MemoryWindow {
-  const known = windows.get(memory);
-  if (known !== undefined) return known;
-  const made = new MemoryWindow(memory);
-  windows.set(memory, made);
-  return made;
+function instanceOf({ memory, operations }: EngineModule) {
+  if (!instances.has(memory)) {
+    const numbers = new Map(operations().map((name, number) => [name, number]));
+    instances.set(memory, { window: new MemoryWindow(memory), numbers });
+  }
+  return instances.get(memory)!;
 }
 
-const numbers = new WeakMap<object, Map<string, number>>();
-
-/** The numbers of the operations, by name. */
-function numbersOf(module: EngineModule): Map<string, number> {
-  const known = numbers.get(module);
-  if (known !== undefined) return known;
-  const made = new Map(module.operations().map((name, number) => [name, number]));
-  numbers.set(module, made);
-  return made;
-}
-
-export class Session {
-  readonly window: MemoryWindow;
+/** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
+export class Session extends Backend implements EncodedResponse {
   private readonly registers: number;
   private readonly errorDecoder: Decoder;
   private readonly numbers: Map<string, number>;
   private readonly waiting = new Map<number, Waiter>();
-  /** Why no more calls are taken. */
-  private refusal: Error | undefined;
-  private whenIdle: (() => void) | undefined;
-  private sequence = 0;
-  /** Told when a count in the registers has changed; those who name none are told after every call. */
-  private readonly watchers = new Set<{ word: number | undefined; count: number; told: () => void }>();
-  /** Told at the end of the next step of time; while somebody waits for it, a virtual clock moves. */
-  private passing: (() => void)[] = [];
-  /** Those who wait for a moment. */
+  private onIdle: (() => void) | undefined;
+  /** Resolved at the end of the next tick. A virtual clock advances while there are any. */
+  private tickWaiters: (() => void)[] = [];
   private readonly sleepers = new Set<{ until: number; wake: () => void }>();
-  /** The deadline that the clock was last asked to come back for when nobody waited for it. */
-  private quietDeadline = Number.NaN;
-  /** How far the engine knows the region's time to be ahead of the callers'. */
+  /** The deadline that was last scheduled while nothing waited for it. */
+  private idleDeadline = Number.NaN;
+  /** The offset from the callers' clock that the engine knows. */
   private aheadSeconds = 0;
-  private followed: Followers | undefined;
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
-  /** Told when exports or imports wait for the host. */
+  private jobs = 0;
+  /** Created by the first live query. */
+  subscribers: Subscribers | undefined;
+  /** Called when exports or imports wait for the host. */
   onTransfer: (() => void) | undefined;
-  /** Returns what the response to a write has to wait for beside the storage, if anything. */
+  /** Called when the engine has trapped. */
+  onFailure: ((failure: Error) => void) | undefined;
+  /** Called by {@link isOpen}, so that the session of an engine that was evicted without notice is superseded in time. */
+  revalidate: (() => void) | undefined;
+  /** Returns what the response to a write has to wait for besides the storage, if anything. */
   afterWrite: (() => Promise<void> | undefined) | undefined;
-  /** True while a request is written or an answer read: a caller's code that runs then must not call the engine. */
-  busy = false;
 
   constructor(
     readonly engine: Engine,
     readonly module: EngineModule,
-    readonly clock: Clock,
-    readonly seed: number,
-    private readonly keeper: SessionKeeper | undefined = undefined,
+    clock: Clock,
+    ids: RequestIds,
+    readonly persistence?: SessionPersistence,
   ) {
-    if (keeper !== undefined) {
-      keeper.onTrap = (cause) => void this.fail(cause);
-      keeper.onSettled = () => this.settled();
+    const { window, numbers } = instanceOf(module);
+    super(window, clock, ids);
+    if (persistence !== undefined) {
+      persistence.onTrap = (cause) => void this.fail(cause);
+      persistence.onSettled = () => this.storageSettled();
     }
-    this.window = windowOf(module.memory);
     this.registers = engine.registers();
-    this.errorDecoder = new Decoder(this.window, 'json');
-    this.numbers = numbersOf(module);
+    this.errorDecoder = new Decoder(window, 'json');
+    this.numbers = numbers;
   }
 
-  /** The request area, shared by all who write requests to this engine. */
-  base = 0;
-  limit = 0;
-
-  /** Makes the request area hold `capacity` bytes. @throws DynamoDBServiceException for a request that is too large, or finds memory full */
-  requestBuffer(capacity: number): void {
-    try {
-      this.base = this.engine.requestBuffer(capacity);
-    } catch (error) {
-      throw this.fail(error);
-    }
-    this.limit = this.base === 0 ? 0 : this.base + capacity;
-    if (this.base === 0) throw this.takeFailure();
+  get session(): Session {
+    return this;
   }
 
-  /** The number under which the engine knows an operation; undefined when it doesn't. */
-  operationNumber(name: string): number | undefined {
-    return this.numbers.get(name);
+  onSession(configure: (session: Session) => void): void {
+    configure(this);
   }
 
-  /** @throws the reason when no calls are taken any more. */
-  check(): void {
-    if (this.refusal !== undefined) throw this.refusal;
+  override get isOpen(): boolean {
+    this.revalidate?.();
+    return this.rejection === undefined;
   }
 
-  /** Whether calls are taken. */
-  get isOpen(): boolean {
-    return this.refusal === undefined;
+  get isSuperseded(): boolean {
+    return this.rejection instanceof SupersededError;
   }
 
   private register(word: number): number {
     return this.window.word(this.registers + word * 4);
   }
 
-  /** Address of the answer to the last call. */
-  get answer(): number {
+  // The registers, which describe the engine's last response.
+
+  get address(): number {
     return this.register(Register.Address);
   }
 
-  /** The ticket of the last call. */
+  get length(): number {
+    return this.register(Register.Length);
+  }
+
   get ticket(): number {
     return this.register(Register.Ticket);
   }
 
-  /** What the last call came to: a {@link Status}. */
   get status(): number {
     return this.register(Register.Status);
   }
 
-  /** Those who follow live queries. */
-  get followers(): Followers {
-    this.followed ??= new Followers(this);
-    return this.followed;
+  get recordCount(): number {
+    return this.register(Register.Recorded);
   }
 
-  /** The answer to the last call as bytes. */
-  answerBytes(): Uint8Array<ArrayBuffer> {
-    const address = this.answer;
-    return this.window.current().slice(address, address + this.register(Register.Length));
+  get eventCount(): number {
+    return this.register(Register.Noted);
   }
 
-  /** Whether the last call may have changed something. */
-  get isWrite(): boolean {
-    return this.register(Register.IsWrite) !== 0;
-  }
-
-  /** How much streams have recorded, and how much the trace has noted. */
-  get counts(): { readonly recorded: number; readonly noted: number } {
-    return { recorded: this.register(Register.Recorded), noted: this.register(Register.Noted) };
-  }
-
-  /** `$metadata` for an answer. */
-  metadata(status: number): ErrorMetadata {
-    return responseMetadata(status, this.seed, ++this.sequence);
-  }
-
-  /** The database's time, also if the engine has not been called for a while. */
-  time(): number {
-    return Math.max(
-      this.clock.now(),
-      this.use((engine) => engine.now()),
-    );
-  }
-
-  /**
-   * The time, by which the engine is called next. Asked outside of what a trap fails, because a clock may be a caller's function: what
-   * that throws is no failure of the engine.
-   */
-  private now(): number {
-    const now = this.clock.now();
-    const { aheadSeconds, callersUntilSeconds } = this.clock;
-    if (aheadSeconds !== this.aheadSeconds) {
-      this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
-      this.aheadSeconds = aheadSeconds;
-    }
-    return now;
-  }
-
-  /** Runs the operation whose request has been written; returns a status. */
-  call(operation: number, length: number): number {
-    const now = this.now();
-    try {
-      const status = this.engine.call(operation, length, now);
-      this.after();
-      return status;
-    } catch (error) {
-      throw this.fail(error);
-    }
-  }
-
-  /** Puts the item of a bulk operation's line. Returns the error that it came to, or a promise of it. */
-  putLine(id: string, line: Uint8Array): DynamoDBServiceException | undefined | Promise<unknown> {
-    this.check();
-    const now = this.now();
-    let status: number;
-    try {
-      status = this.engine.putLine(id, line, now);
-      this.after();
-    } catch (error) {
-      throw this.fail(error);
-    }
-    if (status === Status.Pending) {
-      return new Promise((resolve) => void this.wait({ done: () => resolve(undefined), failed: resolve }));
-    }
-    return status === Status.Done ? undefined : this.takeFailure();
-  }
-
-  /** Runs the HTTP exchange whose request has been written; returns a status. */
-  exchange(length: number): number {
-    const now = this.now();
-    const callersNow = this.clock.callersNow();
-    try {
-      const status = this.engine.exchange(length, now, callersNow);
-      this.after();
-      return status;
-    } catch (error) {
-      throw this.fail(error);
-    }
-  }
-
-  /**
-   * What the response to the last call has to wait for: whatever it can show must be stored. Undefined if it is. If this rejects, the response
-   * must not be sent: a write fails with {@link notStored}, and another request is retried once, which then reads the stored state.
-   */
-  whenStored(isRefused = false): Promise<void> | undefined {
-    if (this.keeper === undefined || this.hasFailed) return undefined;
-    if (isRefused || !this.isWrite) return this.keeper.whenStored('read');
-    const stored = this.keeper.whenStored('write');
-    const also = this.afterWrite?.();
-    return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
-  }
-
-  /** The same for what was just read from the engine without a request. */
-  whenStateStored(): Promise<void> | undefined {
-    return this.hasFailed ? undefined : this.keeper?.whenStored('state');
-  }
-
-  /** Whether changes cannot be stored at present. */
-  get isStorageFailing(): boolean {
-    // A tab that has handed the database over has no storage error.
-    return this.fault !== undefined && this.keeper!.state().error !== undefined;
-  }
-
-  /** Resolves when the storage does not fail any more: with true if the unstored changes were stored, with false if they were given up. */
-  whenRecovered(): Promise<boolean> {
-    if (!this.isStorageFailing) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const unwatch = this.onTouched(() => {
-        if (this.isStorageFailing) return;
-        unwatch();
-        resolve(this.fault === undefined);
-      });
-    });
-  }
-
-  /** A copy of the request that was just sent, for a retry; undefined in memory, where there is none. */
-  copyRequest(length: number): Uint8Array | undefined {
-    return this.keeper === undefined ? undefined : this.window.current().slice(this.base, this.base + length);
-  }
-
-  /** Writes such a copy into the request area; returns its length. */
-  writeRequest(request: Uint8Array): number {
-    if (request.length > this.limit - this.base) this.requestBuffer(request.length);
-    this.window.current().set(request, this.base);
-    return request.length;
-  }
-
-  /** What follows when changes were stored, or could not be. */
-  private settled(): void {
-    const { fault, error, isTaken } = this.keeper!.state();
-    const hasChanged = fault !== this.fault;
-    this.fault = fault;
-    if (isTaken === true) this.followed?.closeAll(this.unavailable(error));
-    // Readers see another state now. The step updates the registers, which wakes stream subscribers.
-    if (hasChanged) this.passOnTime();
-    else this.tellWatchers();
-  }
-
-  /** What is stored; undefined for a database in memory. */
-  storageState(): StorageState | undefined {
-    return this.keeper?.state();
-  }
-
-  /** The error for a call whose change could not be stored. */
-  notStored(cause: unknown): DynamoDBServiceException {
-    return this.storageFailure('InternalServerError', 500, 'The change may be lost, because it could not be stored', cause);
-  }
-
-  /** The error for a call that has changed nothing, and whose response could not be confirmed. */
-  unavailable(cause: unknown): DynamoDBServiceException {
-    return this.storageFailure('ServiceUnavailable', 503, 'The storage cannot confirm that the response is current', cause);
-  }
-
-  private storageFailure(name: string, status: number, what: string, cause: unknown): DynamoDBServiceException {
-    const message = `${what}: ${cause instanceof Error ? cause.message : cause}`;
-    return withCause(serviceException({ name, status, metadata: this.metadata(status), message }), cause);
-  }
-
-  /** What follows on every call. */
-  private after(): void {
-    const timed = this.register(Register.Timed);
-    if (timed !== 0) {
-      this.schedule();
-      if (timed > 1) this.onTransfer?.();
-    }
-    this.keeper?.touch();
-    if (this.watchers.size > 0) this.tellWatchers();
-  }
-
-  private tellWatchers(): void {
-    for (const watcher of [...this.watchers]) {
-      // Not even equal to itself.
-      const count = watcher.word === undefined ? Number.NaN : this.register(watcher.word);
-      if (count === watcher.count) continue;
-      watcher.count = count;
-      watcher.told();
-    }
-  }
-
-  /** Has `told` called when streams have recorded something; returns what ends that. It must not call the engine there and then. */
-  onRecorded(told: () => void): () => void {
-    return this.watch(Register.Recorded, told);
-  }
-
-  /** The same for what the trace notes. */
-  onNoted(told: () => void): () => void {
-    return this.watch(Register.Noted, told);
-  }
-
-  /** Has `told` called whenever the database may have changed, or more of it is stored. It must not call the engine there and then. */
-  onTouched(told: () => void, isObserver = true): () => void {
-    return this.watch(undefined, told, isObserver);
-  }
-
-  /** An observer keeps the database running after the application has dropped it. The package's own bookkeeping is none. */
-  private watch(word: number | undefined, told: () => void, isObserver = true): () => void {
-    const watcher = { word, count: word === undefined ? Number.NaN : this.register(word), told };
-    this.watchers.add(watcher);
-    const release = isObserver ? this.clock.retain() : undefined;
-    return () => {
-      if (this.watchers.delete(watcher)) release?.();
-    };
-  }
-
-  /** Every stream that can be read, whatever the network. */
-  feeds(): readonly Feed[] {
-    return this.use((engine) => engine.feeds() as readonly Feed[]);
-  }
-
-  /** What was noted after the first `after` notes, as far as it is kept; nothing more once the engine has failed. */
-  chronicle(after: number): Chronicle {
-    return this.hasFailed ? { noted: after, notes: [] } : (this.engine.trace(after) as Chronicle);
-  }
-
-  /** Resolves once what is due next has happened. */
-  nextPass(): Promise<void> {
-    return new Promise((resolve) => {
-      this.passing.push(resolve);
-      this.schedule();
-    });
-  }
-
-  /** The error that the last call came to. */
-  takeFailure(): DynamoDBServiceException {
-    return this.readFailure(this.answer);
-  }
-
-  /** The error at an address. */
-  readFailure(address: number): DynamoDBServiceException {
-    const { name, message, status, ...members } = this.errorDecoder.decodeTree(address) as {
+  /** Decodes the last response, which is an error. */
+  readError(): DynamoDBServiceException {
+    const { name, message, status, ...members } = this.errorDecoder.decodeTree(this.address) as {
       name: string;
       message?: string;
       status: number;
@@ -431,17 +205,285 @@ export class Session {
     return cause === undefined ? error : withCause(error, cause);
   }
 
-  /** Keeps the ticket of the last call for `waiter`; returns what takes it back. */
-  wait(waiter: Waiter): () => void {
-    const ticket = this.register(Register.Ticket);
-    this.waiting.set(ticket, waiter);
-    this.schedule();
-    return () => {
-      if (this.waiting.delete(ticket)) this.settleIdle();
-    };
+  requestBuffer(capacity: number): void {
+    try {
+      this.base = this.engine.requestBuffer(capacity);
+    } catch (error) {
+      throw this.fail(error);
+    }
+    this.limit = this.base === 0 ? 0 : this.base + capacity;
+    if (this.base === 0) throw this.readError();
   }
 
-  /** Resolves at a moment of the database's time, or when no more calls are taken. A virtual clock moves there as the application lets it. */
+  /** Copies a request into the request area, and returns its length. */
+  writeRequest(bytes: Uint8Array): number {
+    this.check();
+    if (bytes.length > this.limit - this.base) this.requestBuffer(bytes.length);
+    this.window.current().set(bytes, this.base);
+    return bytes.length;
+  }
+
+  operationNumber(name: string): number | undefined {
+    return this.numbers.get(name);
+  }
+
+  call<Result>(
+    { number }: { readonly number: number | undefined },
+    length: number,
+    reader: ResponseReader<Result>,
+  ): Result | Pending<Result> {
+    const operation = number ?? UNKNOWN;
+    const status = this.run(operation, length);
+    if (status === Status.Done && this.persistence === undefined) return reader.read(this);
+    return this.respond(status, { operation, length, reader, id: undefined, mayRetry: true, bytes: undefined });
+  }
+
+  exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
+    return this.call({ number: EXCHANGE }, length, reader);
+  }
+
+  execute<Result>({ operation: name, bytes, id }: EncodedRequest, reader: ResponseReader<Result>): Result | Pending<Result> {
+    const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);
+    const execution = { operation, length: bytes.length, reader, id, mayRetry: true, bytes };
+    const cached = id?.isRetry ? this.useStored((engine) => engine.keptAnswer(id.client, id.number)) : undefined;
+    if (cached !== undefined) return this.respond(cached, { ...execution, id: undefined, mayRetry: false });
+    return this.respond(this.run(operation, this.writeRequest(bytes)), execution);
+  }
+
+  /** Executes the request in the request area, and returns a {@link Status}. */
+  private run(operation: number, length: number): number {
+    const now = this.now();
+    const callersNow = operation === EXCHANGE ? this.clock.callersNow() : 0;
+    try {
+      const status =
+        operation === EXCHANGE ? this.engine.exchange(length, now, callersNow) : this.engine.call(operation, length, now);
+      this.afterCall();
+      return status;
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Turns the response that the registers describe into the request's outcome. */
+  private respond<Result>(status: number, execution: Execution<Result>): Result | Pending<Result> {
+    const { reader, id } = execution;
+    const isWrite = this.register(Register.IsWrite) !== 0;
+    if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
+    if (status === Status.Pending) {
+      if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
+      return this.whenComplete(() => this.respond(this.status, execution));
+    }
+    const error = status === Status.Failed ? this.readError() : undefined;
+    const result = (error ?? reader.read(this)) as Result;
+    const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
+    const stored = reader.skipsStorage ? undefined : this.whenStored(mayHaveWritten ? 'write' : 'read');
+    if (stored === undefined) {
+      if (error !== undefined) throw error;
+      return result;
+    }
+
+    const mayRetry = execution.mayRetry && !isWrite;
+    if (mayRetry) execution.bytes ??= this.copyRequest(execution.length);
+    const unconfirmed = (cause: unknown): Result | Pending<Result> => {
+      const giveUp = (): Result => {
+        const failure = isWrite ? this.notStored(cause) : this.unavailable(cause);
+        if (error !== undefined || reader.unconfirmed === undefined) throw failure;
+        return reader.unconfirmed(result, failure);
+      };
+      if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten, giveUp);
+      if (!mayRetry) return giveUp();
+      return this.respond(this.run(execution.operation, this.writeRequest(execution.bytes!)), {
+        ...execution,
+        mayRetry: false,
+      });
+    };
+    const pending = new Pending<Result>();
+    stored.then(
+      () => (error === undefined ? pending.resolve(result) : pending.reject(error)),
+      (cause) => pending.adopt(() => unconfirmed(cause)),
+    );
+    return pending;
+  }
+
+  /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
+  private whenComplete<Result>(read: () => Result | Pending<Result>): Pending<Result> {
+    const { ticket } = this;
+    const pending = new Pending<Result>();
+    this.waiting.set(ticket, { complete: () => pending.adopt(read), fail: (error) => pending.reject(error) });
+    pending.onCancel = () => {
+      if (this.waiting.delete(ticket) && this.waiting.size === 0) this.onIdle?.();
+    };
+    this.schedule();
+    return pending;
+  }
+
+  /** Puts the item of one line of a bulk operation. Returns its error, or a promise of that. */
+  putLine(id: string, line: Uint8Array): DynamoDBServiceException | undefined | Promise<unknown> {
+    this.check();
+    const now = this.now();
+    try {
+      this.engine.putLine(id, line, now);
+      this.afterCall();
+    } catch (error) {
+      throw this.fail(error);
+    }
+    const read = () => (this.status === Status.Done ? undefined : this.readError());
+    if (this.status !== Status.Pending) return read();
+    return new Promise((resolve) => this.whenComplete(read).listen(resolve, resolve));
+  }
+
+  subscribe(operation: string, request: Uint8Array, subscriber: Subscriber): () => void {
+    this.subscribers ??= new Subscribers(this);
+    return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, request, subscriber);
+  }
+
+  control<Result>(_name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
+    return run(this);
+  }
+
+  /** Calls the engine. A trap fails the session; any other error is the caller's. */
+  use<Result>(use: (engine: Engine) => Result): Result {
+    this.check();
+    try {
+      return use(this.engine);
+    } catch (error) {
+      throw isTrap(error) ? this.fail(error) : error;
+    }
+  }
+
+  /** Also works while the session drains, because requests still complete then. */
+  private useStored<Result>(use: (engine: StoredEngine) => Result): Result {
+    if (this.hasFailed || this.isSuperseded) throw this.rejection;
+    try {
+      return use(this.engine as Engine & StoredEngine);
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Like {@link use}, after everything that is due has happened. */
+  inspect<Result>(read: (engine: Engine) => Result): Result {
+    this.check();
+    this.tick();
+    return this.use(read);
+  }
+
+  /** Like {@link inspect}, for a change: afterwards it completes the requests that the change has unblocked, and reschedules the clock. */
+  change<Result>(change: (engine: Engine) => Result): Result {
+    const result = this.inspect(change);
+    this.tick();
+    return result;
+  }
+
+  eventLog(after: number): EventLog {
+    return this.hasFailed ? { noted: after, notes: [] } : (this.engine.trace(after) as EventLog);
+  }
+
+  /** The number of requests that wait in the engine, plus the jobs of {@link track}. */
+  get unfinished(): number {
+    return this.waiting.size + this.jobs;
+  }
+
+  /** Counts a job of the host, such as an export, as unfinished while it runs. */
+  async track(job: Promise<unknown>): Promise<void> {
+    this.jobs += 1;
+    this.notify();
+    try {
+      await job;
+    } finally {
+      this.jobs -= 1;
+      if (this.isOpen) this.notify();
+    }
+  }
+
+  storageState(): StorageState | undefined {
+    return this.persistence?.state();
+  }
+
+  /** What a response has to wait for: everything that it can show must be stored. It rejects if the response must not be sent. */
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
+    if (this.persistence === undefined || this.hasFailed) return undefined;
+    const stored = this.persistence.whenStored(kind);
+    const also = kind === 'write' ? this.afterWrite?.() : undefined;
+    return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
+  }
+
+  get isStorageFailing(): boolean {
+    return this.fault !== undefined && this.rejection === undefined;
+  }
+
+  /** Resolves when the storage stops failing: with true if the unstored changes were stored, with false if they were abandoned. */
+  whenRecovered(): Promise<boolean> {
+    if (!this.isStorageFailing) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const unwatch = this.onChange(() => {
+        if (this.isStorageFailing) return;
+        unwatch();
+        resolve(this.fault === undefined);
+      });
+    });
+  }
+
+  private storageSettled(): void {
+    if (this.isSuperseded) return;
+    const { fault, error, isTaken } = this.persistence!.state();
+    const hasChanged = fault !== this.fault;
+    this.fault = fault;
+    if (isTaken === true) this.subscribers?.closeAll(this.unavailable(error));
+    // Readers see another state now. The tick updates the registers, which wakes stream subscriptions.
+    if (hasChanged) this.tickInBackground();
+    else this.notify();
+  }
+
+  /** The error for a write that could not be stored. */
+  private notStored(cause: unknown): DynamoDBServiceException {
+    return this.storageFailure('InternalServerError', 500, 'The change may be lost, because it could not be stored', cause);
+  }
+
+  /** The error for a request that changed nothing, and whose response could not be confirmed. */
+  unavailable(cause: unknown): DynamoDBServiceException {
+    return this.storageFailure('ServiceUnavailable', 503, 'The storage cannot confirm that the response is current', cause);
+  }
+
+  private storageFailure(name: string, status: number, summary: string, cause: unknown): DynamoDBServiceException {
+    return withCause(this.serviceError(name, status, `${summary}: ${cause instanceof Error ? cause.message : cause}`), cause);
+  }
+
+  async flush(): Promise<void> {
+    this.check();
+    await this.persistence?.save();
+  }
+
+  /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
+  private now(): number {
+    const now = this.clock.now();
+    const { aheadSeconds, callersUntilSeconds } = this.clock;
+    if (aheadSeconds !== this.aheadSeconds) {
+      this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
+      this.aheadSeconds = aheadSeconds;
+    }
+    return now;
+  }
+
+  private afterCall(): void {
+    const timed = this.register(Register.Timed);
+    if (timed !== 0) {
+      this.schedule();
+      if (timed > 1) this.onTransfer?.();
+    }
+    this.persistence?.touch();
+    if (this.watchers.size > 0) this.notify();
+  }
+
+  /** Resolves after the next event that is due. */
+  nextTick(): Promise<void> {
+    return new Promise((resolve) => {
+      this.tickWaiters.push(resolve);
+      this.schedule();
+    });
+  }
+
+  /** Resolves at a time of the database, or when the session ends. A virtual clock advances once the application is idle. */
   sleepUntil(until: number): Promise<void> {
     return new Promise((wake) => {
       this.sleepers.add({ until, wake });
@@ -449,22 +491,17 @@ export class Session {
     });
   }
 
-  /** The moment at which something happens next in the database; NaN if nothing is going on. */
-  nextDeadline(): number {
-    return this.use((engine) => engine.nextDeadline());
-  }
-
-  /** Asks the clock to come back for the next event. */
+  /** Sets the clock's timer to the next event. */
   private schedule(): void {
     let deadline = this.engine.nextDeadline();
-    const isAwaited = this.waiting.size > 0 || this.passing.length > 0;
-    const needed = isAwaited || this.sleepers.size > 0;
-    // Timers of the region's own stay while calls come and go.
-    if (!needed && deadline === this.quietDeadline) return;
-    this.quietDeadline = needed ? Number.NaN : deadline;
+    const isAwaited = this.waiting.size > 0 || this.tickWaiters.length > 0;
+    const isNeeded = isAwaited || this.sleepers.size > 0;
+    // The timer for background work stays set between requests.
+    if (!isNeeded && deadline === this.idleDeadline) return;
+    this.idleDeadline = isNeeded ? Number.NaN : deadline;
     for (const { until } of this.sleepers) if (!(deadline <= until)) deadline = until;
     if (Number.isNaN(deadline)) this.clock.cancel();
-    else this.clock.schedule(deadline, needed, () => this.passOnTime(), !isAwaited);
+    else this.clock.schedule(deadline, isNeeded, () => this.tickInBackground(), !isAwaited);
   }
 
   private wakeSleepers(now: number): void {
@@ -475,109 +512,73 @@ export class Session {
     }
   }
 
-  /** Looks at the engine as it is now: whatever is due has happened. */
-  look<Result>(look: (engine: Engine) => Result): Result {
-    this.check();
-    this.pass();
-    return this.use(look);
-  }
-
-  /** The same for what changes the cluster. Requests that this answers are answered, and the clock comes back for what follows. */
-  change<Result>(change: (engine: Engine) => Result): Result {
-    const result = this.look(change);
-    this.pass();
-    return result;
-  }
-
-  /** Moves a virtual clock to `time`, stopping at each event on the way so that it happens at its own time. */
+  /** Advances a virtual clock to `time`. It stops at each event on the way, so that the event happens at its own time. */
   advanceTo(time: number): void {
     for (;;) {
       const deadline = this.use((engine) => engine.nextDeadline());
-      // Also leaves on NaN: nothing is to happen any more.
+      // Also true for NaN, which means that no event is scheduled.
       if (!(deadline <= time)) break;
       const before = this.clock.now();
       this.clock.advanceTo(deadline);
-      this.pass();
+      this.tick();
       this.check();
-      const after = this.engine.nextDeadline();
-      // An event that is still due did not take place; time goes on rather than stand still with it.
-      if (after <= deadline && before === this.clock.now()) break;
+      // An event that stays due must not stop the clock.
+      if (this.engine.nextDeadline() <= deadline && before === this.clock.now()) break;
     }
     this.clock.advanceTo(time);
-    this.pass();
+    this.tick();
   }
 
-  /** The clock's call. A caller's clock that throws there has nobody to throw to but those who wait for the time to come. */
-  private passOnTime(): void {
+  /** A tick without a caller: an error of the clock function goes to the requests that wait. */
+  tickInBackground(): void {
     try {
-      this.pass();
+      this.tick();
     } catch (error) {
-      this.forsake(error);
+      this.releaseWaiters(error);
     }
   }
 
-  /** Lets happen what is due. @throws what a caller's clock throws */
-  pass(): void {
-    if (this.refusal !== undefined && this.waiting.size === 0) return;
-    this.quietDeadline = Number.NaN;
+  tick(): void {
+    if (this.rejection !== undefined && this.waiting.size === 0) return;
+    this.idleDeadline = Number.NaN;
     const now = this.now();
     try {
       this.engine.step(now);
       while (this.engine.nextCompletion() !== 0) this.complete();
-      this.keeper?.touch();
-      const passing = this.passing;
-      this.passing = [];
+      this.persistence?.touch();
+      const tickWaiters = this.tickWaiters;
+      this.tickWaiters = [];
       if (this.sleepers.size > 0) this.wakeSleepers(now);
       this.schedule();
-      if (this.watchers.size > 0) this.tellWatchers();
-      for (const passed of passing) passed();
+      if (this.watchers.size > 0) this.notify();
+      for (const resolve of tickWaiters) resolve();
       if (this.register(Register.Timed) > 1) this.onTransfer?.();
     } catch (error) {
       this.fail(error);
     }
   }
 
-  /** The cluster as it is now. */
-  describe(): unknown {
-    return this.look((engine) => engine.describe());
-  }
-
-  /** What Contributor Insights have counted; undefined if there is no such table or index. */
-  contributors(table: string, index?: string): unknown {
-    return this.look((engine) => engine.contributors(table, index));
-  }
-
   private complete(): void {
-    const ticket = this.register(Register.Ticket);
+    const { ticket } = this;
     const waiter = this.waiting.get(ticket);
-    // Aborted by its caller: nobody is interested any more.
+    // The caller has aborted the request.
     if (waiter === undefined) return;
     this.waiting.delete(ticket);
-    const address = this.answer;
-    try {
-      if (this.register(Register.Status) === Status.Done) waiter.done(address);
-      else if (waiter.refused !== undefined) waiter.refused(address);
-      else waiter.failed(this.readFailure(address));
-    } catch (error) {
-      waiter.failed(error);
-    }
-    this.settleIdle();
+    waiter.complete();
+    if (this.waiting.size === 0) this.onIdle?.();
   }
 
-  private settleIdle(): void {
-    if (this.waiting.size === 0) this.whenIdle?.();
-  }
-
-  /** The engine trapped: its state may be anything, so it is never called again. */
+  /** After a trap, the engine's state is undefined, so it is never called again. */
   private fail(cause: unknown): Error {
-    if (this.refusal instanceof EngineFailedError) return this.refusal;
+    if (this.hasFailed || this.isSuperseded) return this.rejection!;
     const failure = new EngineFailedError(cause);
     let isStopped = false;
     const stop = (): void => {
       if (isStopped) return;
       this.stop(failure);
-      this.keeper?.abandon(failure);
+      this.persistence?.abandon(failure);
       this.module.traps?.noteTrap();
+      this.onFailure?.(failure);
       isStopped = true;
     };
     // After a stack overflow, there may be too little stack left to finish this now.
@@ -586,50 +587,48 @@ export class Session {
     return failure;
   }
 
-  private stop(reason: Error): void {
-    this.refusal = reason;
-    this.followed?.closeAll(reason);
-    this.clock.cancel();
-    this.forsake(reason);
+  /** Ends the session, because its engine is no longer the database. The caller releases the engine and the storage. */
+  supersede(reason: string): void {
+    if (this.hasFailed) return;
+    this.stop(new SupersededError(reason));
+    this.notify();
   }
 
-  /** Lets nobody wait any longer. */
-  private forsake(reason: unknown): void {
+  private stop(reason: Error): void {
+    this.rejection = reason;
+    this.subscribers?.closeAll(reason);
+    this.clock.cancel();
+    this.releaseWaiters(reason);
+  }
+
+  private releaseWaiters(reason: unknown): void {
     const waiters = [...this.waiting.values()];
     this.waiting.clear();
-    for (const waiter of waiters) waiter.failed(reason);
-    for (const passed of this.passing.splice(0)) passed();
+    for (const waiter of waiters) waiter.fail(reason);
+    for (const resolve of this.tickWaiters.splice(0)) resolve();
     this.wakeSleepers(Number.POSITIVE_INFINITY);
-    this.whenIdle?.();
+    this.onIdle?.();
   }
 
-  /** Runs `use` on the engine, which a trap fails; any other error is the caller's. */
-  use<Result>(use: (engine: Engine) => Result): Result {
-    this.check();
-    try {
-      return use(this.engine);
-    } catch (error) {
-      if (isTrap(error)) throw this.fail(error);
-      throw error;
-    }
-  }
-
-  /** Whether the engine has trapped. */
-  get hasFailed(): boolean {
-    return this.refusal instanceof EngineFailedError;
-  }
-
-  /** Refuses new calls and waits for those under way; where a caller's clock may stand still for ever, these fail instead. */
   async drain(mayWait: boolean): Promise<void> {
-    this.refusal ??= new DatabaseClosedError();
-    this.followed?.closeAll(this.refusal);
+    this.rejection ??= new DatabaseClosedError();
+    this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);
-    if (this.waiting.size > 0 && !mayWait) this.stop(this.refusal);
+    if (this.waiting.size > 0 && !mayWait) this.stop(this.rejection);
     if (this.waiting.size > 0) {
       await new Promise<void>((resolve) => {
-        this.whenIdle = resolve;
+        this.onIdle = resolve;
       });
     }
     this.clock.cancel();
+  }
+
+  async close(): Promise<void> {
+    // After a trap, this only waits until the storage is closed.
+    try {
+      await this.persistence?.close();
+    } finally {
+      if (!this.hasFailed) this.engine.free();
+    }
   }
 }

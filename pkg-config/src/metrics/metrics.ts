@@ -1,6 +1,8 @@
 // `db.metrics`: what CloudWatch tells about DynamoDB, by minutes of the database's time.
 
 import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
+import type { Backend } from '../engine/backend.js';
+import type { controlMethods } from '../engine/control.js';
 import type { MeasuredSeries } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import { prometheusText } from './prometheus.js';
@@ -116,13 +118,11 @@ const REPLAYED = 6;
 
 /** `db.metrics`: what the database has measured in the last three hours. */
 export class Metrics {
-  private kinds: readonly MetricDescription[] | undefined;
-
-  constructor(private readonly session: Session) {}
+  constructor(private readonly backend: Backend) {}
 
   /** Returns all metrics: the name, the unit, the dimensions and the statistics of each. */
   describe(): MetricDescription[] {
-    return structuredClone([...this.known()]);
+    return this.control('describe', [], (reader) => reader.describe());
   }
 
   /**
@@ -130,6 +130,67 @@ export class Metrics {
    *
    * @throws TypeError for names that there are not; it says which there are
    */
+  get(query: MetricQuery): MetricPoint[] {
+    return this.control('get', [query], (reader) => reader.get(query));
+  }
+
+  /** The same of a table that nobody may know, and with NaN for percentiles that are not known. */
+  read(query: MetricQuery): MetricPoint[] {
+    return this.control('read', [query], (reader) => reader.read(query));
+  }
+
+  /**
+   * Returns everything that was counted since the database was opened, in the text format of Prometheus. `snowglobe serve` answers
+   * `GET /metrics` with it.
+   */
+  prometheus(): string {
+    return this.control('prometheus', [], (reader) => reader.prometheus());
+  }
+
+  /** Returns everything that was measured, minute by minute: of each metric, once for all its dimensions that have numbers. */
+  snapshot(span: MetricSpan = {}): MetricSeries[] {
+    return this.control('snapshot', [span], (reader) => reader.snapshot(span));
+  }
+
+  /**
+   * Returns where among the hashes of its partition keys a table or a global index was read and written, for each of the last minutes, the
+   * oldest first.
+   *
+   * @throws TypeError if there is no such table or index; it says which there are
+   */
+  heat(query: HeatQuery): HeatMinute[] {
+    return this.control('heat', [query], (reader) => reader.heat(query));
+  }
+
+  /**
+   * Plays what was asked of a table or a global index again, as if its capacity had been set otherwise. Returns each minute, the oldest first,
+   * for the reads and the writes that a capacity was given for.
+   *
+   * @throws TypeError if there is no such table or index; it says which there are
+   */
+  replay(query: ReplayQuery): Replay {
+    return this.control('replay', [query], (reader) => reader.replay(query));
+  }
+
+  private control<Result>(method: Method, args: readonly unknown[], read: (reader: MetricsReader) => Result): Result {
+    this.backend.check();
+    return this.backend.control(`metrics.${method}`, args, (session) => read(new MetricsReader(session)));
+  }
+}
+
+type Method = (typeof controlMethods.metrics)[number];
+
+/** The same for all engines. */
+let kinds: readonly MetricDescription[] | undefined;
+
+/** Implements {@link Metrics} where the engine is. */
+class MetricsReader {
+  constructor(private readonly session: Session) {}
+
+  describe(): MetricDescription[] {
+    return structuredClone([...this.known()]);
+  }
+
   get(query: MetricQuery): MetricPoint[] {
     expect(isRecord(query), 'The argument of metrics.get()', query, "an object such as { metric, table, statistic: 'Sum' }");
     refuseUnknown('member of metrics.get()', query, queryMembers);
@@ -142,7 +203,6 @@ export class Metrics {
     return points;
   }
 
-  /** The same of a table that nobody may know, and with NaN for percentiles that are not known. */
   read(query: MetricQuery): MetricPoint[] {
     const { metric, statistic, table, index, operation, partition, region, periodMs = MINUTE_MS } = query;
     const percentile = percentileOf(statistic);
@@ -163,17 +223,12 @@ export class Metrics {
     }));
   }
 
-  /**
-   * Returns everything that was counted since the database was opened, in the text format of Prometheus. `snowglobe serve` answers
-   * `GET /metrics` with it.
-   */
   prometheus(): string {
-    const totals = this.session.look((engine) => engine.totalMeasured()) as MeasuredSeries[];
+    const totals = this.session.inspect((engine) => engine.totalMeasured()) as MeasuredSeries[];
     return prometheusText(this.known(), totals);
   }
 
-  /** Returns everything that was measured, minute by minute: of each metric, once for all its dimensions that have numbers. */
-  snapshot(span: MetricSpan = {}): MetricSeries[] {
+  snapshot(span: MetricSpan): MetricSeries[] {
     expect(isRecord(span), 'The argument of metrics.snapshot()', span, 'an object such as { from, to }');
     refuseUnknown('member of metrics.snapshot()', span, ['from', 'to']);
     const [from, to] = this.span(span);
@@ -187,12 +242,6 @@ export class Metrics {
     }));
   }
 
-  /**
-   * Returns where among the hashes of its partition keys a table or a global index was read and written, for each of the last minutes, the
-   * oldest first.
-   *
-   * @throws TypeError if there is no such table or index; it says which there are
-   */
   heat(query: HeatQuery): HeatMinute[] {
     expect(isRecord(query), 'The argument of metrics.heat()', query, 'an object such as { table }');
     refuseUnknown('member of metrics.heat()', query, ['table', 'index', 'minutes']);
@@ -201,7 +250,7 @@ export class Metrics {
     checkPlace(table, index);
     const isCount = Number.isInteger(minutes) && minutes > 0 && minutes <= MINUTES_KEPT;
     expect(isCount, 'minutes', minutes, `a whole number from 1 to ${MINUTES_KEPT}`);
-    const numbers = this.session.look((engine) => engine.heat(table, index, minutes));
+    const numbers = this.session.inspect((engine) => engine.heat(table, index, minutes));
     this.checkKnown(table, index);
     return rowsOf(numbers, 1 + 2 * SHARES).map(([at, ...units]) => ({
       at: at!,
@@ -210,12 +259,6 @@ export class Metrics {
     }));
   }
 
-  /**
-   * Plays what was asked of a table or a global index again, as if its capacity had been set otherwise. Returns each minute, the oldest first,
-   * for the reads and the writes that a capacity was given for.
-   *
-   * @throws TypeError if there is no such table or index; it says which there are
-   */
   replay(query: ReplayQuery): Replay {
     expect(isRecord(query), 'The argument of metrics.replay()', query, 'an object such as { table, write: 10 }');
     refuseUnknown('member of metrics.replay()', query, ['table', 'index', 'read', 'write', 'from', 'to']);
@@ -241,14 +284,14 @@ export class Metrics {
   }
 
   private known(): readonly MetricDescription[] {
-    this.kinds ??= this.session.use((engine) => engine.metricKinds()) as MetricDescription[];
-    return this.kinds;
+    kinds ??= this.session.use((engine) => engine.metricKinds()) as MetricDescription[];
+    return kinds;
   }
 
   /** The moments of a query, as the engine takes them. */
   private span({ from, to }: MetricSpan): [number, number] {
     // The present minute is one of those that are asked for.
-    const now = this.session.look((engine) => engine.now());
+    const now = this.session.inspect((engine) => engine.now());
     return [momentOf('from', from) ?? now - MINUTES_KEPT * MINUTE_MS, momentOf('to', to) ?? now + 1];
   }
 

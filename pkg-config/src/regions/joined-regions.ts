@@ -3,9 +3,9 @@
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { type Clock, makeClock } from '../base/clock.js';
 import { answerFetch, type HttpEndpoint, signedRegion } from '../client/http.js';
-import type { DatabaseKeeper, Kept } from '../database/open.js';
 import type { Session } from '../engine/session.js';
 import { type OpenOptions, type Settings, type StorageOption, settingsOf } from '../options/options.js';
+import type { LocalDatabase } from '../persistence/local-database.js';
 import type { EncryptedStorage } from '../storage/encryption/encrypted-storage.js';
 import { JointClock } from './joint-clock.js';
 import { RegionNetwork, type RegionNetworkOptions } from './region-network.js';
@@ -18,7 +18,7 @@ interface Closable {
 
 /** The functions that open stored databases. */
 interface Opener {
-  openAlone(settings: Settings): Promise<Kept>;
+  openAlone(settings: Settings): Promise<LocalDatabase>;
   openTogether(storage: StorageOption, open: (storage: StorageOption) => Promise<void>): Promise<void>;
 }
 
@@ -28,8 +28,6 @@ export interface Member<Database> {
   readonly database: Database;
   readonly session: Session;
   readonly endpoint: HttpEndpoint;
-  /** Undefined in memory. */
-  readonly keeper: DatabaseKeeper | undefined;
 }
 
 /**
@@ -41,7 +39,7 @@ export async function openRegions<Database extends Closable>(
   regions: readonly string[],
   options: OpenOptions,
   { openAlone, openTogether }: Opener,
-  join: (kept: Kept, settings: Settings, clock: Clock) => Omit<Member<Database>, 'keeper'>,
+  join: (local: LocalDatabase, settings: Settings, clock: Clock) => Member<Database>,
 ): Promise<JoinedRegions<Database>> {
   const isList = Array.isArray(regions) && regions.length > 0 && regions.every((name) => typeof name === 'string');
   const areDifferent = isList && new Set(regions).size === regions.length;
@@ -55,10 +53,10 @@ export async function openRegions<Database extends Closable>(
       // No two regions draw the same ids.
       const seed = (given.seed + index) % Number.MAX_SAFE_INTEGER;
       const settings = settingsOf({ ...options, storage, seed, region: name, name: `${given.name}@${name}` });
-      const kept = await openAlone(settings);
-      clock.goOn(kept.engine.now());
-      members.push({ ...join(kept, settings, clock.member()), keeper: kept.keeper });
-      if (kept.encryption !== undefined) encrypted.push(kept.encryption);
+      const local = await openAlone(settings);
+      clock.goOn(local.engine.now());
+      members.push(join(local, settings, clock.member()));
+      if (local.encryption !== undefined) encrypted.push(local.encryption);
     }
     if (given.encryptionKey !== undefined) await shareKey(encrypted, given.encryptionKey);
   };

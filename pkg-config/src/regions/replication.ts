@@ -2,7 +2,7 @@
 // engines make the decisions: see docs/internals/global-tables.md.
 
 import { hostMicrotask } from '../base/host-timers.js';
-import type { DatabaseKeeper } from '../database/open.js';
+
 import type { RegionEngine, ReplicationBatch } from '../engine/regions.js';
 import type { Session } from '../engine/session.js';
 import type { JointClock } from './joint-clock.js';
@@ -13,7 +13,6 @@ import { StorageProgress } from './storage-progress.js';
 export interface Participant {
   readonly name: string;
   readonly session: Session;
-  readonly keeper: DatabaseKeeper | undefined;
 }
 
 interface Site extends Participant {
@@ -48,15 +47,19 @@ export class Replication {
   constructor(participants: readonly Participant[], clock: JointClock, network: RegionNetwork) {
     this.#clock = clock;
     this.#network = network;
-    this.#sites = participants.map(({ name, session, keeper }) => {
-      const site: Site = { name, session, keeper, storage: new StorageProgress(keeper, (mark) => this.#stored(site, mark)) };
+    this.#sites = participants.map(({ name, session }) => {
+      const site: Site = {
+        name,
+        session,
+        storage: new StorageProgress(session.persistence, (mark) => this.#stored(site, mark)),
+      };
       return site;
     });
     const first = this.#sites[0]!;
     for (const site of this.#sites) {
       if (site !== first) use(site, (engine) => use(first, (other) => engine.joinRegion(other)));
-      site.session.onTouched(() => this.#replicateSoon(site), false);
-      if (site.keeper !== undefined) this.#delayTableChanges(site.session);
+      site.session.onChange(() => this.#replicateSoon(site), false);
+      if (site.session.persistence !== undefined) this.#delayTableChanges(site.session);
     }
   }
 
@@ -72,7 +75,7 @@ export class Replication {
       for (const site of this.#sites) this.#replicate(site);
       await this.#network.quiet();
       await this.#settled();
-      if (this.#sites[0]!.keeper !== undefined) await this.coordinated();
+      if (this.#sites[0]!.session.persistence !== undefined) await this.coordinated();
     } while (!this.#network.isQuiet || this.#due.size > 0 || this.#settling.size > 0);
   }
 

@@ -1,27 +1,27 @@
 // Stores a region when other regions wait for that, and reports to its engine how far that has got.
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
-import type { DatabaseKeeper } from '../database/open.js';
+import type { SessionPersistence } from '../engine/session.js';
 
 /** Nobody waits longer than this for another region's storage. */
 const STALL_MS = 5_000;
 
 export class StorageProgress {
-  readonly #keeper: DatabaseKeeper | undefined;
+  readonly #persistence: SessionPersistence | undefined;
   readonly #ended: (stored: number | undefined) => void;
   #isSaving = false;
   /** Resolves when the save in progress has ended or stalled. Undefined if there is none to wait for. */
   pending: Promise<void> | undefined;
 
   /** `ended` gets the mark that is stored, or undefined if a save has failed or stalled. */
-  constructor(keeper: DatabaseKeeper | undefined, ended: (stored: number | undefined) => void) {
-    this.#keeper = keeper;
+  constructor(persistence: SessionPersistence | undefined, ended: (stored: number | undefined) => void) {
+    this.#persistence = persistence;
     this.#ended = ended;
   }
 
   /** Stores the present state if there is a mark for it. One save runs at a time, and a failing storage is left to its own retries. */
   save(nextMark: () => number | undefined): void {
-    const keeper = this.#keeper;
-    if (keeper === undefined || this.#isSaving || keeper.state().fault !== undefined) return;
+    const persistence = this.#persistence;
+    if (persistence === undefined || this.#isSaving || persistence.state().fault !== undefined) return;
     const mark = nextMark();
     if (mark === undefined) return;
     this.#isSaving = true;
@@ -37,7 +37,7 @@ export class StorageProgress {
         this.#isSaving = false;
         report(stored);
       };
-      keeper.save().then(
+      persistence.save().then(
         () => end(mark),
         () => end(undefined),
       );

@@ -1,90 +1,94 @@
-// A database that is served through a port: by a worker, or to one.
+// `Snowglobe.connect()`: a database that is served through a port, by a worker or to one. There is no failover.
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
-import { RemoteDatabase } from './client.js';
+import type { Settings } from '../options/options.js';
+import type { StorageEvents } from '../persistence/storage-events.js';
+import { RemoteBackend } from './client.js';
 import { PresenceWatch } from './presence.js';
-import { type GuestMessage, PROTOCOL, type SharedOptions } from './protocol.js';
-import { SharedDatabase } from './shared-database.js';
-import { isPort, isStub, onWorkerError, type Port } from './transport.js';
+import { PROTOCOL, type SharedOptions } from './protocol.js';
+import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 
-/** How `Snowglobe.connect()` waits. */
+/** The options of `Snowglobe.connect()`. */
 export interface ConnectOptions {
-  /** How long the other side may take until it serves a database. Without it, `connect()` waits for as long as that takes. */
+  /** How long to wait for the other side to call `db.serve()`. By default there is no timeout. */
   timeoutMs?: number;
 }
 
-/** What timers of hosts can count: longer ones would end at once. */
-const LONGEST_MS = 2 ** 31 - 1;
+export interface Connection {
+  readonly backend: RemoteBackend;
+  readonly events: StorageEvents;
+  /** The owner's options. */
+  readonly options: SharedOptions;
+  close(): Promise<void>;
+}
 
-export class Connection extends SharedDatabase {
-  #watch: PresenceWatch | undefined;
+/** A host's timer with a longer delay fires immediately. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const CLOSED = 'The database was closed where it is served';
 
-  /** @throws TypeError if that is no port; Error if the other side fails before it serves, takes too long, is gone, or has another release */
-  static async open(port: Port, { timeoutMs = Number.POSITIVE_INFINITY }: ConnectOptions = {}): Promise<Connection> {
-    if (isStub(port)) {
-      throw new TypeError(
-        'Snowglobe.connect() takes a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
-      );
-    }
-    if (!isPort(port)) throw new TypeError('Snowglobe.connect() takes a MessagePort or a worker');
-    if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs is a number of milliseconds, not ${String(timeoutMs)}`);
-    const connection = new Connection({});
-    let ignoreErrors = (): void => {};
-    let timer: ReturnType<typeof hostTimeout> | undefined;
-    const welcomed = new Promise<void>((resolve, reject) => {
+/** @throws TypeError if `port` is no port; Error if the other side fails before it serves, times out, or has another protocol version */
+export async function connect(port: Port, settings: Settings, options: ConnectOptions = {}): Promise<Connection> {
+  const { timeoutMs = Number.POSITIVE_INFINITY } = options;
+  if (isStub(port)) {
+    throw new TypeError(
+      'Snowglobe.connect() takes a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
+    );
+  }
+  if (!isPort(port)) throw new TypeError('Snowglobe.connect() takes a MessagePort or a worker');
+  if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be a positive number of milliseconds, not ${String(timeoutMs)}`);
+
+  const backend = new RemoteBackend(settings);
+  const sayHello = (): void => backend.transport?.send(backend.hello);
+  const presence = new PresenceWatch(sayHello, () => backend.setUnavailable('The worker that served the database has ended'));
+  let shared: SharedOptions = {};
+  let timer: ReturnType<typeof hostTimeout> | undefined;
+  let ignoreErrors = (): void => {};
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const fail = (reason: string): void => {
+        backend.setUnavailable(reason);
+        reject(new Error(reason));
+      };
       ignoreErrors = onWorkerError(port, (cause) => {
         reject(new Error(`The worker failed before it served a database: ${cause.message}`, { cause }));
       });
-      const { remote } = connection;
-      const terminated = 'The worker that served the database has ended';
-      const introduce = (): void => remote.say(RemoteDatabase.introduction(remote.id) as GuestMessage);
-      const watch = new PresenceWatch(introduce, () => remote.refuse(terminated));
-      connection.#watch = watch;
-      // The caller may terminate the worker as soon as it is connected.
-      remote.onPresence = (lock) => void watch.follow(lock, 'terminate' in port).then(resolve);
-      remote.onWelcome = ({ options, protocol, hasPresence }) => {
-        clearHostTimeout(timer);
-        Object.assign(connection.options as Record<string, unknown>, options);
-        if (protocol !== PROTOCOL) reject(new Error('The database is served by another release of Snowglobe'));
-        else if (!hasPresence) resolve();
+      backend.onMessage = (message) => {
+        if (message.kind === 'welcome' && message.protocol !== PROTOCOL) {
+          fail(`The database is served by another release of Snowglobe: protocol version ${message.protocol}, not ${PROTOCOL}`);
+        } else if (message.kind === 'welcome') {
+          clearHostTimeout(timer);
+          shared = message.options;
+          if (!message.hasPresence) resolve();
+        } else if (message.kind === 'presence') {
+          // The caller may terminate the worker as soon as it is connected.
+          void presence.watch(message.lock, 'terminate' in port).then(resolve);
+        } else if (message.kind === 'leave') {
+          presence.stop();
+          backend.setUnavailable(CLOSED);
+          resolve();
+        }
       };
-      const gone = 'The database was closed where it is served';
-      remote.onLeave = () => {
-        watch.stop();
-        remote.refuse(gone);
-        resolve();
-      };
-      remote.listen(port, () => {
-        reject(new Error(gone));
-        remote.refuse(gone);
-      });
-      introduce();
-      if (timeoutMs > LONGEST_MS) return;
-      timer = hostTimeout(() => {
-        remote.giveUp();
-        reject(
-          new Error(`Nobody has served a database through this port for ${timeoutMs / 1_000} s: db.serve(port) does that`),
-        );
-      }, timeoutMs);
+      backend.transport = new PortTransport(
+        port,
+        (message) => backend.receive(message),
+        () => fail(CLOSED),
+      );
+      sayHello();
+      if (timeoutMs > TIMER_MS_MAX) return;
+      const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
+      timer = hostTimeout(() => fail(timedOut), timeoutMs);
     });
-    try {
-      await welcomed;
-    } catch (error) {
-      connection.#watch?.end();
-      throw error;
-    } finally {
-      clearHostTimeout(timer);
-      ignoreErrors();
-    }
-    return connection;
+  } catch (error) {
+    presence.end();
+    // Without `bye`: it would wait in the port, and end the server of the next attempt.
+    backend.transport?.close();
+    throw error;
+  } finally {
+    clearHostTimeout(timer);
+    ignoreErrors();
   }
-
-  /** The options of the database, as far as others know them. */
-  get known(): SharedOptions {
-    return this.options;
-  }
-
-  protected async close(): Promise<void> {
-    this.#watch?.end();
-    this.remote.end();
-  }
+  const close = (): Promise<void> => {
+    presence.end();
+    return backend.close();
+  };
+  return { backend, events: backend.events, options: shared, close };
 }

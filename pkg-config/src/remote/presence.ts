@@ -32,21 +32,21 @@ export class Presence {
   }
 }
 
-/** The other side. */
+/** The client's side. */
 export class PresenceWatch {
   readonly #locks = hostLocks();
   readonly #gone: () => void;
   readonly #listeners: (() => void)[];
   #waiting: AbortController | undefined;
 
-  /** `ask` makes the worker announce its lock again: WebKit releases a worker's locks while its page is in the back/forward cache. */
-  constructor(ask: () => void, gone: () => void) {
+  /** `reconnect` makes the worker announce its lock again: WebKit releases a worker's locks while its page is in the back/forward cache. */
+  constructor(reconnect: () => void, gone: () => void) {
     this.#gone = gone;
-    this.#listeners = [onPageLeft(() => this.stop()), onPageRestored(ask)];
+    this.#listeners = [onPageLeft(() => this.stop()), onPageRestored(reconnect)];
   }
 
   /** Waits for the lock in the background. A port may lead to another origin, whose locks look free here. */
-  async follow(name: string | undefined, isSameOrigin: boolean): Promise<void> {
+  async watch(name: string | undefined, isSameOrigin: boolean): Promise<void> {
     const locks = this.#locks;
     if (name === undefined || locks === undefined) return;
     this.stop();

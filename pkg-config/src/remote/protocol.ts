@@ -1,126 +1,179 @@
-// What the tabs of a site tell each other. One of them has the database open, and the others send it their calls. Workers do the same
-// through a port.
-
-import type { Chronicle } from '../cluster/events.js';
+// The messages between the owner of a database, which has its engine, and its clients: other tabs, or the other end of a port.
+//
+// Releases must recognize each other, so `who`, `opening`, `welcome`, `leave`, `bye` and the field `to` never change incompatibly.
+import { isRecord } from '../base/checks.js';
+import { DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
+import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { ClusterView } from '../cluster/watch.js';
+import type { EventLog, RequestId } from '../engine/backend.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
-import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
-import type { PositionCommand } from '../streams/positions.js';
 import type { ClusterDescription } from '../types/cluster.js';
 import type { Feed } from '../types/feed.js';
 
-/** The version of these messages. Tabs with different ones do not understand each other. */
-export const PROTOCOL = 2;
+/** The protocol version. A client sends no requests to an owner with another one. */
+export const PROTOCOL = 3;
 
-/** The options by which a database answers. They must be alike wherever it is used. */
+/** The options of a database that its clients need to know. */
 export type SharedOptions = Readonly<Record<string, unknown>>;
 
-/** A call: its request as bytes, as it lies in the memory of the module. */
-export interface Call {
-  readonly kind: 'call';
-  /** Who sends it: a number that each tab draws. */
-  readonly from: number;
-  /** The sender counts its calls. */
-  readonly number: number;
-  /** The sender has the answers of all its calls up to this one. */
-  readonly answered: number;
-  /** The operation's name; undefined for an HTTP exchange. */
-  readonly operation: string | undefined;
-  readonly request: Uint8Array;
-  /** Whether another owner may have carried it out. */
-  readonly isAgain: boolean;
-}
+/** Asks who the owner is. */
+export type Hello = { readonly kind: 'who'; readonly from: number; readonly protocol: number };
 
-/** What a caller cannot do without the database. */
-export type Question = 'flush' | 'snapshot' | 'changeKey' | 'position';
+export type ClientMessage = Readonly<
+  (
+    | Hello
+    /** `operation` is undefined for an HTTP exchange. */
+    | ({ kind: 'request'; operation: string | undefined; bytes: Uint8Array } & RequestId)
+    | { kind: 'control'; number: number; name: string; args: readonly unknown[] }
+    | { kind: 'subscribe'; number: number; operation: string; bytes: Uint8Array }
+    | { kind: 'unsubscribe'; number: number }
+    | { kind: 'observe'; isObserved: boolean }
+    | { kind: 'bye' }
+  ) & {
+    /** The intended owner. One that was frozen may wake up beside its successor, and receive the same messages. */
+    to?: number | undefined;
+  }
+>;
 
-/** What those who use a database from elsewhere say. */
-export type GuestMessage =
-  | { readonly kind: 'who'; readonly from: number; readonly protocol: number }
-  | Call
-  | {
-      readonly kind: 'ask';
-      readonly from: number;
-      readonly number: number;
-      readonly question: Question;
-      readonly key?: OwnKey;
-      readonly command?: PositionCommand;
-    }
-  /** Calls a method of the engine that changes the cluster. */
-  | { readonly kind: 'order'; readonly method: string; readonly arguments: readonly unknown[] }
-  /** Follows a query, under a number of the sender's. */
-  | { readonly kind: 'follow'; readonly number: number; readonly operation: string; readonly request: Uint8Array }
-  | { readonly kind: 'unfollow'; readonly number: number }
-  | { readonly kind: 'bye' };
-
-/**
- * Who is to hear a message: an owner, or whoever there is. An owner that was frozen may wake up beside its successor, and hears what that one is
- * told.
- */
-export interface Addressed {
-  readonly to?: number | undefined;
-}
-
-/** What only the owner can see of the database, as far as it has changed. */
-export interface News {
+/** The state that a client must be able to report synchronously. Optional fields are sent only when they may have changed. */
+export interface Status {
   /** How far the database's time is ahead of the host's. */
   readonly aheadMs: number;
-  /** Counts what streams have recorded, and what the trace has noted. */
-  readonly recorded: number;
-  readonly noted: number;
+  readonly recordCount: number;
+  readonly eventCount: number;
+  readonly catalogVersion: number;
   readonly feeds?: readonly Feed[];
-  readonly chronicle?: Chronicle;
+  /** The events since the previous status. */
+  readonly events?: EventLog;
   readonly cluster?: ClusterDescription;
   readonly view?: ClusterView;
   readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
 }
 
-/** What the owner of a database says. */
+export interface Welcome {
+  readonly kind: 'welcome';
+  readonly owner: number;
+  readonly protocol: number;
+  readonly options: SharedOptions;
+  readonly status: Status;
+  /** Changes when the owner has dropped the client and serves it again: messages in between were lost. */
+  readonly link: number;
+  /** Whether a `presence` message follows. */
+  readonly hasPresence: boolean;
+  /** Protocol 2 reads this before it checks the version. */
+  readonly news: object;
+}
+
 export type OwnerMessage =
-  /** The database is being opened. The owner will answer soon. */
+  /** The database is being opened, and `welcome` will follow. */
   | { readonly kind: 'opening' }
-  | {
-      readonly kind: 'welcome';
-      readonly owner: number;
-      readonly protocol: number;
-      readonly options: SharedOptions;
-      readonly news: News;
-      /** Changes when the owner has dropped the guest and serves it again: messages in between were not heard. */
-      readonly link?: number;
-      /** Whether `presence` follows. Release 0.1.0 sends none of these. */
-      readonly hasPresence?: boolean;
-    }
-  /** The Web Lock that a worker holds while it serves; undefined if it could not get one. */
-  | { readonly kind: 'presence'; readonly owner: number; readonly lock: string | undefined }
-  /** `status` and `response` are as the engine leaves them in its registers. */
-  | {
-      readonly kind: 'answer';
-      readonly owner: number;
-      readonly number: number;
-      readonly status: number;
-      readonly response: Uint8Array;
-    }
-  /** What is new of a query that is followed. */
-  | {
-      readonly kind: 'change';
-      readonly owner: number;
-      readonly number: number;
-      readonly status: number;
-      readonly response: Uint8Array;
-    }
-  | {
-      readonly kind: 'told';
-      readonly owner: number;
-      readonly number: number;
-      readonly value?: Uint8Array | string[] | undefined;
-      readonly problem?: string;
-    }
-  | { readonly kind: 'news'; readonly owner: number; readonly news: News }
-  /** The owner closes the database: another one will take over, if there is one. */
-  | { readonly kind: 'leave'; readonly owner: number };
+  | Welcome
+  | Readonly<
+      { owner: number } & (
+        | { kind: 'status'; status: Status }
+        /** The response to a request, as bytes, or the result of a control method. */
+        | { kind: 'result'; number: number; value: unknown }
+        /** An update of a live query, as bytes, or the progress of a control method. */
+        | { kind: 'update'; number: number; value: unknown }
+        /** Ends a request, a control method or a live query. */
+        | { kind: 'error'; number: number; error: SerializedError }
+        /** The Web Lock that a worker holds while it serves; undefined if it could not get one. */
+        | { kind: 'presence'; lock: string | undefined }
+        /** The owner stops serving. Another tab may take over. */
+        | { kind: 'leave' }
+      )
+    >;
 
-/** Draws a number by which a tab is known. */
-export const drawId = (): number => Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
+type Check = (value: unknown) => boolean;
+type Shape = Readonly<Record<string, Check>>;
 
-/** Draws a number by which an owner is known. It is higher than that of the owners before, so that nobody goes back to one that wakes up. */
-export const drawOwner = (former = 0): number => Math.max(former + 1, Date.now() * 1_024 + Math.floor(Math.random() * 1_024));
+const number: Check = Number.isFinite;
+const string: Check = (value) => typeof value === 'string';
+const boolean: Check = (value) => typeof value === 'boolean';
+const bytes: Check = (value) => Object.prototype.toString.call(value) === '[object Uint8Array]';
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
+const object =
+  (shape: Shape): Check =>
+  (value) => {
+    if (!isRecord(value)) return false;
+    for (const field in shape) if (!shape[field]!(value[field])) return false;
+    return true;
+  };
+const listOf =
+  (shape: Shape): Check =>
+  (value) =>
+    Array.isArray(value) && [...value].every(object(shape));
+const oneOf = <Message extends { kind: string }>(shapes: Record<Message['kind'], Shape>) => {
+  const checks = new Map<unknown, Check>(Object.entries<Shape>(shapes).map(([kind, shape]) => [kind, object(shape)]));
+  return (value: unknown): value is Message => isRecord(value) && checks.get(value['kind'])?.(value) === true;
+};
+
+export const isStatus = object({
+  aheadMs: number,
+  recordCount: number,
+  eventCount: number,
+  catalogVersion: number,
+  feeds: optional(listOf({ shards: listOf({}) })),
+  events: optional(object({ noted: number, notes: listOf({}) })),
+  cluster: optional(object({ partitions: listOf({}) })),
+  view: optional(object({ events: listOf({}), messages: listOf({}), traffic: listOf({}) })),
+  storage: optional(object({ state: string, message: optional(string) })),
+});
+
+export const isClientMessage = oneOf<ClientMessage>({
+  who: { from: number, protocol: number },
+  request: { number, client: number, acknowledged: number, isRetry: boolean, operation: optional(string), bytes },
+  control: { number, name: string, args: Array.isArray },
+  subscribe: { number, operation: string, bytes },
+  unsubscribe: { number },
+  observe: { isObserved: boolean },
+  bye: {},
+});
+
+export const isOwnerMessage = oneOf<OwnerMessage>({
+  opening: {},
+  // The other fields depend on the version.
+  welcome: { owner: number, protocol: number },
+  status: { status: isStatus },
+  result: { number },
+  update: { number },
+  error: { number, error: object({ name: string, message: string, status: optional(number) }) },
+  presence: { lock: optional(string) },
+  leave: {},
+});
+
+export interface SerializedError {
+  readonly name: string;
+  readonly message: string;
+  /** Set for the errors of DynamoDB's API, with their fields. */
+  readonly status?: number;
+  readonly members?: Record<string, unknown>;
+  /** Set for a StorageError. */
+  readonly reason?: StorageErrorReason;
+}
+
+export function serializeError(error: unknown): SerializedError {
+  if (error instanceof DynamoDBServiceException) {
+    const { name, message, $metadata, requestId: _, ...members } = error;
+    return { name, message, status: $metadata.httpStatusCode, members };
+  }
+  const { name = 'Error', message = String(error) } = (error ?? {}) as Partial<Error>;
+  return { name: String(name), message: String(message), ...(error instanceof StorageError && { reason: error.reason }) };
+}
+
+export function deserializeError(error: SerializedError, metadata: (status: number) => ErrorMetadata): Error {
+  const { name, message, status, members = {}, reason } = error;
+  if (status !== undefined) return serviceException({ name, message, status, members, metadata: metadata(status) });
+  if (reason !== undefined) return new StorageError(reason, message);
+  const Class = [TypeError, RangeError].find((known) => known.name === name);
+  return Class === undefined ? Object.assign(new Error(message), { name }) : new Class(message);
+}
+
+export const randomId = (): number => Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
+
+/** The id of a new owner. It is higher than those of earlier owners, so that no client returns to one that wakes up. */
+export const nextOwnerId = (previous = 0): number =>
+  Math.max(previous + 1, Date.now() * 1_024 + Math.floor(Math.random() * 1_024));

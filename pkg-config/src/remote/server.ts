@@ -1,347 +1,243 @@
-// Answers the calls of other tabs and of workers, on the database that is open here.
-
+// The owner's end of one transport: executes a client's requests on a backend, and keeps the client's status replica current.
+import { isRecord } from '../base/checks.js';
+import { DynamoDBServiceException } from '../base/errors.js';
 import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
-import { Rerouted } from '../base/rerouted.js';
-import type { Cluster } from '../cluster/cluster.js';
-import { type Engine, Status } from '../engine/engine.js';
-import type { Session } from '../engine/session.js';
-import type { StoredEngine } from '../engine/stored-format.js';
+import type { ClusterViewHandler } from '../cluster/watch.js';
+import { type Backend, copyOf } from '../engine/backend.js';
+import { type Controls, invokeControl } from '../engine/control.js';
+import { Pending } from '../engine/pending.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
-import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
-import type { PositionCommand } from '../streams/positions.js';
-import type { ClusterDescription } from '../types/cluster.js';
-import { errorTree } from './areas.js';
 import { Presence } from './presence.js';
 import {
-  type Addressed,
-  type Call,
-  drawId,
-  type GuestMessage,
-  type News,
+  type ClientMessage,
+  isClientMessage,
   type OwnerMessage,
   PROTOCOL,
+  randomId,
   type SharedOptions,
+  type Status,
+  serializeError,
 } from './protocol.js';
-import { Line, type Port } from './transport.js';
+import { statusOf } from './replica.js';
+import { type Port, PortTransport, type Transport } from './transport.js';
 
-/** The database that is served. */
+/** The parts of a database that its clients reach. */
 export interface Served {
-  readonly session: Session;
-  readonly cluster: Cluster;
+  readonly backend: Backend;
+  readonly controls: Controls;
   readonly events: StorageEvents;
-  readonly options: SharedOptions;
-  /** Whether another owner may take over, who answers what is open, and has to know what was answered. */
-  readonly isStored: boolean;
-  flush(): Promise<void>;
-  snapshot(): Promise<Uint8Array>;
-  changeKey(key: OwnKey): Promise<void>;
-  /** Runs a command on a named subscription, and resolves once it is stored. */
-  position(command: PositionCommand): Promise<string[]>;
+  watch(handler: ClusterViewHandler): () => void;
 }
 
-/** The description of the cluster is told again after this time, if anything has happened. */
+export interface ServerOptions {
+  /** Identifies this owner in all its messages. */
+  readonly owner: number;
+  readonly options: SharedOptions;
+  /** Whether another owner can take over. Responses to writes are then stored, and a closed database leaves its errors to the successor. */
+  readonly hasFailover: boolean;
+  onEnd(): void;
+}
+
+type Message<Kind> = Extract<ClientMessage, { kind: Kind }>;
+
+/** After any change, the cluster's description is resent within this time. */
 const DESCRIBE_MS = 100;
 
-/** One guest. */
 export class DatabaseServer {
-  readonly #database: Served;
-  readonly #owner: number;
-  readonly #link = drawId();
-  readonly #line: Line<OwnerMessage, GuestMessage & Addressed>;
-  readonly #ended: () => void;
-  /** Set if a worker serves through a port. Tabs learn of their owner's end by the database's lock. */
+  readonly #served: Served;
+  readonly #options: ServerOptions;
+  readonly #link = randomId();
+  readonly #transport: Transport<OwnerMessage>;
+  /** Set if a worker serves through a port. Tabs detect the end of their leader by the database's lock. */
   readonly #presence: Presence | undefined;
-  /** What the guest knows. */
-  #told = { recorded: Number.NaN, noted: 0, catalog: Number.NaN };
-  #description: ReturnType<typeof hostTimeout> | undefined;
-  #isDue = false;
-  /** Ends the queries that the guest follows. */
-  readonly #followed = new Map<number, () => void>();
-  #untouch: (() => void) | undefined;
-  #unwatch: (() => void) | undefined;
-  #unhear: (() => void) | undefined;
+  /** The last status that was sent. */
+  #status: Status | undefined;
+  #isStatusDue = false;
+  #describeTimer: ReturnType<typeof hostTimeout> | undefined;
+  /** The functions that close the client's live queries, by number, and that remove this server's listeners. */
+  readonly #cleanups = new Map<number | 'change' | 'storage' | 'view', () => void>();
 
-  /** `owner` names this owner in everything that it says. */
-  constructor(database: Served, owner: number, port: Port, ended: () => void = () => {}) {
-    this.#database = database;
-    this.#owner = owner;
-    this.#ended = ended;
-    this.#presence = database.isStored ? undefined : Presence.ofWorker(owner);
-    this.#line = new Line<OwnerMessage, GuestMessage & Addressed>(
+  constructor(served: Served, port: Port, options: ServerOptions) {
+    this.#served = served;
+    this.#options = options;
+    this.#presence = options.hasFailover ? undefined : Presence.ofWorker(options.owner);
+    this.#transport = new PortTransport(
       port,
-      (message) => this.#hear(message),
-      () => this.end(),
+      (message) => this.#receive(message),
+      () => this.#end(),
     );
   }
 
-  /** Answers a guest that has asked who the owner is. */
   welcome(): void {
-    const { options, session, events } = this.#database;
-    if (!session.isOpen) return;
-    const { chronicle, cluster, feeds, ...counts } = this.#news(true)!;
-    const news = { ...counts, feeds: feeds!, chronicle: chronicle!, cluster: cluster! };
-    const owner = this.#owner;
-    const presence = this.#presence;
-    const link = this.#link;
-    this.#line.say({ kind: 'welcome', owner, link, protocol: PROTOCOL, options, news, ...(presence && { hasPresence: true }) });
-    void presence?.hold().then((lock) => this.#line.say({ kind: 'presence', owner, lock }));
-    this.#untouch ??= session.onTouched(() => this.#touch());
-    this.#unhear ??= events.listen(({ state, reason, error }) => {
-      const cause = error && { message: error.message };
-      this.#say({ ...this.#counts(), storage: { state, ...(reason && { reason }), ...cause } });
+    const { backend, events } = this.#served;
+    if (!backend.isOpen) return;
+    const { owner, options } = this.#options;
+    const status = statusOf(backend);
+    const hasPresence = this.#presence !== undefined;
+    this.#transport.send({
+      kind: 'welcome',
+      owner,
+      link: this.#link,
+      protocol: PROTOCOL,
+      options,
+      status,
+      hasPresence,
+      news: {},
     });
+    void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
+    // A client that is connected already ignores a repeated welcome.
+    if (this.#status !== undefined) return;
+    this.#status = status;
+    this.#cleanups.set(
+      'change',
+      backend.onChange(() => this.#changed()),
+    );
+    this.#cleanups.set(
+      'storage',
+      events.listen(({ state, reason, error }) => {
+        const storage = { state, ...(reason && { reason }), ...(error && { message: error.message }) };
+        // The engine may be in the middle of a call.
+        hostMicrotask(() => this.#sendStatus(() => ({ storage })));
+      }),
+    );
   }
 
-  /** Says that the database is given up here, and ends. */
+  /** Tells the client that this owner stops serving it. */
   leave(): void {
-    this.#line.say({ kind: 'leave', owner: this.#owner });
-    this.end();
+    this.#transport.send({ kind: 'leave', owner: this.#options.owner });
+    this.#end();
   }
 
-  end(): void {
-    this.#line.end();
+  #end(): void {
+    this.#transport.close();
     this.#presence?.release();
-    clearHostTimeout(this.#description);
-    for (const unfollow of this.#followed.values()) unfollow();
-    this.#followed.clear();
-    this.#untouch?.();
-    this.#unwatch?.();
-    this.#unhear?.();
-    this.#untouch = this.#unwatch = this.#unhear = undefined;
-    this.#ended();
+    clearHostTimeout(this.#describeTimer);
+    for (const key of [...this.#cleanups.keys()]) this.#cleanUp(key);
+    this.#options.onEnd();
   }
 
-  #hear(message: GuestMessage & Addressed): void {
-    if (message.to !== undefined && message.to !== this.#owner) return;
+  #cleanUp(key: number | 'change' | 'storage' | 'view'): void {
+    this.#cleanups.get(key)?.();
+    this.#cleanups.delete(key);
+  }
+
+  /** No message may throw: it would be an uncaught exception in the owner's thread. */
+  async #receive(message: unknown): Promise<void> {
+    // A tab's channel also carries the messages to and from another owner.
+    if (!isRecord(message) || 'owner' in message || (message['to'] ?? this.#options.owner) !== this.#options.owner) return;
+    const { number } = message;
+    try {
+      if (!isClientMessage(message)) throw new TypeError(`Malformed message for protocol version ${PROTOCOL}`);
+      await this.#handle(message);
+    } catch (error) {
+      if (typeof number === 'number') this.#sendError(number, error, message['kind'] === 'request');
+    }
+  }
+
+  #handle(message: ClientMessage): void | Promise<void> {
     switch (message.kind) {
       case 'who':
-        this.welcome();
-        break;
-      case 'call':
-        void this.#answer(message);
-        break;
-      case 'ask':
-        void this.#reply(message);
-        break;
-      case 'order':
-        this.#obey(message.method, message.arguments);
-        break;
-      case 'follow':
-        void this.#follow(message);
-        break;
-      case 'unfollow':
-        this.#followed.get(message.number)?.();
-        this.#followed.delete(message.number);
-        break;
+        return this.welcome();
+      case 'request':
+        return this.#execute(message);
+      case 'control':
+        return this.#control(message);
+      case 'subscribe':
+        return this.#subscribe(message);
+      case 'unsubscribe':
+        return this.#cleanUp(message.number);
+      case 'observe':
+        return this.#observe(message.isObserved);
       case 'bye':
-        // A tab may be back already, and then has to introduce itself again.
-        if (this.#database.isStored) this.leave();
-        else this.end();
-        break;
+        // A tab may have returned already, and then has to say hello again.
+        return this.#options.hasFailover ? this.leave() : this.#end();
     }
   }
 
-  /** Whether the database is closed here, and the next owner will answer. */
-  get #isLeftToNext(): boolean {
-    const { session, isStored } = this.#database;
-    return isStored && !session.isOpen;
+  async #execute({ operation, bytes, client, number, acknowledged, isRetry }: Message<'request'>): Promise<void> {
+    const { backend } = this.#served;
+    // A port of the application's own may deliver a message while a request is being encoded.
+    while (backend.busy) await undefined;
+    const id = this.#options.hasFailover ? { client, number, acknowledged, isRetry } : undefined;
+    const result = backend.execute({ operation, bytes, id }, { read: copyOf });
+    const value = await (result instanceof Pending ? result.promise() : result);
+    // The status goes first, so that the caller sees the effects of its request.
+    this.#sendStatus();
+    this.#transport.batch({ kind: 'result', owner: this.#options.owner, number, value });
   }
 
-  async #answer(call: Call, mayRetry = true): Promise<void> {
-    const { session } = this.#database;
-    // Somebody's request is being written.
-    while (session.busy) await undefined;
-    try {
-      const known = call.isAgain ? this.#engine((engine) => engine.keptAnswer(call.from, call.number)) : undefined;
-      const status = known ?? this.#call(call);
-      if (status === Status.Pending) this.#wait(call, mayRetry);
-      else await this.#send(call, status, mayRetry && known === undefined);
-    } catch (error) {
-      this.#refuse(call, error);
-    }
+  async #control({ number, name, args }: Message<'control'>): Promise<void> {
+    const { backend, controls } = this.#served;
+    const { owner } = this.#options;
+    const onFault = (value: string): void => this.#transport.batch({ kind: 'update', owner, number, value });
+    const value = await invokeControl(controls, name, name === 'cluster.shake' ? [{ ...(args[0] as object), onFault }] : args);
+    this.#sendStatus(() => ({ ...this.#description(), feeds: backend.feeds() }));
+    this.#transport.batch({ kind: 'result', owner, number, value });
   }
 
-  async #follow({ number, operation, request }: Extract<GuestMessage, { kind: 'follow' }>): Promise<void> {
-    const { session } = this.#database;
-    while (session.busy) await undefined;
-    const say = (status: number, response: Uint8Array): void =>
-      this.#line.saySoon({ kind: 'change', owner: this.#owner, number, status, response });
-    const fail = (error: unknown): void => {
-      const { name, message } = error as Error;
-      this.#followed.delete(number);
-      if (!this.#isLeftToNext) say(Status.Failed, errorTree(name, 400, message));
-    };
-    try {
-      session.check();
-      this.#followed.get(number)?.();
-      const length = this.#write(request);
-      const end = session.followers.open(session.operationNumber(operation), length, {
-        take: () => {
-          const response = session.answerBytes();
-          return () => say(Status.Done, response);
-        },
-        fail: (error, address) => {
-          if (address === undefined) fail(error);
-          else {
-            this.#followed.delete(number);
-            say(Status.Failed, session.answerBytes());
-          }
-        },
-      });
-      this.#followed.set(number, end);
-    } catch (error) {
-      fail(error);
-    }
+  #subscribe({ number, operation, bytes }: Message<'subscribe'>): void {
+    this.#cleanUp(number);
+    const close = this.#served.backend.subscribe(operation, bytes, {
+      read: (update) => {
+        const value = copyOf(update);
+        return () => this.#transport.batch({ kind: 'update', owner: this.#options.owner, number, value });
+      },
+      fail: (error) => {
+        this.#cleanups.delete(number);
+        this.#sendError(number, error, true);
+      },
+    });
+    this.#cleanups.set(number, close);
   }
 
-  #write(request: Uint8Array): number {
-    const { session } = this.#database;
-    session.requestBuffer(request.length);
-    session.window.current().set(request, session.base);
-    return request.length;
+  #observe(isObserved: boolean): void {
+    this.#cleanUp('view');
+    if (!isObserved) return;
+    const unwatch = this.#served.watch((view) => this.#sendStatus(() => ({ view })));
+    this.#cleanups.set('view', unwatch);
   }
 
-  #engine<Result>(use: (engine: Engine & StoredEngine) => Result): Result {
-    return this.#database.session.use((engine) => use(engine as Engine & StoredEngine));
+  /** With `isApi`, the client gets an error of DynamoDB's API in any case. */
+  #sendError(number: number, error: unknown, isApi: boolean): void {
+    const { owner, hasFailover } = this.#options;
+    // The client resends it to the next owner.
+    if (hasFailover && !this.#served.backend.isOpen) return;
+    const isInternal = isApi && !(error instanceof DynamoDBServiceException);
+    const serialized = { ...serializeError(error), ...(isInternal && { name: 'InternalServerError', status: 500 }) };
+    this.#sendStatus();
+    this.#transport.batch({ kind: 'error', owner, number, error: serialized });
   }
 
-  #call(call: Call): number {
-    const { session } = this.#database;
-    session.check();
-    const length = this.#write(call.request);
-    if (call.operation === undefined) return this.#keep(call, session.exchange(length));
-    const number = session.operationNumber(call.operation);
-    return this.#keep(call, session.call(number ?? Number.MAX_SAFE_INTEGER, length));
-  }
-
-  /** A write that is sent again to another owner must not happen twice. */
-  #keep({ from, number, answered }: Call, status: number): number {
-    if (this.#database.isStored && this.#database.session.isWrite) {
-      this.#engine((engine) => engine.keepAnswer(from, number, answered));
-    }
-    return status;
-  }
-
-  #wait(call: Call, mayRetry: boolean): void {
-    const finish = (status: number): void => {
-      this.#keep(call, status);
-      this.#send(call, status, mayRetry).catch((error) => this.#refuse(call, error));
-    };
-    this.#database.session.wait({
-      done: () => finish(Status.Done),
-      refused: () => finish(Status.Failed),
-      failed: (error) => this.#refuse(call, error),
+  #changed(): void {
+    this.#describeTimer ??= hostTimeout(() => {
+      this.#describeTimer = undefined;
+      this.#sendStatus(() => this.#description());
+    }, DESCRIBE_MS);
+    if (this.#isStatusDue) return;
+    this.#isStatusDue = true;
+    hostMicrotask(() => {
+      this.#isStatusDue = false;
+      this.#sendStatus();
     });
   }
 
-  /** Sends the answer that the registers have, once all that it shows is stored. If that fails, a read is retried on the stored state. */
-  async #send(call: Call, status: number, mayRetry: boolean): Promise<void> {
-    const { session } = this.#database;
-    const { number } = call;
-    const { isWrite } = session;
-    const response = session.answerBytes();
+  /** `backend.describe()` would advance time, which counts as a change: each description would cause the next. */
+  #description(): Partial<Status> {
+    return { cluster: this.#served.backend.use((state) => state.describe()) as NonNullable<Status['cluster']> };
+  }
+
+  /** Sends what has changed, if anything, and the fields of `extra` in any case. */
+  #sendStatus(extra?: () => Partial<Status>): void {
+    const { backend } = this.#served;
+    let status: Status;
     try {
-      await session.whenStored(status === Status.Failed);
-    } catch (error) {
-      if (error instanceof Rerouted) {
-        // Another tab sends its call to the new owner itself.
-        if (this.#database.isStored) return;
-        error.resend();
-        return this.#wait(call, mayRetry);
-      }
-      if (isWrite || !mayRetry) throw error;
-      return this.#answer(call, false);
-    }
-    // What has come of the call is told first, so that the caller can go on with it.
-    this.#tell();
-    this.#line.saySoon({ kind: 'answer', owner: this.#owner, number, status, response });
-  }
-
-  #refuse({ number }: Call, error: unknown): void {
-    if (this.#isLeftToNext) return;
-    const { session } = this.#database;
-    const { message } = session.isOpen ? session.notStored(error) : (error as Error);
-    const response = errorTree('InternalServerError', 500, message);
-    this.#line.saySoon({ kind: 'answer', owner: this.#owner, number, status: Status.Failed, response });
-  }
-
-  async #reply({ number, question, key, command }: Extract<GuestMessage, { kind: 'ask' }>): Promise<void> {
-    const owner = this.#owner;
-    try {
-      const value = await (question === 'position' ? this.#database.position(command!) : this.#database[question](key!));
-      this.#line.say({ kind: 'told', owner, number, ...(value && { value }) });
-    } catch (error) {
-      if (this.#isLeftToNext) return;
-      this.#line.say({ kind: 'told', owner, number, problem: String((error as Error).message) });
-    }
-  }
-
-  #obey(method: string, given: readonly unknown[]): void {
-    const { session, cluster } = this.#database;
-    if (method === 'observe') {
-      this.#unwatch?.();
-      this.#unwatch = given[0] === true ? cluster.watch((view) => this.#say({ ...this.#counts(), view })) : undefined;
+      status = { ...statusOf(backend, this.#status), ...extra?.() };
+    } catch {
+      // The database is closed or has failed, or its clock function throws. Requests report that.
       return;
     }
-    try {
-      const obey = (engine: Engine): unknown =>
-        (engine as unknown as Record<string, (...given: unknown[]) => unknown>)[method]!(...given);
-      if (session.change(obey) !== false) return;
-      throw new TypeError(`cluster.${method}() finds nothing by the name ${given.join(', ')}`);
-    } catch (error) {
-      const problem = String((error as Error).message);
-      this.#line.say({ kind: 'told', owner: this.#owner, number: 0, problem });
-    }
-  }
-
-  #touch(): void {
-    this.#description ??= hostTimeout(() => {
-      this.#description = undefined;
-      const { session } = this.#database;
-      if (session.isOpen) this.#say({ ...this.#counts(), cluster: this.#describe() });
-    }, DESCRIBE_MS);
-    if (this.#isDue) return;
-    this.#isDue = true;
-    hostMicrotask(() => {
-      this.#isDue = false;
-      if (this.#database.session.isOpen) this.#tell();
-    });
-  }
-
-  #tell(): void {
-    const news = this.#news(false);
-    if (news !== undefined) this.#say(news);
-  }
-
-  #say(news: News): void {
-    this.#line.saySoon({ kind: 'news', owner: this.#owner, news });
-  }
-
-  #counts(): Pick<News, 'aheadMs' | 'recorded' | 'noted'> {
-    const { session } = this.#database;
-    return { aheadMs: session.clock.now() - Date.now(), ...session.counts };
-  }
-
-  /** The cluster as it is. `session.describe()` would let time pass, which touches the database: each description would ask for the next. */
-  #describe(): ClusterDescription {
-    return this.#engine((engine) => engine.describe()) as ClusterDescription;
-  }
-
-  /** What the guest does not know yet, or everything. */
-  #news(isWhole: boolean): News | undefined {
-    const { session } = this.#database;
-    const counts = this.#counts();
-    const catalog = this.#engine((engine) => engine.catalogVersion());
-    const told = isWhole ? { recorded: Number.NaN, noted: 0, catalog: Number.NaN } : this.#told;
-    const [isRecorded, isNoted] = [counts.recorded !== told.recorded, counts.noted !== told.noted];
-    const isRedefined = catalog !== told.catalog;
-    if (!isRecorded && !isNoted && !isRedefined) return undefined;
-    this.#told = { recorded: counts.recorded, noted: counts.noted, catalog };
-    return {
-      ...counts,
-      ...((isRecorded || isRedefined) && { feeds: session.feeds() }),
-      ...((isNoted || isWhole) && { chronicle: session.chronicle(told.noted) }),
-      ...((isNoted || isRedefined) && { cluster: this.#describe() }),
-    };
+    if (extra === undefined && status.feeds === undefined && status.events === undefined) return;
+    this.#status &&= status;
+    this.#transport.batch({ kind: 'status', owner: this.#options.owner, status });
   }
 }

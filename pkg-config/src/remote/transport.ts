@@ -1,7 +1,7 @@
-// A line between two sides: a BroadcastChannel, a MessagePort, a worker, or the global scope inside one.
+// Carries messages through a port: a BroadcastChannel, a MessagePort, a worker, or the global scope inside one.
 import { hostMicrotask } from '../base/host-timers.js';
 
-/** What messages can go through. */
+/** A MessagePort, a worker, the global scope inside a worker, or `parentPort` of Node. */
 export interface Port {
   postMessage(message: unknown): void;
 }
@@ -18,13 +18,12 @@ interface NodePort extends Port {
   off(type: string, listener: (data: unknown) => void): void;
 }
 
-/** Marks our messages: a port may have others, too. */
+/** Marks our messages, because the application may use the same port. */
 const MARK = 'snowglobe';
 
-/** So many messages go together at most. */
-const TOGETHER_MAX = 256;
+/** The maximum number of messages in a batch. */
+const BATCH_MAX = 256;
 
-/** Whether something is a {@link Port}. */
 export function isPort(value: unknown): value is Port {
   const port = value as Partial<WebPort & NodePort> | null | undefined;
   return typeof port?.postMessage === 'function' && typeof (port.addEventListener ?? port.on) === 'function' && !isStub(port);
@@ -35,12 +34,12 @@ export function isStub(value: unknown): boolean {
   return typeof (value as { snowglobeHasNoSuchMethod?: unknown } | null | undefined)?.snowglobeHasNoSuchMethod === 'function';
 }
 
-/** Calls `failed` with the error of a worker that ends its program. Returns what ends that. A MessagePort has no errors. */
+/** Calls `failed` with a worker's uncaught error, until the returned function is called. A MessagePort has no errors. */
 export function onWorkerError(port: Port, failed: (error: Error) => void): () => void {
   const web = port as Partial<WebPort>;
   if (web.addEventListener !== undefined) {
     const listener = (event: { message?: string }): void => {
-      failed(new Error(event.message ?? 'its program cannot be loaded'));
+      failed(new Error(event.message ?? 'its script could not be loaded'));
     };
     web.addEventListener('error', listener);
     return () => web.removeEventListener!('error', listener);
@@ -51,68 +50,81 @@ export function onWorkerError(port: Port, failed: (error: Error) => void): () =>
   return () => worker.off('error', listener);
 }
 
-/** Says messages of one type, and hears those of another. */
-export class Line<Said extends object, Heard extends object> {
+/** An ordered, bidirectional stream of messages. */
+export interface Transport<Outgoing> {
+  /** Sends a message immediately, after those that were batched. */
+  send(message: Outgoing): void;
+  /** Sends a message together with the others of this microtask, so that concurrent requests share one commit batch. */
+  batch(message: Outgoing): void;
+  /** Sends what is batched, and stops sending and receiving. */
+  close(): void;
+}
+
+export class PortTransport<Outgoing> implements Transport<Outgoing> {
   readonly #port: Port;
   readonly #unlisten: () => void;
-  /** What is sent together at the end of this turn. */
-  #waiting: Said[] = [];
-  #isEnded = false;
+  readonly #onEnd: () => void;
+  #batch: Outgoing[] = [];
+  #isClosed = false;
 
-  constructor(port: Port, hear: (message: Heard) => void, ended: () => void = () => {}) {
+  /** `receive` gets unvalidated messages. `onEnd` is called when the port is closed or its worker exits. */
+  constructor(port: Port, receive: (message: unknown) => void, onEnd: () => void = () => {}) {
     this.#port = port;
-    const take = (data: unknown): void => {
-      const message = (data as Record<string, unknown> | null | undefined)?.[MARK];
-      if (Array.isArray(message)) message.forEach(hear);
-      else if (typeof message === 'object' && message !== null) hear(message as Heard);
+    this.#onEnd = onEnd;
+    const unpack = (data: unknown): void => {
+      const content = (data as Record<string, unknown> | null | undefined)?.[MARK];
+      for (const message of Array.isArray(content) ? content : [content]) if (!this.#isClosed) receive(message);
     };
-    const { addEventListener } = port as Partial<WebPort>;
-    if (addEventListener === undefined) {
+    if ((port as Partial<WebPort>).addEventListener === undefined) {
       const worker = port as NodePort;
-      worker.on('message', take);
-      worker.on('exit', ended);
+      worker.on('message', unpack);
+      worker.on('exit', onEnd);
       this.#unlisten = () => {
-        worker.off('message', take);
-        worker.off('exit', ended);
+        worker.off('message', unpack);
+        worker.off('exit', onEnd);
       };
       return;
     }
     const web = port as WebPort;
-    const listener = (event: { data?: unknown }): void => take(event.data);
+    const listener = (event: { data?: unknown }): void => unpack(event.data);
     web.addEventListener('message', listener);
-    web.addEventListener('close', ended);
+    web.addEventListener('close', onEnd);
     web.start?.();
     this.#unlisten = () => {
       web.removeEventListener('message', listener);
-      web.removeEventListener('close', ended);
+      web.removeEventListener('close', onEnd);
     };
   }
 
-  say(message: Said): void {
-    // Whoever has left has closed the port, maybe.
-    if (this.#isEnded) return;
-    this.#send();
-    this.#port.postMessage({ [MARK]: message });
+  send(message: Outgoing): void {
+    this.#flush();
+    this.#post(message);
   }
 
-  /** Says a message together with others of this turn. So calls that are made together are carried out and stored together. */
-  saySoon(message: Said): void {
-    this.#waiting.push(message);
-    if (this.#waiting.length === 1) hostMicrotask(() => this.#send());
-    else if (this.#waiting.length === TOGETHER_MAX) this.#send();
+  batch(message: Outgoing): void {
+    this.#batch.push(message);
+    if (this.#batch.length === 1) hostMicrotask(() => this.#flush());
+    else if (this.#batch.length === BATCH_MAX) this.#flush();
   }
 
-  #send(): void {
-    const messages = this.#waiting;
-    if (messages.length === 0) return;
-    this.#waiting = [];
-    if (!this.#isEnded) this.#port.postMessage({ [MARK]: messages });
-  }
-
-  /** Says and hears nothing more. */
-  end(): void {
-    this.#send();
-    this.#isEnded = true;
+  close(): void {
+    this.#flush();
+    this.#isClosed = true;
     this.#unlisten();
+  }
+
+  #flush(): void {
+    if (this.#batch.length > 0) this.#post(this.#batch.splice(0));
+  }
+
+  #post(content: Outgoing | Outgoing[]): void {
+    if (this.#isClosed) return;
+    try {
+      this.#port.postMessage({ [MARK]: content });
+    } catch {
+      // A BroadcastChannel that the application has closed throws, and sends no event.
+      this.#isClosed = true;
+      hostMicrotask(this.#onEnd);
+    }
   }
 }

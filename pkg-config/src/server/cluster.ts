@@ -1,6 +1,7 @@
 // The cluster over HTTP: its views as server-sent events, and with `snowglobe serve --control` the methods of `db.cluster`, for tests in
 // other languages.
 import type { Cluster } from '../cluster/cluster.js';
+import { httpControlMethods } from '../engine/control.js';
 import { type Authorizer, tableDenial } from './access.js';
 import { argumentsOf, json, type Reply, type ServerRequest } from './messages.js';
 
@@ -8,26 +9,7 @@ import { argumentsOf, json, type Reply, type ServerRequest } from './messages.js
 export const clusterPath = '/_snowglobe/cluster';
 export const watchPath = '/_snowglobe/watch';
 
-/** The methods that can be called. */
-const METHODS = [
-  'kill',
-  'restart',
-  'pause',
-  'resume',
-  'loseZone',
-  'corrupt',
-  'cut',
-  'slow',
-  'skewClock',
-  'heal',
-  'promote',
-  'split',
-  'shake',
-  'recovered',
-  'leaderOf',
-  'contributors',
-  'setNetwork',
-] as const satisfies readonly (keyof Cluster)[];
+const METHODS = httpControlMethods.cluster;
 
 type Method = (typeof METHODS)[number];
 

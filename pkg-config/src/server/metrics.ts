@@ -1,5 +1,6 @@
 // Metrics over HTTP, as `snowglobe serve` answers them: in Prometheus's format, by the methods of `db.metrics` for the console, and as
 // CloudWatch for its clients. They only read.
+import { httpControlMethods } from '../engine/control.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Denial } from './access.js';
 import { readCbor, writeCbor } from './cbor.js';
@@ -13,8 +14,7 @@ const SERVICE = 'GraniteServiceVersion20100801';
 const cborPath = `/service/${SERVICE}/operation/`;
 const jsonTarget = `${SERVICE}.`;
 
-/** The methods that can be called. */
-const METHODS = ['describe', 'get', 'snapshot', 'heat', 'replay'] as const satisfies readonly (keyof Metrics)[];
+const METHODS = httpControlMethods.metrics;
 
 export function answerPrometheus(metrics: Metrics): BodyReply {
   return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }, body: metrics.prometheus() };

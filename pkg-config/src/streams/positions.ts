@@ -1,7 +1,8 @@
 // The stored positions of named subscriptions. The engine keeps them (`src/region/journal/subscriptions.rs`), in whichever tab or worker owns
 // the database.
+
+import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
-import type { Session } from '../engine/session.js';
 
 /** A command on a named subscription: see `src/js/subscriptions.rs`. */
 export interface PositionCommand {
@@ -21,39 +22,31 @@ export interface Position {
   advance(shard: string, sequenceNumber: string): Promise<unknown>;
 }
 
-/** What the positions need of their database. */
-export interface PositionHost {
-  readonly session: Session;
-  /** Sends a command to the tab or worker that owns the database; undefined if this one does. */
-  forward(command: PositionCommand): Promise<string[]> | undefined;
-  /** Runs work that needs the engine in memory. */
-  withEngine<Result>(work: () => Result): Result | Promise<Result>;
-  flush(): Promise<void>;
-}
-
 export class Positions {
   #isClosed = false;
 
-  constructor(private readonly host: PositionHost) {}
+  constructor(private readonly backend: Backend) {}
 
-  /** Runs a command. Where the database is open here, it takes effect at once, and is stored no later than the next write. */
+  /** Runs a command. On a local database it takes effect synchronously, and is stored no later than the next write. */
   async run(command: PositionCommand): Promise<string[]> {
-    const { host } = this;
-    const { session } = host;
+    const { backend } = this;
     const { action, source, name = '', places = [] } = command;
-    const [shards, others] = [places.map(([shard]) => shard), places.map(([, place]) => place)];
+    const [shards, others] = [Array.from(places, ([shard]) => shard), Array.from(places, ([, place]) => place)];
+    // The command may come from another thread, and the module's generated code does not check its arguments.
+    const isValid = [action, source, name, ...shards, ...others].every((field) => typeof field === 'string');
+    if (!isValid) throw new TypeError('Malformed command on a named subscription');
     const run = (engine: Engine): string[] => engine.subscriptions(action, source, name, shards, others);
     // A handler may return while the database is closing.
-    const isLate = action === 'advance' && !session.isOpen;
-    if (isLate && (this.#isClosed || session.hasFailed)) return [];
-    if (!isLate) session.check();
-    return host.forward(command) ?? host.withEngine(() => (isLate ? run(session.engine) : session.change(run)));
+    const isLate = action === 'advance' && !backend.isOpen;
+    if (isLate && (this.#isClosed || backend.hasFailed)) return [];
+    if (!isLate) backend.check();
+    return backend.control('database.position', [command], (session) => (isLate ? run(session.engine) : session.change(run)));
   }
 
   /** The same, and resolves once its effect is stored. */
   async runStored(command: PositionCommand): Promise<string[]> {
     const result = await this.run(command);
-    await this.host.flush();
+    await this.backend.flush();
     return result;
   }
 

@@ -3,7 +3,7 @@
 
 import { hostIdle } from '../base/host-timers.js';
 import type { Caller } from '../client/caller.js';
-import type { Session } from '../engine/session.js';
+import type { Backend } from '../engine/backend.js';
 import type { Feed } from '../types/feed.js';
 import type { ChangeRecord, KinesisChange, StreamEvent, StreamEventRecord } from '../types/streams.js';
 import type { BatchResponse, FailedBatch } from './delivery.js';
@@ -81,7 +81,7 @@ export class Streams {
 
   /** @internal */
   constructor(
-    private readonly session: Session,
+    private readonly backend: Backend,
     private readonly caller: Caller,
     private readonly positions: Positions,
   ) {}
@@ -97,10 +97,10 @@ export class Streams {
     const accepts = acceptance(options);
     const own = (feeds: readonly Feed[]): Feed[] => feeds.filter((feed) => feed.table === table && feed.kinesis === undefined);
     const isNamed = options.name !== undefined;
-    const feed = own(this.session.feeds()).at(-1);
+    const feed = own(this.backend.feeds()).at(-1);
     // A named subscription may have changes left in a stream that is disabled.
     if (feed === undefined || !(feed.isRecording || isNamed)) {
-      const isThere = typeof table === 'string' && this.session.contributors(table) !== undefined;
+      const isThere = this.backend.describe().partitions.some((partition) => partition.table === table);
       throw new Error(
         isThere ? `The table ${table} has no stream: enable one with its StreamSpecification` : `Table ${table} does not exist`,
       );
@@ -222,7 +222,7 @@ export class Streams {
         onFailure: settings.onFailure,
       },
     };
-    const reach = { session: this.session, caller: this.caller };
+    const reach = { backend: this.backend, caller: this.caller };
     const subscription = new StreamSubscription(reach, plan, (closed) => this.subscriptions.delete(closed));
     this.subscriptions.set(subscription, name === undefined ? undefined : keyOf(source, name));
     return subscription;

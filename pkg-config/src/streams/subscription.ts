@@ -4,12 +4,13 @@
 import { DatabaseClosedError, EngineFailedError } from '../base/errors.js';
 import { hostMicrotask, hostTimeout } from '../base/host-timers.js';
 import type { Caller, Operation } from '../client/caller.js';
-import type { Session } from '../engine/session.js';
+import type { Backend } from '../engine/backend.js';
 import { type Feed, positionOf } from '../types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
 import { type Delivered, type DeliveryOptions, deliver } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
 import type { Position } from './positions.js';
+import { sleep, streamsAdvanced } from './waits.js';
 
 /** What a subscription is to do. */
 export interface Plan<Item> {
@@ -29,7 +30,7 @@ export interface Plan<Item> {
 
 /** How the package reaches the engine. */
 export interface Reach {
-  readonly session: Session;
+  readonly backend: Backend;
   readonly caller: Caller;
 }
 
@@ -90,7 +91,7 @@ export class StreamSubscription {
     this.getRecords = reach.caller.operation('GetRecords');
     const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
     this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
-    this.unwatch = reach.session.onRecorded(() => this.wake());
+    this.unwatch = reach.backend.onRecord(() => this.wake());
     this.opening = plan.position?.open(this.start).then(
       (stored) => {
         this.start = stored;
@@ -136,7 +137,7 @@ export class StreamSubscription {
         for (const pause of this.pauses) pause.ref?.();
         await new Promise<void>((resolve) => this.idle.add(resolve));
       } else if (this.selected().some((feed) => feed.isBehind)) {
-        await this.reach.session.nextPass();
+        await streamsAdvanced(this.reach.backend);
       } else if (!this.find()) {
         return;
       }
@@ -144,7 +145,7 @@ export class StreamSubscription {
   }
 
   private selected(): readonly Feed[] {
-    return this.plan.select(this.reach.session.feeds());
+    return this.plan.select(this.reach.backend.feeds());
   }
 
   /**
@@ -224,11 +225,11 @@ export class StreamSubscription {
     const origin = { shardId: reading.shard, streamArn: reading.feed.arn };
     const options: DeliveryOptions<unknown> = {
       ...this.plan.delivery,
-      now: () => this.reach.session.clock.now(),
+      now: () => this.reach.backend.clock.now(),
       pause: (milliseconds) => this.pause(milliseconds),
       // A handler that fails because the database is closing has not failed on its records.
       passed: (last, isGivenUp) => {
-        if (!isGivenUp || this.reach.session.isOpen) this.advance(reading, last.sequenceNumber);
+        if (!isGivenUp || this.reach.backend.isOpen) this.advance(reading, last.sequenceNumber);
         else this.close();
       },
     };
@@ -278,17 +279,17 @@ export class StreamSubscription {
   }
 
   private async page(reading: Reading, limit: number, isShardKnown = false): Promise<GetRecordsOutput> {
-    const { caller, session } = this.reach;
+    const { caller, backend } = this.reach;
     try {
       return await caller.call<GetRecordsOutput>(this.getRecords, { ShardIterator: reading.next, Limit: limit });
     } catch (error) {
       // An evicted database that cannot reload has a fault and no storage error. It wakes the subscription when it has reloaded.
-      const state = session.storageState();
+      const state = backend.storageState();
       const isUnloaded =
         (error as { $fault?: string }).$fault === 'server' && state?.fault !== undefined && state.error === undefined;
       if (isUnloaded) return { Records: [], NextShardIterator: reading.next! };
       // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
-      const isUnstored = (error as Error).name === 'ResourceNotFoundException' && session.storageState()?.fault !== undefined;
+      const isUnstored = (error as Error).name === 'ResourceNotFoundException' && backend.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
       const { name, cause } = error as Error;
       // The storage could not confirm ownership. That passes, unless the database is taken, and nothing wakes the subscription then.
@@ -306,7 +307,7 @@ export class StreamSubscription {
           () => true,
           () => false,
         );
-        if (!isKnown) await session.sleepUntil(session.time() + NEW_SHARD_MS);
+        if (!isKnown) await sleep(backend, NEW_SHARD_MS);
         return this.stopped ? { Records: [] } : this.page(reading, limit, isKnown);
       }
       if (name === 'ResourceNotFoundException') throw error;

@@ -1,27 +1,38 @@
 import { shown } from '../base/checks.js';
+import { StorageError } from '../base/storage-error.js';
 import type { Settings } from '../options/options.js';
 import type { SharedOptions } from '../remote/protocol.js';
 
-/** The options that have to be alike in all tabs. `seed` is what the application has given: otherwise each tab draws its own. */
+/** The options that must be equal in all tabs. `seed` is the application's option: without it, each tab draws its own. */
 export function sharedOptions(settings: Settings, seed: number | undefined): SharedOptions {
   const { region, account, history, cluster, durability, clock, encryptionKey } = settings;
   // A function cannot be sent.
-  const timed = typeof clock === 'function' ? 'a function' : clock;
-  const key = encryptionKey && 'a key';
-  const options = { region, account, seed, history, cluster, durability, clock: timed, encryptionKey: key };
+  const sentClock = typeof clock === 'function' ? 'a function' : clock;
+  const options = {
+    region,
+    account,
+    seed,
+    history,
+    cluster,
+    durability,
+    clock: sentClock,
+    encryptionKey: encryptionKey && 'a key',
+  };
   // Nor can a reactive proxy. Objects are compared as JSON anyway.
   const plain = (value: unknown): unknown => (typeof value === 'object' ? JSON.parse(JSON.stringify(value)) : value);
   return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, plain(value)]));
 }
 
-/** Says which option is another one at the owner; undefined if none is. */
-export function differing(own: SharedOptions, owners: SharedOptions): string | undefined {
-  for (const name of Object.keys(own)) {
-    if (shown(own[name]) === shown(owners[name])) continue;
-    if (name === 'encryptionKey') {
-      return 'Another tab has this database open without an encryptionKey. Close that tab: then the database is encrypted when it is opened with a key';
-    }
-    return `The option ${name} is ${shown(own[name])} here, and ${shown(owners[name])} in the tab that has this database open`;
+/** The error for the first option that differs from the leader's; undefined if none does. */
+export function optionMismatch(own: SharedOptions, leader: SharedOptions): Error | undefined {
+  if (leader['encryptionKey'] !== undefined && own['encryptionKey'] === undefined) {
+    return new StorageError('key', 'the database is encrypted: open it with its encryptionKey');
   }
-  return undefined;
+  const name = Object.keys(own).find((option) => shown(own[option]) !== shown(leader[option]));
+  if (name === undefined) return undefined;
+  return new TypeError(
+    name === 'encryptionKey'
+      ? 'Another tab has this database open without an encryptionKey. Close that tab: then the database is encrypted when it is opened with a key'
+      : `The option ${name} is ${shown(own[name])} here, and ${shown(leader[name])} in the tab that has this database open`,
+  );
 }

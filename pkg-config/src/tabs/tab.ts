@@ -1,129 +1,130 @@
-// A database in the tabs of a site. Whoever holds its Web Lock owns it: has it open, and answers the others. When the owner is closed or
-// crashes, the next one in the queue gets the lock. An owner that says nothing for some seconds is frozen, and loses the lock. A page that
-// enters the back/forward cache leaves, and joins again when it is restored.
+// Leader election among the tabs of a site. The tab that holds the database's Web Lock is the leader: it has the engine, and serves the
+// followers. When it closes or crashes, the next tab in the queue gets the lock. A leader that is silent for some seconds is frozen, and
+// loses the lock. A page that enters the back/forward cache leaves, and rejoins when it is restored.
 
+import { isRecord } from '../base/checks.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
-import type { Keeper, Keys } from '../database/open-persistent.js';
-import type { StorageEvent } from '../persistence/storage-events.js';
-import { RemoteDatabase, type Welcome } from '../remote/client.js';
-import type { LocalEngine } from '../remote/moving-engine.js';
-import { type GuestMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from '../remote/protocol.js';
+import type { Settings } from '../options/options.js';
+import { changeKeyOf } from '../persistence/local-database.js';
+import type { StorageEvent, StorageEvents } from '../persistence/storage-events.js';
+import { FailoverBackend, type FencedDatabase } from '../remote/failover.js';
+import { type Hello, isClientMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
-import { SharedDatabase } from '../remote/shared-database.js';
-import { Line, type Port } from '../remote/transport.js';
-import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import { PortTransport, type Transport } from '../remote/transport.js';
+import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { storeName } from '../storage/indexeddb-connection.js';
-import type { Ownership } from '../storage/ownership.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
-import { differing } from './options.js';
+import { optionMismatch } from './options.js';
 
-/** A database that has been opened in this tab. */
-export interface LocalDatabase extends LocalEngine {
-  readonly keeper: Keeper;
-  /** Set if the database is encrypted. */
-  readonly encryption?: EncryptedStorage;
-}
-
-/** A database that has been opened in IndexedDB. */
-export interface OwnedDatabase extends LocalDatabase {
-  readonly ownership: Ownership;
+/** A database that this tab has opened in IndexedDB. */
+export interface LockedDatabase extends FencedDatabase {
   readonly lock: HeldLock | undefined;
 }
 
-/** Opens the stored database here. */
-export type OpenHere = (lock: HeldLock | undefined, tell: (event: StorageEvent) => void) => Promise<OwnedDatabase>;
+/** Opens the stored database in this tab. */
+export type OpenLocal = (lock: HeldLock | undefined, notify: (event: StorageEvent) => void) => Promise<LockedDatabase>;
 
-/** An owner that is needed is looked after once a second. */
-const LOOK_MS = 1_000;
-/** So many looks in a row find nothing heard of it: then it is frozen. */
-const LOOKS_MAX = 5;
-/** Where there are no locks, an owner has so much time to answer a tab that is opened. */
-const ANSWER_MS = 300;
+/** The encryption key, which may change while the database is open. */
+export interface Keys {
+  encryptionKey: OwnKey | undefined;
+  /** The previous key. If the leader ends during a change, either one may be in effect. */
+  formerKey?: OwnKey | undefined;
+}
 
-/** The channel of all tabs: who wants to know the owner, and who has become it. */
-type Call =
-  | Extract<GuestMessage, { kind: 'who' }>
-  | { readonly kind: 'here' }
-  /** The database gets another key: whoever takes over needs it. */
-  | { readonly kind: 'key'; readonly key: OwnKey };
-
-/** What could not be opened is tried again after this time. */
+/** How often a follower that needs the leader checks on it. */
+const HEARTBEAT_MS = 1_000;
+/** A leader that misses more heartbeats in a row is frozen. */
+const MISSED_HEARTBEATS_MAX = 5;
+/** Without Web Locks, how long a new tab waits for a leader to respond. */
+const ELECTION_MS = 300;
+/** The delay before a tab that could not open the database retries. */
 const REOPEN_MS = 5_000;
 
-/** One period in which this tab is the owner. */
-interface Tenure {
+/** The messages on the channel of all tabs. */
+type Announcement =
+  | Hello
+  /** The sender has become the leader. */
+  | { readonly kind: 'here' }
+  /** The key is about to change. The next leader needs it. */
+  | { readonly kind: 'key'; readonly key: OwnKey };
+
+/** One period in which this tab is the leader. */
+interface Term {
   lock: HeldLock | undefined;
   /** Undefined while the database is being opened. */
-  local?: OwnedDatabase;
+  local?: LockedDatabase;
   /** True once another tab has taken over, or may have. */
   isOver: boolean;
 }
 
-export class Tab extends SharedDatabase {
+export class Tab {
+  readonly backend: FailoverBackend;
+  readonly events: StorageEvents;
   readonly #database: string;
-  /** The name of its lock and of its channel. */
+  /** The name of the database's lock and channel. */
   readonly #name: string;
-  readonly #openHere: OpenHere;
+  readonly #options: SharedOptions;
+  readonly #openLocal: OpenLocal;
   readonly #keys: Keys;
   readonly #locks = hostLocks();
-  /** This tab's place in the queue for the lock. */
-  #place = new AbortController();
-  /** Whether the lock has come to this tab; settled when it has left the queue. */
-  #turn: Promise<boolean> = Promise.resolve(false);
-  /** Held as long as this tab uses the database: others see by it that this tab is there, and that it answers as an owner. */
-  #life: HeldLock | undefined;
-  readonly #everybody: Line<Call, Call>;
+  /** Aborts this tab's request for the lock. */
+  #lockRequest = new AbortController();
+  /** Whether that request was granted; settled when it has left the queue. */
+  #isGranted: Promise<boolean> = Promise.resolve(false);
+  /** Held as long as this tab uses the database. It shows other tabs that this one exists, and that it serves followers. */
+  #presenceLock: HeldLock | undefined;
+  readonly #broadcast: Transport<Announcement>;
   readonly #channels: BroadcastChannel[] = [];
-  readonly #guests = new Map<number, DatabaseServer>();
-  /** The name of this tab as the owner. */
+  readonly #followers = new Map<number, DatabaseServer>();
+  /** Undefined while the database is being opened. */
+  #served: Served | undefined;
+  /** This tab's id as the leader. */
   #owner = 0;
-  /** Set from the moment at which this tab has the lock, until it has closed the storage again. */
-  #tenure: Tenure | undefined;
+  /** Set from the moment this tab has the lock until it has closed the storage again. */
+  #term: Term | undefined;
   #isClosed = false;
   /** True while the page is in the back/forward cache, or about to enter it. */
   #isHidden = false;
-  /** Changes when this tab leaves or rejoins. A lock that was requested before may have been dropped by the browser. */
+  /** Changes when this tab leaves or rejoins. The browser may have dropped a lock that was requested before. */
   #visit = 0;
   #ignoreLeaving: () => void = () => {};
   readonly #ignoreRestoring = onPageRestored(() => this.#rejoin());
-  /** Whether an owner was heard since this tab last asked who it is. */
-  #hasHeardOwner = false;
-  #look: ReturnType<typeof hostTimeout> | undefined;
-  #silentLooks = 0;
-  /** Settles when the database can be used here for the first time. */
+  /** Whether a leader has responded since the last election began. */
+  #hasHeardLeader = false;
+  #heartbeat: ReturnType<typeof hostTimeout> | undefined;
+  #missedHeartbeats = 0;
+  /** Settles when the database can be used for the first time. */
   #opening: { resolve(): void; reject(error: unknown): void } | undefined;
 
-  private constructor(database: string, options: SharedOptions, openHere: OpenHere, keys: Keys) {
-    super(options);
+  private constructor(settings: Settings, options: SharedOptions, openLocal: OpenLocal, keys: Keys) {
+    const backend = new FailoverBackend(settings);
+    this.backend = backend;
+    this.events = backend.events;
+    this.#options = options;
     this.#keys = keys;
-    this.#database = database;
-    this.#name = storeName(database);
-    this.#openHere = openHere;
-    this.#everybody = new Line<Call, Call>(this.#channel(this.#name), (message) => this.#hear(message));
-    this.remote.listen(this.#channel(`${this.#name}:${this.remote.id}`));
-    this.remote.onHeard = () => {
-      this.#silentLooks = 0;
-      this.#hasHeardOwner = true;
-    };
-    this.remote.onWelcome = (welcome) => this.#join(welcome);
-    if (this.#locks === undefined) this.remote.onLeave = () => this.#ownSoon();
+    this.#database = settings.name;
+    this.#name = storeName(settings.name);
+    this.#openLocal = openLocal;
+    this.#broadcast = new PortTransport(this.#channel(this.#name), (message) => this.#onAnnouncement(message));
+    backend.transport = new PortTransport(this.#channel(`${this.#name}:${this.#id}`), (message) => backend.receive(message));
+    backend.onMessage = (message) => this.#onLeaderMessage(message);
     this.#watchLeaving();
   }
 
   /**
-   * Opens the database here, or joins the tab that has it open.
+   * Opens the database as the leader, or joins the leader.
    *
-   * @throws StorageError if it cannot be read, or is open in a tab that cannot share it; TypeError if that one has opened it with other options
+   * @throws StorageError if it cannot be read, or is open in a tab that cannot share it; TypeError if the leader has other options
    */
-  static async open(database: string, options: SharedOptions, openHere: OpenHere, keys: Keys): Promise<Tab> {
-    const tab = new Tab(database, options, openHere, keys);
+  static async open(settings: Settings, options: SharedOptions, openLocal: OpenLocal, keys: Keys): Promise<Tab> {
+    const tab = new Tab(settings, options, openLocal, keys);
     try {
       await new Promise<void>((resolve, reject) => {
         tab.#opening = { resolve, reject };
-        void tab.#enter();
+        void tab.#join();
       });
     } catch (error) {
       await tab.close();
@@ -132,23 +133,23 @@ export class Tab extends SharedDatabase {
     return tab;
   }
 
-  /** Puts a new database into the storage, which `store` locks for that. */
-  static async around(
-    database: string,
+  /** Leads a new database, which `store` locks and writes. */
+  static async restore(
+    settings: Settings,
     options: SharedOptions,
-    store: (tell: (event: StorageEvent) => void) => Promise<OwnedDatabase>,
-    openHere: OpenHere,
+    store: (notify: (event: StorageEvent) => void) => Promise<LockedDatabase>,
+    openLocal: OpenLocal,
     keys: Keys,
   ): Promise<Tab> {
-    const tab = new Tab(database, options, openHere, keys);
-    // Others that open the database meanwhile are told to wait.
-    const tenure = tab.#beginTenure(undefined);
+    const tab = new Tab(settings, options, openLocal, keys);
+    // Tabs that open the database meanwhile wait for this one.
+    const term = tab.#beginTerm(undefined);
     try {
-      await tab.#live();
-      const local = await store((event) => tab.#tell(tenure, event));
-      tenure.lock = local.lock;
-      void local.lock?.lost.then(() => tab.#resign(tenure));
-      tab.#own(tenure, local);
+      await tab.#holdPresenceLock();
+      const local = await store((event) => tab.#onStorageEvent(term, event));
+      term.lock = local.lock;
+      void local.lock?.lost.then(() => tab.#resign(term));
+      tab.#lead(term, local);
       return tab;
     } catch (error) {
       await tab.close();
@@ -156,87 +157,84 @@ export class Tab extends SharedDatabase {
     }
   }
 
-  /** Answers the other tabs from now on, whenever this one is the owner. */
-  override serve(served: Omit<Served, 'options' | 'isStored'>): void {
-    super.serve(served);
-    if (this.#isOwner) this.#everybody.say({ kind: 'here' });
+  /** Serves the other tabs from now on, whenever this one is the leader. */
+  serve(served: Served): void {
+    this.#served = served;
+    if (this.#isLeader) this.#broadcast.send({ kind: 'here' });
   }
 
-  get #isOwner(): boolean {
-    return this.#tenure?.isOver === false && !this.#isHidden;
-  }
-
-  /** Whether this tab looks for an owner, or has one. */
-  get #isGuest(): boolean {
-    return this.#tenure === undefined && !this.#isHidden && !this.#isClosed;
-  }
-
-  /** Changes the key of the database. */
-  override async changeKey(key: OwnKey): Promise<void> {
+  /** Changes the key as the leader. */
+  async changeKey(key: OwnKey): Promise<void> {
     const former = this.#keys.encryptionKey;
-    if (this.here?.encryption === undefined || former === undefined) {
-      // The owner tells everybody.
-      await super.changeKey(key);
-      return;
-    }
-    // Others know it before it is needed: this tab may be gone a moment later.
-    this.#everybody.say({ kind: 'key', key });
+    const encryption = this.backend.local?.encryption;
+    if (encryption === undefined || former === undefined) return changeKeyOf(encryption, key);
+    // Followers get it before it is needed, because this tab may end at any moment.
+    this.#broadcast.send({ kind: 'key', key });
     try {
-      await super.changeKey(key);
+      await encryption.changeKey(key);
     } catch (error) {
-      this.#everybody.say({ kind: 'key', key: former });
+      this.#broadcast.send({ kind: 'key', key: former });
       throw error;
     }
-    this.#learnKey(key);
+    this.#setKey(key);
   }
 
-  #learnKey(key: OwnKey): void {
+  #setKey(key: OwnKey): void {
     this.#keys.formerKey = this.#keys.encryptionKey;
     this.#keys.encryptionKey = key;
   }
 
-  #channel(name: string): Port {
+  get #id(): number {
+    return this.backend.hello.from;
+  }
+
+  get #isLeader(): boolean {
+    return this.#term?.isOver === false && !this.#isHidden;
+  }
+
+  /** Whether this tab has a leader, or looks for one. */
+  get #isFollower(): boolean {
+    return this.#term === undefined && !this.#isHidden && !this.#isClosed;
+  }
+
+  #channel(name: string): BroadcastChannel {
     const channel = new BroadcastChannel(name);
     this.#channels.push(channel);
     return channel;
   }
 
   /** Queues for the lock, and asks who has it. */
-  async #enter(): Promise<void> {
-    this.#place.abort();
-    if (!this.#isGuest) return;
-    const place = new AbortController();
-    this.#place = place;
-    await this.#live().catch((error) => this.#opening?.reject(error));
-    if (place.signal.aborted) return;
-    this.#everybody.say(this.#introduction());
-    this.#lookAfter();
-    if (this.#locks === undefined) this.#ownSoon();
-    else this.#turn = this.#take(holdLock(this.#locks, this.#name, { signal: place.signal }), place.signal);
+  async #join(): Promise<void> {
+    this.#lockRequest.abort();
+    if (!this.#isFollower) return;
+    this.#lockRequest = new AbortController();
+    const { signal } = this.#lockRequest;
+    await this.#holdPresenceLock().catch((error) => this.#opening?.reject(error));
+    if (signal.aborted) return;
+    this.#broadcast.send(this.backend.hello);
+    this.#scheduleHeartbeat();
+    if (this.#locks === undefined) this.#electWithoutLocks();
+    else this.#isGranted = this.#leadWhenGranted(holdLock(this.#locks, this.#name, { signal }), signal);
   }
 
-  /** Without locks, whoever hears of no owner is the next one. */
-  #ownSoon(): void {
-    this.#hasHeardOwner = this.#hasHeardOwner && this.remote.hasOwner;
+  /** A tab that hears of no leader becomes the next one. */
+  #electWithoutLocks(): void {
+    this.#hasHeardLeader &&= this.backend.hasOwner;
     hostTimeout(() => {
-      if (this.#isGuest && !this.#hasHeardOwner) void this.#openAs(undefined);
-    }, ANSWER_MS);
+      if (this.#isFollower && !this.#hasHeardLeader) void this.#openAsLeader(undefined);
+    }, ELECTION_MS);
   }
 
-  #leaveGuests(): void {
-    for (const guest of [...this.#guests.values()]) guest.leave();
+  #dropFollowers(): void {
+    for (const follower of [...this.#followers.values()]) follower.leave();
   }
 
-  #introduction(): Call {
-    return RemoteDatabase.introduction(this.remote.id) as Call;
-  }
-
-  /** Opens the database once the lock is there; false if it does not come. */
-  async #take(request: Promise<HeldLock>, signal?: AbortSignal): Promise<boolean> {
+  /** Returns false if the lock is not granted. */
+  async #leadWhenGranted(request: Promise<HeldLock>, signal?: AbortSignal): Promise<boolean> {
     const visit = this.#visit;
     try {
       const lock = await request;
-      if (this.#isGuest && visit === this.#visit) void this.#openAs(lock);
+      if (this.#isFollower && visit === this.#visit) void this.#openAsLeader(lock);
       else lock.release();
       return true;
     } catch (error) {
@@ -245,302 +243,272 @@ export class Tab extends SharedDatabase {
     }
   }
 
-  #beginTenure(lock: HeldLock | undefined): Tenure {
-    const tenure: Tenure = { lock, isOver: false };
-    this.#tenure = tenure;
-    this.remote.pause();
-    void lock?.lost.then(() => this.#resign(tenure));
-    return tenure;
+  #beginTerm(lock: HeldLock | undefined): Term {
+    const term: Term = { lock, isOver: false };
+    this.#term = term;
+    this.backend.setPaused(true);
+    void lock?.lost.then(() => this.#resign(term));
+    return term;
   }
 
-  #endTenure(): void {
-    this.#tenure?.lock?.release();
-    this.#tenure = undefined;
-    this.remote.resume();
+  #endTerm(): void {
+    this.#term?.lock?.release();
+    this.#term = undefined;
+    this.backend.setPaused(false);
   }
 
-  async #openAs(lock: HeldLock | undefined): Promise<void> {
-    const tenure = this.#beginTenure(lock);
-    // Nobody else needs to take the database over now.
-    this.#everybody.say({ kind: 'here' });
+  async #openAsLeader(lock: HeldLock | undefined): Promise<void> {
+    const term = this.#beginTerm(lock);
+    // No other tab needs to take over now.
+    this.#broadcast.send({ kind: 'here' });
     try {
-      const local = await this.#openHere(lock, (event) => this.#tell(tenure, event));
-      if (!this.#isClosed && !tenure.isOver) {
-        this.#own(tenure, local);
-        return;
-      }
-      await local.keeper.close().finally(() => local.engine.free());
+      const local = await this.#openLocal(lock, (event) => this.#onStorageEvent(term, event));
+      if (!this.#isClosed && !term.isOver) return this.#lead(term, local);
+      await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
-      if (!tenure.isOver && (error as Partial<StorageError>).reason !== 'taken') {
-        this.#endTenure();
+      if (!term.isOver && (error as Partial<StorageError>).reason !== 'taken') {
+        this.#endTerm();
         if (this.#opening !== undefined) this.#opening.reject(error);
-        else if (!this.#isClosed) this.#postpone(error as Error);
+        else if (!this.#isClosed) this.#retryLater(error as Error);
         return;
       }
     }
-    this.#endTenure();
-    void this.#enter();
+    this.#endTerm();
+    void this.#join();
   }
 
-  /** Leaves the database to others, because it cannot be opened here. If nobody opens it, calls fail until somebody can. */
-  #postpone({ message }: Error): void {
-    clearHostTimeout(this.#look);
+  /** Leaves the database to other tabs, because it cannot be opened here. If none opens it, requests fail until one does. */
+  #retryLater({ message }: Error): void {
+    clearHostTimeout(this.#heartbeat);
     hostTimeout(() => {
-      if (!this.#isGuest) return;
-      if (!this.remote.hasOwner) this.remote.refuse(`The database cannot be opened after its tab was closed: ${message}`);
-      void this.#enter();
+      if (!this.#isFollower) return;
+      if (!this.backend.hasOwner)
+        this.backend.setUnavailable(`The database cannot be opened after its tab was closed: ${message}`);
+      void this.#join();
     }, REOPEN_MS);
   }
 
-  async #live(): Promise<void> {
-    if (this.#locks === undefined || this.#life !== undefined) return;
+  async #holdPresenceLock(): Promise<void> {
+    if (this.#locks === undefined || this.#presenceLock !== undefined) return;
     const visit = this.#visit;
-    // An owner gets this lock while this tab is away, and may be frozen with it.
-    const life = await holdLock(this.#locks, lifeLock(this.#name, this.remote.id), { steal: true });
-    if (visit === this.#visit && !this.#isClosed) this.#life = life;
-    else life.release();
+    // A leader gets this lock while this tab is away, and may be frozen with it.
+    const lock = await holdLock(this.#locks, presenceLockName(this.#name, this.#id), { steal: true });
+    if (visit === this.#visit && !this.#isClosed) this.#presenceLock = lock;
+    else lock.release();
   }
 
-  #own(tenure: Tenure, local: OwnedDatabase): void {
-    tenure.local = local;
-    local.ownership.onLost = () => void this.#resign(tenure);
-    // After the keeper's listener, which stores the last changes.
+  #lead(term: Term, local: LockedDatabase): void {
+    term.local = local;
+    local.ownership.onLost = () => void this.#resign(term);
+    // After the persistence's listener, which stores the last changes.
     this.#watchLeaving();
-    this.keeper.moveHere(local);
-    const { owner, calls, questions } = this.remote.takeOver();
-    this.#owner = owner;
-    const clock = this.served?.session.clock;
-    // A virtual one has stood still here, while it moved at the owner.
-    if (isVirtual(this.options['clock'])) clock?.advanceTo(local.engine.now());
-    this.engine.moveHere(local, calls, clock?.now() ?? local.engine.now());
-    for (const { question, key, command, resolve, reject } of questions) {
-      if (question === 'snapshot') this.served!.snapshot().then(resolve, reject);
-      else if (question === 'position') this.served!.position(command!).then(resolve, reject);
-      else if (question === 'changeKey') this.changeKey(key!).then(() => resolve(undefined), reject);
-      else this.keeper.save().then(() => resolve(undefined), reject);
-    }
-    if (this.served !== undefined) this.#everybody.say({ kind: 'here' });
-    this.#lookAfter();
-    this.#settle();
-    this.pass();
-    if (tenure.isOver) void this.#resign(tenure);
+    this.#owner = this.backend.lead(local);
+    if (this.#served !== undefined) this.#broadcast.send({ kind: 'here' });
+    this.#scheduleHeartbeat();
+    this.#finishOpening();
+    if (term.isOver) void this.#resign(term);
   }
 
-  #settle(): void {
+  #finishOpening(): void {
     this.#opening?.resolve();
     this.#opening = undefined;
   }
 
-  #tell(tenure: Tenure, event: StorageEvent): void {
-    if (event.reason === 'taken') void this.#resign(tenure);
-    else if (!tenure.isOver) this.events.tell(event);
+  #onStorageEvent(term: Term, event: StorageEvent): void {
+    if (event.reason === 'taken') void this.#resign(term);
+    else if (!term.isOver) this.events.tell(event);
   }
 
-  /** Gives up the database, and goes on as a guest. One that is being opened is given up when that ends. */
-  async #resign(tenure: Tenure): Promise<void> {
-    tenure.isOver = true;
-    const { local } = tenure;
-    if (local === undefined || local.keeper !== this.keeper.here || this.#isClosed || this.served?.session.hasFailed) return;
-    this.#leaveGuests();
-    const settleCalls = this.engine.moveAway();
-    const closing = this.keeper.moveAway();
-    this.pass();
-    const loss = await closing;
-    local.engine.free();
-    settleCalls();
-    if (loss !== undefined) {
-      this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
-      this.events.tell({ state: 'saved' });
-    }
-    this.#endTenure();
-    void this.#enter();
-    this.pass();
+  /** Gives up the database, and continues as a follower. If it is still being opened, that happens when the opening ends. */
+  async #resign(term: Term): Promise<void> {
+    term.isOver = true;
+    if (term.local === undefined || term.local !== this.backend.local || this.#isClosed || this.backend.hasFailed) return;
+    this.#dropFollowers();
+    await this.backend.resign();
+    this.#endTerm();
+    void this.#join();
   }
 
   #watchLeaving(): void {
     this.#ignoreLeaving();
     this.#ignoreLeaving = onPageLeft((isCached) => {
-      // The locks of a page that ends say it to the others.
+      // When a page ends, the release of its locks notifies the other tabs.
       if (isCached || this.#locks === undefined) this.#hide();
     });
   }
 
-  /** The page is left. Its own `pagehide` handlers may still write, so it keeps the engine or its owner until it is restored. */
+  /** The page is left. Its own `pagehide` handlers may still write, so it keeps its engine or its leader until it is restored. */
   #hide(): void {
-    const locks = [this.#tenure?.lock, this.#life];
+    const locks = [this.#term?.lock, this.#presenceLock];
     const release = (): void => {
       for (const lock of locks) lock?.release();
     };
     // Another tab would act on the locks before those writes arrive. The browser releases them if the timer never fires, or discards the page.
-    if (this.#guests.size > 0 || this.remote.hasOwner) hostTimeout(release, 0);
+    if (this.#followers.size > 0 || this.backend.hasOwner) hostTimeout(release, 0);
     else release();
     this.#isHidden = true;
     this.#visit += 1;
-    this.#life = undefined;
-    this.#place.abort();
-    this.#leaveGuests();
-    if (this.#locks === undefined) this.remote.leave();
+    this.#presenceLock = undefined;
+    this.#lockRequest.abort();
+    this.#dropFollowers();
+    if (this.#locks === undefined) this.backend.leave();
   }
 
-  /** Assumes nothing of what it knew: the browser may have released this tab's locks, and dropped messages for it. */
+  /** Starts over: the browser may have released this tab's locks, and dropped its messages. */
   #rejoin(): void {
     this.#isHidden = false;
     this.#visit += 1;
-    this.#life?.release();
-    this.#life = undefined;
-    this.#silentLooks = 0;
-    this.remote.forget();
-    if (this.#tenure !== undefined) void this.#resign(this.#tenure);
-    else void this.#enter();
+    this.#presenceLock?.release();
+    this.#presenceLock = undefined;
+    this.#missedHeartbeats = 0;
+    this.backend.forgetOwner();
+    if (this.#term !== undefined) void this.#resign(this.#term);
+    else void this.#join();
   }
 
-  /** A worker gets no event when its page enters the back/forward cache, and WebKit releases its locks without telling it. */
+  /** A worker gets no event when its page enters the back/forward cache, and WebKit releases its locks without notice. */
   async #rejoinIfDropped(): Promise<void> {
-    const life = this.#life;
-    if (life === undefined || (await isHeld(this.#locks!, lifeLock(this.#name, this.remote.id)))) return;
-    if (life === this.#life && !this.#isClosed) this.#rejoin();
+    const lock = this.#presenceLock;
+    if (lock === undefined || (await isHeld(this.#locks!, presenceLockName(this.#name, this.#id)))) return;
+    if (lock === this.#presenceLock && !this.#isClosed) this.#rejoin();
   }
 
-  #hear(message: Call): void {
-    if (message.kind === 'who') {
-      if (this.#isOwner) this.#meet(message);
-    } else if (message.kind === 'key') {
-      this.#learnKey(message.key);
-    } else if (this.#isGuest) this.#everybody.say(this.#introduction());
-    // Two owners: the fence knows which one is the later.
-    else this.#tenure?.local?.ownership.confirm().catch(() => {});
+  #onAnnouncement(message: unknown): void {
+    if (!isRecord(message)) return;
+    if (message['kind'] === 'key') this.#setKey(message['key'] as OwnKey);
+    else if (message['kind'] === 'here') {
+      if (this.#isFollower) this.#broadcast.send(this.backend.hello);
+      // Two leaders: the fence decides which one is the later.
+      else this.#term?.local?.ownership.confirm().catch(() => {});
+    } else if (isClientMessage(message) && message.kind === 'who' && this.#isLeader) this.#accept(message);
   }
 
-  #meet({ from, protocol }: Extract<Call, { kind: 'who' }>): void {
-    const known = this.#guests.get(from);
+  #accept({ from, protocol }: Hello): void {
+    const known = this.#followers.get(from);
     if (known !== undefined) {
       known.welcome();
       return;
     }
     const channel = new BroadcastChannel(`${this.#name}:${from}`);
-    if (this.served === undefined || this.engine.here === undefined) {
-      new Line<OwnerMessage, GuestMessage>(channel, () => {}).say({ kind: 'opening' });
-      // A channel that is closed at once may lose what was said.
-      hostTimeout(() => channel.close(), LOOK_MS);
+    // A channel that is closed immediately may lose its last message.
+    const closeChannel = (): unknown => hostTimeout(() => channel.close(), HEARTBEAT_MS);
+    const { session } = this.backend;
+    if (this.#served === undefined || session === undefined) {
+      new PortTransport<OwnerMessage>(channel, () => {}).send({ kind: 'opening' });
+      closeChannel();
       return;
     }
     const watch = new AbortController();
-    const guest = new DatabaseServer(this.served, this.#owner, channel, () => {
-      this.#guests.delete(from);
-      hostTimeout(() => channel.close(), LOOK_MS);
+    const onEnd = (): void => {
+      this.#followers.delete(from);
+      closeChannel();
       watch.abort();
+    };
+    // It uses the session itself: if that is superseded, the follower resends its requests to the next leader.
+    const served = { ...this.#served, backend: session };
+    const follower = new DatabaseServer(served, channel, {
+      owner: this.#owner,
+      options: this.#options,
+      hasFailover: true,
+      onEnd,
     });
-    this.#guests.set(from, guest);
-    guest.welcome();
-    void this.#endWith(guest, from, watch.signal);
-    // A later release wants the database. This page has to be loaded again to understand it.
-    if (protocol > PROTOCOL) void this.#resign(this.#tenure!);
+    this.#followers.set(from, follower);
+    follower.welcome();
+    void this.#dropWhenGone(follower, from, watch.signal);
+    // A later release takes over. This page must be reloaded to follow it.
+    if (protocol > PROTOCOL) void this.#resign(this.#term!);
   }
 
-  /** Ends what a tab was given when that is gone: most are closed without a word. */
-  async #endWith(guest: DatabaseServer, from: number, signal: AbortSignal): Promise<void> {
+  /** Most tabs end without a message, so the leader waits for each follower's presence lock. */
+  async #dropWhenGone(follower: DatabaseServer, from: number, signal: AbortSignal): Promise<void> {
     if (this.#locks === undefined) return;
-    const lock = await holdLock(this.#locks, lifeLock(this.#name, from), { signal }).catch(() => undefined);
+    const lock = await holdLock(this.#locks, presenceLockName(this.#name, from), { signal }).catch(() => undefined);
     lock?.release();
-    // It may be back already, and then has to introduce itself again.
-    if (lock !== undefined) guest.leave();
+    // It may have returned already, and then has to say hello again.
+    if (lock !== undefined) follower.leave();
   }
 
-  /** The owner has answered. */
-  #join({ options, protocol }: Welcome): void {
-    // An earlier release hands the database over to this one.
-    if (protocol < PROTOCOL) return;
-    if (protocol > PROTOCOL) {
+  #onLeaderMessage(message: OwnerMessage): void {
+    this.#missedHeartbeats = 0;
+    this.#hasHeardLeader = true;
+    if (message.kind === 'leave' && this.#locks === undefined) this.#electWithoutLocks();
+    // A leader of an earlier release resigns in favour of this tab.
+    if (message.kind !== 'welcome' || message.protocol < PROTOCOL) return;
+    if (message.protocol > PROTOCOL) {
       const reason = 'A later release of this page has the database open. Reload this page to use it';
-      if (this.#opening !== undefined) this.#opening.reject(new StorageError('newer', reason));
-      else this.remote.refuse(reason);
+      this.backend.setUnavailable(reason);
+      this.#opening?.reject(new StorageError('newer', reason));
       return;
     }
-    if (this.#opening !== undefined && options['encryptionKey'] !== undefined && this.options['encryptionKey'] === undefined) {
-      this.#opening.reject(new StorageError('key', 'the database is encrypted: open it with its encryptionKey'));
-      return;
-    }
-    const difference = differing(this.options, options);
-    if (difference !== undefined && this.#opening !== undefined) {
-      this.#opening.reject(new TypeError(difference));
-      return;
-    }
-    this.engine.introduce();
-    this.pass();
-    this.#settle();
+    const mismatch = this.#opening && optionMismatch(this.#options, message.options);
+    if (mismatch === undefined) this.#finishOpening();
+    else this.#opening?.reject(mismatch);
   }
 
-  /** Looks every second whether an owner that is needed can still be heard. */
-  #lookAfter(): void {
-    clearHostTimeout(this.#look);
-    this.#look = hostTimeout(() => {
+  /** Checks once a second that a leader which is needed still responds. */
+  #scheduleHeartbeat(): void {
+    clearHostTimeout(this.#heartbeat);
+    this.#heartbeat = hostTimeout(() => {
       if (this.#isClosed) return;
       if (!isPage()) this.#rejoinIfDropped().catch(() => {});
-      if (this.#isGuest || !isPage()) this.#lookAfter();
-      if (!this.#isGuest) return;
-      const isNeeded = this.#opening !== undefined || this.remote.isWaiting;
-      this.#silentLooks = isNeeded ? this.#silentLooks + 1 : 0;
-      if (isNeeded || !this.remote.hasOwner) this.#everybody.say(this.#introduction());
-      if (this.#silentLooks > LOOKS_MAX) this.#replaceSoon();
-    }, LOOK_MS);
+      if (this.#isFollower || !isPage()) this.#scheduleHeartbeat();
+      if (!this.#isFollower) return;
+      const isNeeded = this.#opening !== undefined || this.backend.isWaiting;
+      this.#missedHeartbeats = isNeeded ? this.#missedHeartbeats + 1 : 0;
+      if (isNeeded || !this.backend.hasOwner) this.#broadcast.send(this.backend.hello);
+      if (this.#missedHeartbeats > MISSED_HEARTBEATS_MAX) this.#takeOverSoon();
+    }, HEARTBEAT_MS);
   }
 
-  /** Other tabs have noticed it at the same moment. The first one to act tells the others. */
-  #replaceSoon(): void {
+  /** Other followers time out at the same moment. With a random delay, the first one to act notifies the rest. */
+  #takeOverSoon(): void {
     hostTimeout(() => {
-      if (this.#silentLooks <= LOOKS_MAX || !this.#isGuest) return;
-      this.#silentLooks = 0;
-      this.#replace().catch((error) => this.#opening?.reject(error));
-    }, Math.random() * LOOK_MS);
+      if (this.#missedHeartbeats <= MISSED_HEARTBEATS_MAX || !this.#isFollower) return;
+      this.#missedHeartbeats = 0;
+      this.#takeOver().catch((error) => this.#opening?.reject(error));
+    }, Math.random() * HEARTBEAT_MS);
   }
 
-  /** Takes the database from an owner that is silent. */
-  async #replace(): Promise<void> {
-    if (this.#locks === undefined) {
-      void this.#openAs(undefined);
-      return;
-    }
-    const place = this.#place;
+  /** Steals the lock from a frozen leader. */
+  async #takeOver(): Promise<void> {
+    if (this.#locks === undefined) return void this.#openAsLeader(undefined);
+    const request = this.#lockRequest;
     const { held = [] } = await this.#locks.query();
-    const owner = held.find(({ name }) => name === this.#name);
-    if (owner !== undefined && !held.some((lock) => lock.clientId === owner.clientId && isLife(this.#name, lock.name))) {
-      this.#opening?.reject(
+    const leader = held.find(({ name }) => name === this.#name);
+    const prefix = presenceLockName(this.#name, '');
+    if (leader !== undefined && !held.some(({ clientId, name }) => clientId === leader.clientId && name?.startsWith(prefix))) {
+      return this.#opening?.reject(
         new StorageError('busy', 'the database is open in another tab, with an earlier release of this page: reload that tab'),
       );
-      return;
     }
-    // An owner that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.
+    // A leader that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.
     const canDisplace = await IndexedDbStorage.canDisplaceOwner(this.#database).catch(() => true);
-    const isCurrent = (): boolean => this.#isGuest && place === this.#place;
-    if (!canDisplace || !isCurrent() || place.signal.aborted) return;
-    place.abort();
-    // If its turn has come meanwhile, it would rob itself.
-    if ((await this.#turn) || !isCurrent()) return;
-    this.#turn = this.#take(holdLock(this.#locks, this.#name, { steal: true }));
+    const isCurrent = (): boolean => this.#isFollower && request === this.#lockRequest;
+    if (!canDisplace || !isCurrent() || request.signal.aborted) return;
+    request.abort();
+    // If the request was granted meanwhile, this tab would steal the lock from itself.
+    if ((await this.#isGranted) || !isCurrent()) return;
+    this.#isGranted = this.#leadWhenGranted(holdLock(this.#locks, this.#name, { steal: true }));
   }
 
-  protected async close(): Promise<void> {
+  async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    clearHostTimeout(this.#look);
-    this.#place.abort();
+    clearHostTimeout(this.#heartbeat);
+    this.#lockRequest.abort();
     try {
-      await this.keeper.closeHere();
+      await this.backend.closeLocal();
     } finally {
-      this.#life?.release();
-      this.#leaveGuests();
+      this.#presenceLock?.release();
+      this.#dropFollowers();
       this.#ignoreLeaving();
       this.#ignoreRestoring();
-      this.remote.end();
-      this.#everybody.end();
-      for (const channel of this.#channels) (channel as BroadcastChannel).close();
+      void this.backend.close();
+      this.#broadcast.close();
+      for (const channel of this.#channels) channel.close();
     }
   }
 }
 
-const isVirtual = (clock: unknown): boolean => clock === 'virtual' || typeof clock === 'object';
-
-/** The lock that a tab holds as long as it uses a database. Tabs with earlier releases, which do not answer others, have none. */
-const lifeLock = (name: string, id: number): string => `${name} in tab ${id}`;
-
-const isLife = (name: string, lock = ''): boolean => lock.startsWith(`${name} in tab `);
+/** Tabs of releases that do not serve followers hold no such lock. */
+const presenceLockName = (name: string, id: number | ''): string => `${name} in tab ${id}`;

@@ -11,14 +11,15 @@ import { importObjects } from './import-table.js';
 
 export type { TransferHost };
 
-/** Starts all pending jobs. */
-export function beginTransfers(host: TransferHost): void {
+/** Starts all pending jobs. Resolves when they have ended. */
+export function beginTransfers(host: TransferHost): Promise<unknown> {
+  const jobs: Promise<void>[] = [];
   for (;;) {
     const pending = host.change((engine) => engine.takeTransfer());
-    if (pending === undefined) return;
+    if (pending === undefined) return Promise.all(jobs);
     // The job's id, a space, and its description.
     const space = pending.indexOf(' ');
-    void runJob(host, pending.slice(0, space), JSON.parse(pending.slice(space + 1)));
+    jobs.push(runJob(host, pending.slice(0, space), JSON.parse(pending.slice(space + 1))));
   }
 }
 

@@ -89,7 +89,7 @@ describe('a database behind a port', () => {
     far.cluster.kill(leader);
     await far.documentClient().put({ TableName: 'Notes', Item: { id: 'later' } });
     assert.notEqual(db.cluster.describe().partitions[0].leader, leader);
-    assert.throws(() => far.metrics.describe(), /Another tab or worker has this database open/);
+    assert.deepEqual(await far.metrics.describe(), db.metrics.describe());
   });
 
   test('a snapshot and a fork of it', async (t) => {
@@ -180,7 +180,7 @@ describe('a database behind a port', () => {
     t.after(() => port1.close());
     await assert.rejects(Snowglobe.connect(port2, { timeoutMs: -1 }), { name: 'TypeError' });
     await assert.rejects(Snowglobe.connect(port2, { timeoutMs: 50 }), {
-      message: 'Nobody has served a database through this port for 0.05 s: db.serve(port) does that',
+      message: 'Timed out after 0.05 s waiting for db.serve(port) on the other side',
     });
     // Whoever tries again is served.
     const connecting = Snowglobe.connect(port2);

@@ -337,6 +337,15 @@ test('after a trap, the other databases reload in a new wasm instance', async (t
   assert.deepEqual(await (await open(failing.host)).ids(), [1]);
 });
 
+test('a trap fails all requests that have waited for a reload', async (t) => {
+  const { put } = await create(hostStorage());
+  await evict();
+  t.mock.method((await engineModule()).Engine.prototype, 'call', () => {
+    throw new WebAssembly.RuntimeError('unreachable');
+  });
+  await Promise.all([1, 2, 3].map((id) => assert.rejects(put(id), { name: 'EngineFailedError' })));
+});
+
 test('a damaged database is an error of open(), and leaves no engine behind', async () => {
   const { db, host, put } = await create(hostStorage());
   for (const id of [1, 2]) await put(id, { text: 'x'.repeat(10_000) });

@@ -269,7 +269,7 @@ test('a live query that has ended is not followed again by later owners', async 
   const [{ tab, db }] = pages;
   await browser.until(tab.run(() => db.deleteTable({ TableName: 'Counters' })));
   for (const error of await browser.until(Promise.all(ended))) assert.equal(error.name, 'ResourceNotFoundException');
-  for (const page of pages) assert.equal(page.db.tab.remote.followed.length, 0);
+  for (const page of pages) assert.equal(page.db.backend.liveQueries.size, 0);
 });
 
 test('a tab is opened with the former key at any moment of its change: it is refused, or can take over', async () => {
@@ -434,6 +434,50 @@ test('a put that the browser rejects is not acknowledged, also if its transactio
   pages[0].db.on('storage', () => {});
   browser.isRejected = (key) => key.startsWith('shop/');
   await assert.rejects(browser.until(pages[0].add('n')), ({ cause }) => cause.reason === 'full');
+});
+
+test('a follower has metrics, faults and forks, and its control methods outlast a failover', async () => {
+  const { browser, pages } = await openAll(1, 3, { encryptionKey: new Uint8Array(32) });
+  const [leader, successor, { tab, db, add }] = pages;
+  const run = (work) => browser.until(tab.run(work));
+  const fault = await run(() => db.faults.next({ error: 'InternalServerError' }));
+  await assert.rejects(browser.until(add('n')), { name: 'InternalServerError' });
+  assert.equal(await run(() => fault.strikes), 1);
+  assert.deepEqual((await (await run(() => db.fork())).listTables()).TableNames, ['Counters']);
+
+  const events = [];
+  tab.run(() => db.cluster.on('replicaDown', ({ zone }) => events.push(zone)));
+  await run(() => db.cluster.kill('a'));
+  leader.tab.kill();
+  const asked = [successor, { tab, db }].map((page) => page.tab.run(() => page.db.cluster.leaderOf('Counters')));
+  const [one, other] = await browser.until(Promise.all(asked));
+  assert.deepEqual([one, other], Array(2).fill(successor.db.cluster.describe().partitions[0].leader));
+  await run(() => db.cluster.kill('b'));
+  assert.deepEqual(events, ['a', 'b']);
+  await run(() => db.cluster.restart());
+
+  // The new leader gives its first fault the same number.
+  await run(() => db.faults.next({ error: 'ThrottlingException' }));
+  await run(() => fault.clear());
+  await assert.rejects(browser.until(add('n')), { name: 'ThrottlingException' });
+});
+
+test('a tab of a later release makes the leader resign, and the former leader tells its user to reload', async () => {
+  const { browser, pages } = await openAll(1, 1);
+  const later = browser.tab('later');
+  later.run(() => {
+    const everyone = new BroadcastChannel('snowglobe:shop');
+    navigator.locks.request('snowglobe:shop', {}, () => new Promise(() => {}));
+    everyone.addEventListener('message', ({ data: { snowglobe } }) => {
+      const welcome = { kind: 'welcome', owner: Number.MAX_SAFE_INTEGER, protocol: 1_000 };
+      if (snowglobe.kind === 'who')
+        new BroadcastChannel(`snowglobe:shop:${snowglobe.from}`).postMessage({ snowglobe: welcome });
+    });
+    everyone.postMessage({ snowglobe: { kind: 'who', from: 1, protocol: 1_000 } });
+  });
+  await browser.pass(1_000);
+  await assert.rejects(browser.until(pages[0].add('n')), { name: 'ServiceUnavailable', message: /Reload this page/ });
+  await assert.rejects(browser.until(open(browser.tab('new'))), { name: 'StorageError', reason: 'newer' });
 });
 
 describe('tabs in any order of events', () => {

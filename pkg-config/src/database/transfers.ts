@@ -1,0 +1,27 @@
+import type { Session } from '../engine/session.js';
+import type { BucketsOption } from '../storage/bucket.js';
+import { lazyModule } from './lazy-modules.js';
+
+/** Runs the exports, imports and bulk operations that a session's engine starts. */
+export function runTransfers(session: Session, buckets: BucketsOption): void {
+  const run = async (): Promise<void> => {
+    const { beginTransfers } = await lazyModule('transfers');
+    // An export must not publish unstored writes.
+    if (session.isOpen) await session.whenStored('state')?.catch(() => {});
+    await session.whenRecovered();
+    runTransfers(session, buckets);
+    if (!session.isOpen) return;
+    await beginTransfers({
+      use: (use) => session.use(use),
+      change: (change) => session.change(change),
+      putLine: (id, line) => session.putLine(id, line),
+      now: () => session.clock.now(),
+      isOpen: () => session.isOpen,
+      buckets,
+    });
+  };
+  session.onTransfer = () => {
+    session.onTransfer = undefined;
+    void session.track(run());
+  };
+}

@@ -1,0 +1,210 @@
+// The backend of a database that can be evicted. Each load gets a new session. Tasks wait in order while there is no verified one.
+import { hostMicrotask } from '../base/host-timers.js';
+import type { DatabaseState, StorageState } from '../engine/backend.js';
+import type { Engine } from '../engine/engine.js';
+import { Session } from '../engine/session.js';
+import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
+import type { Settings } from '../options/options.js';
+import type { Summary, Workload } from './lease.js';
+import type { Loaded } from './load.js';
+
+/** The database that loads engines. */
+export interface EngineSource {
+  readonly workload: Workload;
+  /** Why the stored state may differ from what callers have seen, while there is no engine. */
+  readonly fault: string | undefined;
+  /** Unloads the engine if it was evicted. */
+  checkLease(): void;
+  /** Whether an engine is loaded and is known to match the storage. */
+  isReady(): boolean;
+  /** Runs `work` as soon as that holds, but never synchronously. Rejects if the database cannot be loaded. */
+  whenReady(work: () => void): Promise<void>;
+  /** Creates an engine without tables. */
+  emptyEngine(): Engine;
+  save(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Metrics and faults are not stored, and time needs no data. So these methods need no reload. */
+const needsNoData = ({ name, args }: ControlTask): boolean =>
+  /^(metrics\.|faults\.(strikes|clear)|cluster\.advance)/.test(name) || (name === 'cluster.heal' && args.length === 0);
+
+export class ReloadingBackend extends SwitchingBackend {
+  readonly #source: EngineSource;
+  /** The current engine, or else the last one. */
+  #loaded: Loaded | undefined;
+  #summary: Summary | undefined;
+  /** While it is set, only a task causes another attempt. */
+  #hasLoadFailed = false;
+  /** Whether a subscriber may lack an update of the last engine. */
+  #areSubscribersBehind = false;
+  readonly #queue: Task[] = [];
+  /** Resolves when the tasks at the head of the queue have been started. */
+  #round: Promise<void> | undefined;
+
+  protected readonly detachedState: DatabaseState = {
+    now: () => this.#summary?.now ?? 0,
+    describe: () => structuredClone(this.#summary?.describe),
+    feeds: () => this.#summary?.feeds,
+    view: () => structuredClone(this.#summary?.view),
+    catalogVersion: () => this.#summary?.catalogVersion ?? 0,
+    activity: () => this.#summary?.activity ?? 0,
+    trace: () => undefined,
+    observe: () => {},
+  };
+
+  constructor(source: EngineSource, settings: Settings) {
+    super(settings);
+    this.#source = source;
+  }
+
+  override get session(): Session | undefined {
+    this.#source.checkLease();
+    return super.session;
+  }
+
+  storageState(): StorageState {
+    return this.session?.storageState() ?? { isSaved: true, savedAtElapsed: undefined, fault: this.#source.fault };
+  }
+
+  /** Continues with a loaded engine. `isUnchanged` says that it has the same data as the previous one. */
+  load(loaded: Loaded, isUnchanged: boolean): void {
+    this.#loaded = loaded;
+    const session = this.attach(loaded.engine, loaded.module, loaded.persistence);
+    this.#hasLoadFailed = false;
+    session.revalidate = () => this.#source.checkLease();
+    session.onChange(() => this.#countUnfinished(), false);
+    for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
+    if (isUnchanged && !this.#areSubscribersBehind) session.subscribers?.skipUpdates();
+    this.#areSubscribersBehind = false;
+  }
+
+  /** Continues without an engine, whose lease has been revoked. */
+  unload(reason: Error): void {
+    const { summary, wasSaved } = this.#loaded!.lease;
+    this.#summary = summary ?? this.#summary;
+    this.#areSubscribersBehind = !wasSaved || super.session?.subscribers?.isBehind === true;
+    this.detach(reason.message);
+    this.#countUnfinished();
+    // The caller may be in the middle of a request.
+    hostMicrotask(() => {
+      if (this.session !== undefined || !this.isOpen) return;
+      if (this.#areSubscribersBehind && this.liveQueries.size > 0) this.#runQueueSoon();
+      else this.#scheduleReload();
+      if (!wasSaved) this.notify();
+    });
+  }
+
+  #countUnfinished(): void {
+    this.#source.workload.unfinished = super.session?.unfinished ?? 0;
+  }
+
+  /** The next event of an evicted engine, such as a TTL expiry, reloads it. */
+  #scheduleReload(): void {
+    const deadline = this.#summary?.nextDeadline ?? Number.NaN;
+    if (this.#hasLoadFailed || Number.isNaN(deadline)) return;
+    this.clock.schedule(deadline, false, () => this.#runQueueSoon());
+  }
+
+  override tick(): void {
+    const { session } = this;
+    if (session !== undefined) session.tick();
+    else if (!this.#hasLoadFailed && this.clock.now() >= (this.#summary?.nextDeadline ?? Number.NaN)) this.#runQueueSoon();
+  }
+
+  get #isReady(): boolean {
+    return this.#queue.length === 0 && this.#source.isReady();
+  }
+
+  protected dispatch(task: Task): void {
+    if (this.#isReady) this.#run(super.session!, task);
+    else {
+      this.#queue.push(task);
+      this.#runQueueSoon();
+    }
+  }
+
+  #run(session: Session, task: Task): void {
+    const { lease } = this.#loaded!;
+    // The response is decoded in the engine's memory, and application code that runs then could evict it.
+    lease.depth += 1;
+    this.runTask(session, task, (error) => {
+      if (error.mayHaveWritten) this.giveUp(task, error);
+      else hostMicrotask(() => this.dispatch(task));
+    });
+    lease.depth -= 1;
+    this.#countUnfinished();
+  }
+
+  protected openLiveQuery(query: LiveQuery): void {
+    if (this.#isReady) this.subscribeOn(super.session!, query);
+    else this.#runQueueSoon();
+  }
+
+  protected controlDetached(task: ControlTask): unknown {
+    if (!needsNoData(task)) {
+      this.#runQueueSoon();
+      throw new Error(
+        `The database was evicted from memory, and ${task.name}() cannot wait for it to reload. Await a request, such as db.listTables(), and retry`,
+      );
+    }
+    const engine = this.#source.emptyEngine();
+    engine.measuredPlaces = () => this.#summary?.measuredPlaces ?? [];
+    try {
+      return task.run(new Session(engine, this.#loaded!.module, this.clock, this.ids));
+    } finally {
+      engine.free();
+      // That session has replaced the clock's timer.
+      this.clock.cancel();
+      this.#scheduleReload();
+      this.tick();
+    }
+  }
+
+  protected rejectQueued(error: Error): void {
+    for (const { pending } of this.#queue.splice(0)) pending.reject(error);
+  }
+
+  /** Loads the database if necessary, and starts what waits for it. */
+  #runQueueSoon(): void {
+    if (this.#round !== undefined) return;
+    // The check of the storage covers only the tasks that came before it.
+    const last = this.#queue.at(-1);
+    const takeCovered = (): Task[] => this.#queue.splice(0, this.#queue.indexOf(last!) + 1);
+    const newQueries = (): LiveQuery[] => [...this.liveQueries.values()].filter(({ close }) => close === undefined);
+    const run = (): void => {
+      const session = super.session!;
+      session.tickInBackground();
+      for (const task of takeCovered()) this.#run(session, task);
+      for (const query of newQueries()) this.subscribeOn(session, query);
+      this.#endRound();
+    };
+    this.#round = this.#source.whenReady(run).catch((cause) => {
+      const message = `The database could not be loaded: ${cause instanceof Error ? cause.message : String(cause)}`;
+      const failure = (): Error => this.serviceError('InternalServerError', 500, message);
+      this.#hasLoadFailed = true;
+      for (const { kind, pending } of takeCovered()) pending.reject(kind === 'request' ? failure() : cause);
+      for (const { subscriber } of newQueries()) subscriber.fail(failure());
+      this.#endRound();
+      this.notify();
+    });
+  }
+
+  #endRound(): void {
+    this.#round = undefined;
+    if (this.#queue.length > 0) this.#runQueueSoon();
+  }
+
+  /** An evicted database has nothing to store, and is not reloaded. */
+  override async flush(): Promise<void> {
+    this.check();
+    const last = this.#queue.at(-1);
+    while (last !== undefined && this.#queue.includes(last)) await this.#round;
+    await this.#source.save();
+  }
+
+  close(): Promise<void> {
+    this.clock.cancel();
+    return this.#source.close();
+  }
+}

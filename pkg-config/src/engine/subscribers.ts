@@ -1,0 +1,182 @@
+// Delivers the updates of live queries to their subscribers: soon after each change, once it is stored, and never during an engine call.
+//
+// Updates are differences, so none may be skipped: while the storage fails, they are held until it recovers. A query whose first result is
+// not stored by then is reopened, and the engine serves it from the stored state.
+import { DatabaseClosedError } from '../base/errors.js';
+import { hostMicrotask } from '../base/host-timers.js';
+import type { Subscriber } from './backend.js';
+import { Status } from './engine.js';
+import type { Session } from './session.js';
+
+interface Query {
+  readonly subscriber: Subscriber;
+  readonly operation: number;
+  /** Its request, until the first result or error is delivered; only if the storage may fail before that. */
+  request: Uint8Array | undefined;
+  /** Its id in the engine, while it is open there. */
+  id: number | undefined;
+  /** Resolves when the held updates have been delivered. Replaced when the query is reopened. */
+  queue: { delivered: Promise<void> | undefined };
+}
+
+export class Subscribers {
+  readonly #session: Session;
+  readonly #queries = new Set<Query>();
+  readonly #byId = new Map<number, Query>();
+  #unwatch: (() => void) | undefined;
+  #isDue = false;
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  /** Opens a query, and returns the function that closes it. @throws DynamoDBServiceException if the engine rejects it */
+  open(operation: number, request: Uint8Array, subscriber: Subscriber): () => void {
+    const session = this.#session;
+    const query: Query = {
+      subscriber,
+      operation,
+      request: session.persistence === undefined || session.isStorageFailing ? undefined : request,
+      id: undefined,
+      queue: { delivered: undefined },
+    };
+    this.#openInEngine(query, request);
+    this.#queries.add(query);
+    this.#unwatch ??= session.onChange(() => this.#deliverSoon());
+    this.#deliverSoon();
+    return () => this.#close(query);
+  }
+
+  /** Whether a subscriber may lack an update. */
+  get isBehind(): boolean {
+    return [...this.#queries].some(({ queue }) => this.#isDue || queue.delivered !== undefined);
+  }
+
+  /** Discards the updates that the engine has now, because the subscribers have them from an earlier engine. Errors are delivered. */
+  skipUpdates(): void {
+    const session = this.#session;
+    while (session.use((engine) => engine.nextLive()) !== 0) if (session.status !== Status.Done) this.#dispatch();
+  }
+
+  /** Ends all queries. Subscribers are not notified if the application has closed the database. */
+  closeAll(reason: unknown): void {
+    for (const query of [...this.#queries]) {
+      if (reason instanceof DatabaseClosedError) this.#close(query);
+      else this.#fail(query, reason);
+    }
+  }
+
+  #openInEngine(query: Query, request: Uint8Array): void {
+    const session = this.#session;
+    const length = session.writeRequest(request);
+    if (session.use((engine) => engine.openLive(query.operation, length)) !== Status.Failed) {
+      query.id = session.ticket;
+      this.#byId.set(query.id, query);
+      return;
+    }
+    const failure = session.readError();
+    const stored = session.whenStored('state');
+    if (stored === undefined) throw failure;
+    this.#hold(query, stored, () => this.#fail(query, failure));
+  }
+
+  /** Discards what is held for the queries without a first result, and opens them on the stored state. */
+  #reopen(): void {
+    for (const query of [...this.#queries]) {
+      const { request } = query;
+      if (request === undefined) continue;
+      query.request = undefined;
+      query.queue = { delivered: undefined };
+      try {
+        this.#closeInEngine(query);
+        this.#openInEngine(query, request);
+      } catch (error) {
+        this.#fail(query, error);
+      }
+    }
+  }
+
+  #closeInEngine(query: Query): void {
+    const { id } = query;
+    if (id === undefined) return;
+    query.id = undefined;
+    this.#byId.delete(id);
+    if (this.#session.isOpen) this.#session.use((engine) => engine.closeLive(id));
+  }
+
+  /** Returns false if the query had ended already. */
+  #close(query: Query): boolean {
+    if (!this.#queries.delete(query)) return false;
+    this.#closeInEngine(query);
+    if (this.#queries.size === 0) {
+      this.#unwatch?.();
+      this.#unwatch = undefined;
+    }
+    return true;
+  }
+
+  #fail(query: Query, error: unknown): void {
+    if (this.#close(query)) query.subscriber.fail(error);
+  }
+
+  #deliverSoon(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    hostMicrotask(() => {
+      const session = this.#session;
+      if (!session.isOpen) return;
+      this.#isDue = false;
+      if (session.isStorageFailing) this.#reopen();
+      while (session.isOpen && session.use((engine) => engine.nextLive()) !== 0) this.#dispatch();
+    });
+  }
+
+  /** Delivers or holds the update that the registers describe. */
+  #dispatch(): void {
+    const session = this.#session;
+    const id = session.ticket;
+    const query = this.#byId.get(id);
+    if (query === undefined) return;
+    const stored = session.whenStored('state');
+    let deliver: () => void;
+    if (session.status === Status.Done) {
+      deliver = this.#read(query);
+    } else {
+      // The engine has ended the query.
+      query.id = undefined;
+      this.#byId.delete(id);
+      const failure = session.readError();
+      deliver = () => this.#fail(query, failure);
+    }
+    if (stored !== undefined || query.queue.delivered !== undefined) this.#hold(query, stored, deliver);
+    else this.#deliver(query, deliver);
+  }
+
+  #read(query: Query): () => void {
+    try {
+      return query.subscriber.read(this.#session);
+    } catch (error) {
+      // Later updates would be applied to a result that lacks this one.
+      this.#closeInEngine(query);
+      return () => this.#fail(query, error);
+    }
+  }
+
+  #hold(query: Query, stored: Promise<void> | undefined, deliver: () => void): void {
+    const { queue } = query;
+    const isLast = query.id === undefined;
+    // Changes are abandoned when another tab takes over, which then sends the whole result.
+    const isStored = stored?.catch(() => this.#session.whenRecovered());
+    const delivered: Promise<void> = Promise.all([queue.delivered, isStored]).then(([, outcome]) => {
+      if (queue.delivered === delivered) queue.delivered = undefined;
+      // A query that the engine has ended gets no further result, so its error is delivered in any case.
+      if (query.queue === queue && (outcome !== false || isLast)) this.#deliver(query, deliver);
+    });
+    queue.delivered = delivered;
+  }
+
+  #deliver(query: Query, deliver: () => void): void {
+    query.request = undefined;
+    if (this.#queries.has(query)) deliver();
+  }
+}

@@ -1,0 +1,27 @@
+// An engine in this thread, with what stores it.
+import type { Engine, EngineModule } from '../engine/engine.js';
+import type { StoredEngine } from '../engine/stored-format.js';
+import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { Persistence } from './persistence.js';
+import type { StorageEvents } from './storage-events.js';
+
+export interface StoredDatabase {
+  readonly module: EngineModule;
+  readonly engine: Engine & StoredEngine;
+  readonly persistence: Persistence<Engine & StoredEngine>;
+  /** Set if the database is encrypted. */
+  readonly encryption?: EncryptedStorage;
+}
+
+/** A database with one engine for its lifetime. In memory, it has no `persistence`. */
+export interface LocalDatabase extends Partial<Omit<StoredDatabase, 'engine'>> {
+  readonly module: EngineModule;
+  readonly engine: Engine;
+  readonly events: StorageEvents;
+}
+
+/** @throws Error if the database is not encrypted */
+export async function changeKeyOf(encryption: EncryptedStorage | undefined, key: OwnKey): Promise<void> {
+  if (encryption === undefined) throw new Error('This database is not encrypted: open it with an encryptionKey first');
+  await encryption.changeKey(key);
+}

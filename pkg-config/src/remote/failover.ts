@@ -1,0 +1,171 @@
+// The backend of a tab. It is a remote backend while another tab is the leader, and runs a session of its own while this one is.
+import { StorageError } from '../base/storage-error.js';
+import type { StorageState } from '../engine/backend.js';
+import type { ResponseKind, SessionPersistence } from '../engine/session.js';
+import type { LiveQuery, Task } from '../engine/switching-backend.js';
+import type { StoredDatabase } from '../persistence/local-database.js';
+import type { Ownership } from '../storage/ownership.js';
+import { RemoteBackend } from './client.js';
+import { statusOf } from './replica.js';
+
+/** A database in a storage that fences former owners. */
+export interface FencedDatabase extends StoredDatabase {
+  readonly ownership: Ownership;
+}
+
+const TAKEN = 'Another tab has taken over the database';
+
+/** Adds the fence's ownership check to the responses of a leader. */
+class FencedPersistence implements SessionPersistence {
+  onTrap: (cause: unknown) => void = () => {};
+  onSettled: () => void = () => {};
+  /** The count of storage writes before the last change. None of them contains it. */
+  #writesBefore = 0;
+  /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
+  #acknowledgedAt: number | undefined;
+
+  constructor(readonly local: FencedDatabase) {
+    local.persistence.onTrap = (cause) => this.onTrap(cause);
+    local.persistence.onSettled = () => this.onSettled();
+  }
+
+  touch(): void {
+    this.#writesBefore = this.local.ownership.writes;
+    this.local.persistence.touch();
+  }
+
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
+    const { persistence, ownership } = this.local;
+    const stored = persistence.whenStored(kind);
+    // A write that waits for the storage passes the fence. Any other response comes from memory, which is stale after a failover.
+    if (kind === 'write' && stored !== undefined) return stored;
+    const confirmed = ownership.whenConfirmed();
+    if (kind !== 'write' || persistence.state().isSaved) {
+      return stored === undefined || confirmed === undefined ? (stored ?? confirmed) : Promise.all([stored, confirmed]).then();
+    }
+    const writesBefore = this.#writesBefore;
+    const acknowledge = (): undefined => {
+      this.#acknowledgedAt = writesBefore;
+    };
+    return confirmed === undefined ? acknowledge() : confirmed.then(acknowledge);
+  }
+
+  state(): StorageState {
+    return this.local.persistence.state();
+  }
+
+  save(): Promise<void> {
+    return this.local.persistence.save();
+  }
+
+  close(): Promise<void> {
+    return this.local.persistence.close();
+  }
+
+  abandon(failure: Error): Promise<void> {
+    return this.local.persistence.abandon(failure);
+  }
+
+  /** Stores what the fence still lets through, and releases the storage and the engine. Returns an error if acknowledged writes are lost. */
+  async retire(): Promise<StorageError | undefined> {
+    const loss = await this.save().then(
+      () => undefined,
+      (cause) => {
+        if (this.#acknowledgedAt === undefined || !this.local.ownership.storedNothingAfter(this.#acknowledgedAt))
+          return undefined;
+        return new StorageError('taken', `${TAKEN} before the last writes with durability 'relaxed' were stored`, { cause });
+      },
+    );
+    await this.abandon(new StorageError('taken', TAKEN));
+    this.local.engine.free();
+    return loss;
+  }
+}
+
+export class FailoverBackend extends RemoteBackend {
+  #persistence: FencedPersistence | undefined;
+  /** Resolves when the storage of the last term is closed, and the outcome of each of its writes is known. */
+  #retired: Promise<void> | undefined;
+  /** Set if acknowledged writes were lost in a failover, until `flush()` or `close()` has reported it. */
+  #loss: StorageError | undefined;
+
+  /** The database, while this tab is the leader. */
+  get local(): FencedDatabase | undefined {
+    return this.#persistence?.local;
+  }
+
+  /** Switches to a local engine, which runs the tasks that the former leader left unanswered. Returns this tab's id as the owner. */
+  lead(local: FencedDatabase): number {
+    const { owner, tasks } = this.takeOver();
+    this.#persistence = new FencedPersistence(local);
+    const session = this.attach(local.engine, local.module, this.#persistence);
+    for (const query of this.liveQueries.values()) this.subscribeOn(session, query);
+    for (const task of tasks) this.dispatch(task);
+    session.tickInBackground();
+    return owner;
+  }
+
+  /** Switches back to the transport. Resolves when the storage is closed. */
+  resign(): Promise<void> {
+    const persistence = this.#persistence!;
+    this.#persistence = undefined;
+    try {
+      this.detachedState.reset(statusOf(this.session!));
+    } catch {
+      // The session is closed, or its clock function throws. The next leader sends its status in any case.
+    }
+    this.#retired = persistence.retire().then((loss) => {
+      if (loss === undefined) return;
+      this.#loss = loss;
+      this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
+      this.events.tell({ state: 'saved' });
+    });
+    this.detach(TAKEN);
+    return this.#retired;
+  }
+
+  protected override dispatch(task: Task): void {
+    const { session, local } = this;
+    if (session === undefined) {
+      super.dispatch(task);
+      return;
+    }
+    const { ownership } = local!;
+    const writesBefore = ownership.writes;
+    // The leader's own requests are not in the deduplication cache. If no storage write that began after one has succeeded, it had no effect.
+    this.runTask(session, task, async (error) => {
+      await this.#retired;
+      if (!error.mayHaveWritten || ownership.storedNothingAfter(writesBefore)) this.redispatch(task);
+      else this.giveUp(task, error);
+    });
+  }
+
+  protected override openLiveQuery(query: LiveQuery): void {
+    const { session } = this;
+    if (session === undefined) super.openLiveQuery(query);
+    else this.subscribeOn(session, query);
+  }
+
+  override async flush(): Promise<void> {
+    try {
+      await super.flush();
+    } finally {
+      // A flush that reaches the next leader has waited for the end of this tab's term.
+      this.#reportLoss();
+    }
+  }
+
+  #reportLoss(): void {
+    const loss = this.#loss;
+    this.#loss = undefined;
+    if (loss !== undefined) throw loss;
+  }
+
+  /** Closes the storage, if this tab has it. The transport stays open until {@link close}. */
+  async closeLocal(): Promise<void> {
+    const { session } = this;
+    void session?.drain(false);
+    await (session?.close() ?? this.#retired);
+    this.#reportLoss();
+  }
+}
