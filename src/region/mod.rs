@@ -4,14 +4,19 @@
 //! call. With the default network, each call is answered at once. On a network with latency, a call is [`Answer::Pending`] and
 //! completes in a later [`Region::step`].
 
+#[path = "../lab/inject/mod.rs"]
 mod faults;
 mod feeds;
+#[path = "../global/mod.rs"]
 mod global;
 pub mod journal;
 mod live;
+#[path = "../executor/reading.rs"]
 mod reading;
 mod restore;
+#[path = "../executor/memory.rs"]
 mod room;
+#[path = "../lab/explore/mod.rs"]
 mod shaken;
 mod transfers;
 

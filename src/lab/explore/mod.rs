@@ -4,8 +4,11 @@
 //! names no times, so any part of it can be left out and the rest means the same. Only what makes a difference to the answer or to
 //! the data is an event; the region finds out on copies of itself.
 
+#[path = "delayed.rs"]
 mod late;
+#[path = "history.rs"]
 mod past;
+#[path = "footprint.rs"]
 mod touched;
 
 use super::{Among, Answer, Blow, Caller, Exception, Fault, Region};

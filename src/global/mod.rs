@@ -15,9 +15,11 @@ mod deletes;
 mod durability;
 mod outbox;
 mod receipt;
+#[path = "table.rs"]
 mod rows;
 mod settings;
 mod stored;
+#[path = "quorum/mod.rs"]
 mod strong;
 
 pub use coordination::coordinate;

@@ -30,6 +30,7 @@
 //! | `locks.rs` | which region has which rows for itself |
 //! | `witness.rs` | the latest writes of tables that this region does not have |
 
+#[path = "message.rs"]
 mod letters;
 mod locks;
 mod repair;
