@@ -24,7 +24,10 @@
 //! | `store` | snapshots as checked frames, chunks and a manifest |
 //! | `metrics` | what CloudWatch tells about a region, by minutes |
 //! | `cluster` | all actors and the loop that hands messages between them |
-//! | `region` | the one door: request trees in, response trees out |
+//! | `executor` | the request path: plan, execute, respond |
+//! | `global` | replication of global tables, and the quorum of STRONG ones |
+//! | `lab` | fault injection and exploration, for testing applications |
+//! | `region` | composes the executor and the features; fork and restore |
 //! | `http` | JSON 1.0 exchanges |
 //! | `js` | the engine as JavaScript holds it; in wasm only |
 //! | `sim` | workloads, a model and checkers that drive the cluster; nothing depends on it |
@@ -34,10 +37,13 @@ pub mod bytes;
 pub mod checksum;
 pub mod cluster;
 pub mod error;
+pub mod executor;
 pub mod expression;
+pub mod global;
 pub mod http;
 #[cfg(target_arch = "wasm32")]
 pub mod js;
+pub mod lab;
 pub mod limits;
 pub mod metrics;
 pub mod ordered;

@@ -3,7 +3,8 @@
 
 use snowglobe::checksum::Running32c;
 use snowglobe::cluster::Network;
-use snowglobe::region::{Answer, Region, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::request::wire::read_body;
 use snowglobe::store::snapshot::SnapshotWriter;
@@ -31,9 +32,9 @@ impl Run {
     fn call(&mut self, operation: Operation, body: &str) {
         let tree = read_body(operation, body.as_bytes()).unwrap();
         match self.region.call(self.now, operation, &tree) {
-            Answer::Done(tree) => self.note(&tree),
-            Answer::Failed(error) => self.note(format!("{error:?}").as_bytes()),
-            Answer::Pending(_) => {}
+            Response::Done(tree) => self.note(&tree),
+            Response::Failed(error) => self.note(format!("{error:?}").as_bytes()),
+            Response::Pending(_) => {}
         }
         // Requests overlap: the next one is made while this one is under way.
         self.now = Time::from_micros(self.now.micros() + 1_500);

@@ -3,7 +3,8 @@
 
 use libfuzzer_sys::fuzz_target;
 use snowglobe::http::Edge;
-use snowglobe::region::{Answer, Region, RegionOptions};
+use snowglobe::executor::{Response};
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::{Operation, wire};
 use snowglobe::time::Time;
 
@@ -12,7 +13,7 @@ fuzz_target!(|data: &[u8]| {
         return;
     };
     if let Some(operation) = Operation::ALL.get(usize::from(*number))
-        && let Answer::Failed(error) = Region::new(RegionOptions::default()).call(Time::from_ms(0.0), *operation, tree)
+        && let Response::Failed(error) = Region::new(RegionOptions::default()).call(Time::from_ms(0.0), *operation, tree)
     {
         let _ = wire::write_error(&error);
     }

@@ -1,46 +1,82 @@
-//! Room in the host's memory: what a request may need of it, asked before anything has happened.
+//! Estimates the memory that a request needs, so that it can be rejected before it has any effect.
 //!
-//! An allocation that finds no room ends the process of a region there and then. So what a request may add to a region is estimated from
-//! its plan, and the host is asked whether there is as much. The estimate need not be exact: the host keeps a reserve beside it.
+//! A failed allocation aborts the process. So the growth is estimated from the plan and checked against the host's free memory. The
+//! estimate need not be exact, because the host also keeps a reserve.
 
 use crate::cluster::{Cluster, TableOrIndex};
+use crate::error::{Error, Unavailable};
 use crate::request::plan::{Action, Control, RecoveryChange, Restore, RestoreSource, TableAsk, Work, Write};
 use crate::table::{IndexChange, Projection, Table, VectorDefinition};
 use crate::value::vector;
 use std::fmt;
 
-/// What work needs of memory.
+/// The memory that work needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Need {
-    /// Room for an answer, which is given back.
+pub enum MemoryEstimate {
+    /// Temporary memory for the response.
     Read,
-    /// The same, and what deleting takes before it gives back more.
+    /// The same, plus what a delete allocates before it frees more.
     Delete,
-    /// Room that it keeps, in bytes.
+    /// Retained memory, in bytes.
     Grow(usize),
-    /// The same, and room in one piece for all that was written since the last group of a journal.
-    GrowAndGather {
-        /// What it keeps.
+    /// Retained memory, plus one contiguous buffer such as the journal's next commit batch.
+    GrowWithBuffer {
+        /// Retained bytes.
         growth: usize,
-        /// What is gathered.
-        gathered: usize,
+        /// The size of the buffer.
+        buffer: usize,
     },
 }
 
+impl MemoryEstimate {
+    /// The memory needed to execute `work`.
+    #[inline]
+    pub fn of(work: &Work, cluster: &Cluster) -> Self {
+        of_work(work, cluster)
+    }
+
+    /// Adds the journal's next commit batch, which holds `unpersisted` bytes so far.
+    #[inline]
+    pub(super) fn with_journal(self, unpersisted: Option<usize>) -> Self {
+        match (self, unpersisted) {
+            (MemoryEstimate::Grow(growth), Some(bytes)) => MemoryEstimate::GrowWithBuffer {
+                growth,
+                buffer: bytes.saturating_add(growth),
+            },
+            _ => self,
+        }
+    }
+}
+
 /// The host's memory.
-pub trait Room: fmt::Debug {
-    /// Whether there is room for what is needed, and for whatever carrying it out takes for a moment.
-    fn has(&self, need: Need) -> bool;
-    /// How much memory there is in all, in bytes.
+pub trait HostMemory: fmt::Debug {
+    /// Whether there is free memory for the estimate, and for temporary allocations during execution.
+    fn has_free(&self, estimate: MemoryEstimate) -> bool;
+    /// The total size, in bytes.
     fn limit_bytes(&self) -> u64;
 }
 
-/// Memory that nobody measures: that of native processes.
-#[derive(Clone, Copy, Debug)]
-pub struct Unmeasured;
+impl dyn HostMemory {
+    /// Checks that there is free memory for the estimate.
+    ///
+    /// # Errors
+    /// ServiceUnavailable.
+    #[inline]
+    pub fn check(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+        if self.has_free(estimate) {
+            return Ok(());
+        }
+        let limit_bytes = self.limit_bytes();
+        Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }))
+    }
+}
 
-impl Room for Unmeasured {
-    fn has(&self, _: Need) -> bool {
+/// The memory of a native process, which is not tracked.
+#[derive(Clone, Copy, Debug)]
+pub struct UnlimitedMemory;
+
+impl HostMemory for UnlimitedMemory {
+    fn has_free(&self, _: MemoryEstimate) -> bool {
         true
     }
     fn limit_bytes(&self) -> u64 {
@@ -48,15 +84,14 @@ impl Room for Unmeasured {
     }
 }
 
-/// What a row takes beside its item: places in the trees of three replicas and of each index, an entry in the log, a record in a stream.
+/// A row's overhead: slots in the trees of three replicas and of each index, a log entry and a stream record.
 const ROW_BYTES: usize = 1024;
-/// What a table takes, or a change of its settings.
+/// A table, or a change of its settings.
 const TABLE_BYTES: usize = 64 * 1024;
-/// What a row that was there takes in another tree: its key, its place in three replicas.
+/// An existing row's entry in another tree: its key, and its slots in three replicas.
 const ENTRY_BYTES: usize = 256;
 
-/// What carrying out work needs.
-pub(super) fn need(work: &Work, cluster: &Cluster) -> Need {
+fn of_work(work: &Work, cluster: &Cluster) -> MemoryEstimate {
     match work {
         Work::Write(write) => of_writes(std::iter::once(&**write)),
         Work::BatchWrite(writes) => of_writes(writes.iter()),
@@ -68,12 +103,12 @@ pub(super) fn need(work: &Work, cluster: &Cluster) -> Need {
         | Work::Walk(_)
         | Work::Walks(_)
         | Work::Shard(_)
-        | Work::Answer => Need::Read,
+        | Work::Answer => MemoryEstimate::Read,
     }
 }
 
 #[inline]
-fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> Need {
+fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> MemoryEstimate {
     let growth = writes.map(|write| match &write.action {
         Action::Put(item) => item.bytes().len() + ROW_BYTES,
         Action::Update { key, .. } => key.bytes().len() + ROW_BYTES,
@@ -84,54 +119,53 @@ fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> Need {
         Action::Delete | Action::Expire { .. } | Action::Check => 0,
     });
     match growth.sum() {
-        0 => Need::Delete,
-        growth => Need::Grow(growth),
+        0 => MemoryEstimate::Delete,
+        growth => MemoryEstimate::Grow(growth),
     }
 }
 
 #[inline(never)]
-fn of_control(control: &Control, cluster: &Cluster) -> Need {
+fn of_control(control: &Control, cluster: &Cluster) -> MemoryEstimate {
     let (table, ask) = match control {
-        Control::Create(_) => return Need::Grow(TABLE_BYTES),
-        Control::DeleteBackup(_) => return Need::Delete,
-        // Rows are shared with their source, and entries of indexes are made.
-        Control::CancelTransfer(_) => return Need::Delete,
-        Control::Import(_) => return Need::Grow(TABLE_BYTES),
-        Control::Restore(restore) => return Need::Grow(restored(restore)),
+        Control::Create(_) => return MemoryEstimate::Grow(TABLE_BYTES),
+        Control::DeleteBackup(_) => return MemoryEstimate::Delete,
+        Control::CancelTransfer(_) => return MemoryEstimate::Delete,
+        Control::Import(_) => return MemoryEstimate::Grow(TABLE_BYTES),
+        Control::Restore(restore) => return MemoryEstimate::Grow(restored(restore)),
         Control::Of(table, ask) => (table, ask),
         Control::Shared(shared) => (&shared.table, &shared.ask),
     };
     match ask {
-        TableAsk::Describe | TableAsk::Recovery(None) => Need::Read,
+        TableAsk::Describe | TableAsk::Recovery(None) => MemoryEstimate::Read,
         TableAsk::BackUp(_)
         | TableAsk::Export(_)
         | TableAsk::BulkPut(_)
-        | TableAsk::Recovery(Some(RecoveryChange::On(_))) => Need::Grow(TABLE_BYTES),
-        TableAsk::Delete | TableAsk::Recovery(Some(RecoveryChange::Off)) => Need::Delete,
+        | TableAsk::Recovery(Some(RecoveryChange::On(_))) => MemoryEstimate::Grow(TABLE_BYTES),
+        TableAsk::Delete | TableAsk::Recovery(Some(RecoveryChange::Off)) => MemoryEstimate::Delete,
         TableAsk::Kinesis(_) | TableAsk::Annotate(_) | TableAsk::Scale(_) | TableAsk::Replicas(_) => {
-            Need::Grow(TABLE_BYTES)
+            MemoryEstimate::Grow(TABLE_BYTES)
         }
-        // Items that will expire are kept in a tree of their own.
+        // TTL keeps an index of the items that expire.
         TableAsk::TimeToLive(change) if change.enabled => {
-            Need::Grow(entries(table, cluster).saturating_add(TABLE_BYTES))
+            MemoryEstimate::Grow(entries(table, cluster).saturating_add(TABLE_BYTES))
         }
-        TableAsk::TimeToLive(_) => Need::Delete,
+        TableAsk::TimeToLive(_) => MemoryEstimate::Delete,
         TableAsk::Update(change) => {
-            let filled = change.indexes.iter().map(|index| match index {
-                IndexChange::Create(index) => filling(&index.projection, table, cluster),
-                IndexChange::CreateVector(index) => filling_vectors(index, table, cluster),
+            let backfills = change.indexes.iter().map(|index| match index {
+                IndexChange::Create(index) => backfill(&index.projection, table, cluster),
+                IndexChange::CreateVector(index) => vector_backfill(index, table, cluster),
                 IndexChange::Update { .. } | IndexChange::Delete(_) => 0,
             });
-            Need::Grow(filled.fold(TABLE_BYTES, usize::saturating_add))
+            MemoryEstimate::Grow(backfills.fold(TABLE_BYTES, usize::saturating_add))
         }
     }
 }
 
-/// What a restored table takes: its rows are shared with what it is made of, and its indexes have entries of their own.
+/// A restored table shares its rows with its source, but needs its own index entries.
 fn restored(restore: &Restore) -> usize {
     let rows = match &restore.source {
         RestoreSource::Backup(backup) => usize::try_from(backup.counts.items).unwrap_or(usize::MAX),
-        // How many there were at that second is known once they are put together. As many as can be had are allowed.
+        // The row count at a point in time is unknown until the restore has run, so it is not limited.
         RestoreSource::Table(..) => 0,
     };
     let indexes = restore.spec.local_indexes.len() + restore.spec.global_indexes.len();
@@ -140,8 +174,8 @@ fn restored(restore: &Restore) -> usize {
         .saturating_add(TABLE_BYTES)
 }
 
-/// What an index takes once it is filled. One that projects everything shares the items' bytes.
-fn filling(projection: &Projection, table: &Table, cluster: &Cluster) -> usize {
+/// The size of an index after its backfill. An `ALL` projection shares the items' bytes.
+fn backfill(projection: &Projection, table: &Table, cluster: &Cluster) -> usize {
     let copied = match projection {
         Projection::All | Projection::KeysOnly => 0,
         Projection::Include(_) => rows(table, cluster).1,
@@ -149,8 +183,8 @@ fn filling(projection: &Projection, table: &Table, cluster: &Cluster) -> usize {
     entries(table, cluster).saturating_add(copied)
 }
 
-/// The same of a vector index, whose entries are items of their own, each with its vector in binary.
-fn filling_vectors(index: &VectorDefinition, table: &Table, cluster: &Cluster) -> usize {
+/// The same for a vector index, whose entries are separate items with a binary copy of the vector.
+fn vector_backfill(index: &VectorDefinition, table: &Table, cluster: &Cluster) -> usize {
     let (count, bytes) = rows(table, cluster);
     let vectors = count.saturating_mul(vector::size_bytes(index.dimensions));
     let copied = match index.projection {
@@ -164,7 +198,7 @@ fn entries(table: &Table, cluster: &Cluster) -> usize {
     rows(table, cluster).0.saturating_mul(ENTRY_BYTES)
 }
 
-/// How many rows a table has, and how many bytes they are.
+/// A table's row count and size in bytes.
 fn rows(table: &Table, cluster: &Cluster) -> (usize, usize) {
     let partitions = cluster.layout().get(TableOrIndex::table(table.id));
     let leaders = partitions.iter().flat_map(|partitions| partitions.all());

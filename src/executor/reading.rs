@@ -1,4 +1,4 @@
-//! What a GetItem, a Query or a Scan reads, for those who read it in another way: live queries and exports.
+//! Evaluates the plan of a GetItem, Query or Scan directly on a table snapshot, for live queries and exports.
 
 use crate::error::Error;
 use crate::replica::{Row, shown_item};

@@ -3,7 +3,7 @@
 //! Each row has at most one write in flight: of two, the older could be applied last. The write is conditional on the row being unchanged,
 //! because a local write that is queued before it is the later one and must win.
 
-use super::WrittenRow;
+use super::VersionedRow;
 use crate::btree::{self, Tree};
 use crate::time::{Span, Time};
 use crate::value::Item;
@@ -26,20 +26,20 @@ pub enum WriteOutcome {
 #[derive(Clone, Debug)]
 struct Arrival {
     /// The latest known version, which the row is to have.
-    target: WrittenRow,
+    target: VersionedRow,
     /// The number of the first arrival that the row lacks.
     first: u64,
     /// The lowest count among the versions that it lacks.
     oldest: u64,
     attempt: Option<Attempt>,
     /// Versions whose writes were reported as failed. Each may yet be applied, until a later write of the row has a definite result.
-    in_doubt: Vec<WrittenRow>,
+    in_doubt: Vec<VersionedRow>,
 }
 
 /// A write in flight.
 #[derive(Clone, Debug)]
 struct Attempt {
-    row: WrittenRow,
+    row: VersionedRow,
     /// The number of the first arrival since it began, and the lowest count since then.
     next: Option<(u64, u64)>,
     /// True once its item was seen in the table.
@@ -87,7 +87,7 @@ impl Arrivals {
     }
 
     /// The version that a row is to have.
-    pub fn target(&self, row: &[u8]) -> Option<&WrittenRow> {
+    pub fn target(&self, row: &[u8]) -> Option<&VersionedRow> {
         self.rows.get(row).map(|arrival| &arrival.target)
     }
 
@@ -107,7 +107,7 @@ impl Arrivals {
     }
 
     /// Adds a version that a row is to have.
-    pub fn add(&mut self, target: WrittenRow) {
+    pub fn add(&mut self, target: VersionedRow) {
         self.count += 1;
         let count = target.version.count;
         let (first, oldest, mut attempt, in_doubt) = match self.rows.remove(target.bytes.as_bytes()) {
@@ -129,13 +129,13 @@ impl Arrivals {
         });
     }
 
-    /// A local write has replaced what a row was to have.
-    pub fn supersede(&mut self, local: &WrittenRow) {
+    /// A local write has replaced a row's target.
+    pub fn supersede(&mut self, local: &VersionedRow) {
         self.update(local.bytes.as_bytes(), |arrival| arrival.target = local.clone());
     }
 
     /// Explains a change of a row: returns the received version that it has now, or `None` if a local write has changed it.
-    pub fn explain(&mut self, row: &[u8], item: Option<&Item>) -> Option<WrittenRow> {
+    pub fn explain(&mut self, row: &[u8], item: Option<&Item>) -> Option<VersionedRow> {
         self.update(row, |arrival| {
             if let Some(attempt) = &mut arrival.attempt {
                 attempt.has_row_changed = true;
@@ -161,14 +161,14 @@ impl Arrivals {
     }
 
     /// Begins to write a row that has `item`. Returns its target, unless a write is in flight.
-    pub fn begin(&mut self, row: &[u8], item: Option<&Item>) -> Option<WrittenRow> {
+    pub fn begin(&mut self, row: &[u8], item: Option<&Item>) -> Option<VersionedRow> {
         self.update(row, |arrival| {
             arrival.attempt.is_none().then(|| {
                 arrival.attempt = Some(Attempt {
                     row: arrival.target.clone(),
                     next: None,
                     is_visible: false,
-                    // A write that only outruns those in doubt leaves no change to be seen.
+                    // A write that only supersedes those in doubt leaves no change to be seen.
                     has_row_changed: arrival.target.item.as_ref() == item,
                 });
                 arrival.target.clone()
@@ -177,7 +177,7 @@ impl Arrivals {
     }
 
     /// Ends the write in flight. Returns its version if it was applied and no change of the row was seen: a local write has undone it.
-    pub fn finish(&mut self, row: &OrderedBytes, now: Time, outcome: WriteOutcome) -> Option<WrittenRow> {
+    pub fn finish(&mut self, row: &OrderedBytes, now: Time, outcome: WriteOutcome) -> Option<VersionedRow> {
         match outcome {
             WriteOutcome::Applied | WriteOutcome::Overtaken => self.due.push(row.clone()),
             WriteOutcome::Failed => self.delayed.push_back((now + RETRY_DELAY, row.clone())),
@@ -198,7 +198,7 @@ impl Arrivals {
     }
 
     /// Removes a row that has its target's item and no write in flight or in doubt. Returns the target, and the lowest count that it covers.
-    pub fn complete(&mut self, row: &[u8], item: Option<&Item>) -> Option<(WrittenRow, u64)> {
+    pub fn complete(&mut self, row: &[u8], item: Option<&Item>) -> Option<(VersionedRow, u64)> {
         let arrival = self.rows.get(row)?;
         if arrival.attempt.is_some() || !arrival.in_doubt.is_empty() || arrival.target.item.as_ref() != item {
             return None;

@@ -1,6 +1,6 @@
 //! A hybrid logical clock that orders the writes of global tables.
 //!
-//! A new version is later than every version that the joined regions have seen, whatever the host's clock says. So a clock that was set back
+//! A new version is later than every version that the joined regions have seen, regardless of the host's clock. So a clock that was set back
 //! cannot make a write lose against the one that it replaced.
 
 use crate::time::Time;

@@ -1,17 +1,17 @@
-//! Makes the definitions of a global table agree between two regions: which replicas there are, and their shared settings.
+//! Reconciles a global table's definition between two regions: its replicas and their shared settings.
 //!
-//! Nothing here is a task that could be lost. Each call compares the tables of two regions, as they are and as they are stored, and takes the
+//! There is no task queue to lose. Each call compares the tables of two regions, as they are and as they are stored, and takes the
 //! next step, so recovery from a crash is no special case. Two rules make that safe:
 //!
 //! - A region acts on a change of another one only after that region has stored the change.
-//! - The region that was asked for a change keeps a stored note of it ([`ReplicaSync`]) until the other one has stored its part.
+//! - The region that received the request keeps a stored record of it ([`ReplicaSync`]) until the other one has stored its part.
 //!
 //! [`ReplicaSync`]: crate::table::ReplicaSync
 
 use super::receipt::Receipt;
-use super::{copy, settings};
+use super::{GlobalTables, copy, latest, region_name, settings};
+use crate::executor::Executor;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::region::Region;
 use crate::table::{Catalog, Membership, RegionReplicaStatus, Table, TableId, TableName, TableStatus};
 use crate::time::{Span, Time};
 use std::rc::Rc;
@@ -39,7 +39,7 @@ struct Peer {
     transitions: OrderedMap<TableId, Time>,
     /// Tables here that are being disassociated, and whether a batch has announced that.
     leaving: OrderedMap<TableName, bool>,
-    /// Tables there that are being disassociated: what is to be stored here before that; `None` once it is.
+    /// Tables there that are being disassociated: the writes to store here first; `None` once they are stored.
     left: OrderedMap<TableName, Option<Receipt>>,
     /// Tables here that are being disassociated, and of which it has stored all writes.
     released: OrderedSet<TableId>,
@@ -72,39 +72,49 @@ impl Peers {
     }
 }
 
-/// Another region is about to disassociate a table, and has sent all its writes.
-pub(super) fn receive_leaving(region: &mut Region, from: &Rc<str>, table: &TableName) {
-    let receipt = Receipt::new(region, std::slice::from_ref(table));
-    let peer = region.global.peers.peer(from);
-    peer.left.insert(table.clone(), Some(receipt));
-}
+impl GlobalTables {
+    /// Another region is about to disassociate a table, and has sent all its writes.
+    pub(super) fn receive_leaving(&mut self, executor: &Executor, from: &Rc<str>, table: &TableName) {
+        let receipt = Receipt::new(self, executor, std::slice::from_ref(table));
+        self.peers.peer(from).left.insert(table.clone(), Some(receipt));
+    }
 
-/// Finds the disassociations for which everything is stored now.
-pub(super) fn poll_leaving(region: &mut Region) {
-    let mut peers = std::mem::take(&mut region.global.peers);
-    for (_, receipt) in peers.peers.iter_mut().flat_map(|(_, peer)| peer.left.iter_mut()) {
-        if receipt.take_if(|receipt| receipt.poll(region)).is_some() {
-            peers.reported = None;
+    /// Finds the disassociations whose writes are now stored here.
+    pub fn poll_leaving(&mut self, executor: &Executor) {
+        let mut peers = std::mem::take(&mut self.peers);
+        for (_, receipt) in peers.peers.iter_mut().flat_map(|(_, peer)| peer.left.iter_mut()) {
+            if receipt.take_if(|receipt| receipt.poll(self, executor)).is_some() {
+                peers.reported = None;
+            }
         }
+        self.peers = peers;
     }
-    region.global.peers = peers;
+
+    /// Whether a change since the last call requires [`coordinate`] for all pairs of regions.
+    pub fn needs_coordination(&mut self, executor: &Executor) -> bool {
+        let latest = executor.cluster.latest_catalog();
+        let versions = (latest.version(), self.stored_catalog(executor).version());
+        let has_ended = self.settings.take_ended();
+        self.peers.reported.replace(versions) != Some(versions) || has_ended
+    }
 }
 
-impl Region {
-    /// Whether something has happened since the last call that makes [`coordinate`] necessary for all pairs of regions.
-    pub fn needs_coordination(&mut self) -> bool {
-        let now = (self.cluster.latest_catalog().version(), stored_catalog(self).version());
-        let has_ended = self.global.applying.take_ended();
-        self.global.peers.reported.replace(now) != Some(now) || has_ended
-    }
+/// One side of a coordination.
+#[derive(Debug)]
+pub struct Site<'r> {
+    /// The region's replication state.
+    pub global: &'r mut GlobalTables,
+    /// The region's executor.
+    pub executor: &'r mut Executor,
 }
 
-/// A region's tables as they would be after a crash.
-pub(super) fn stored_catalog(region: &Region) -> &Catalog {
-    if region.has_storage() {
-        region.global.durability.catalog()
-    } else {
-        region.cluster.latest_catalog()
+impl Site<'_> {
+    fn latest_catalog(&self) -> &Catalog {
+        self.executor.cluster.latest_catalog()
+    }
+
+    fn stored_catalog(&self) -> &Catalog {
+        self.global.stored_catalog(self.executor)
     }
 }
 
@@ -114,25 +124,24 @@ fn live<'c>(catalog: &'c Catalog, name: &TableName) -> Option<&'c Rc<Table>> {
     table.filter(|table| table.status != TableStatus::Deleting)
 }
 
-/// Does what the global tables of `local` need of `remote`. Returns when this pair has more to do, even if nothing else happens.
+/// Takes the next steps that the global tables of `local` need from `remote`. Returns when to call it again even if nothing changes.
 ///
-/// The host calls it for each ordered pair of open regions while [`Region::needs_coordination`] is true for any of them.
-pub fn coordinate(now: Time, local: &mut Region, remote: &mut Region) -> Option<Time> {
-    for region in [&mut *local, &mut *remote] {
-        region.step(now);
-        region.follow_global();
-    }
-    introduce(local, remote);
-    let peer = local.global.peers.peer(&remote.origin.region);
-    let is_recovering = !std::mem::replace(&mut peer.is_recovered, true);
-    let tables = local.cluster.latest_catalog().after(None);
+/// Both regions must have been stepped to `now`, and have tracked their changes.
+pub fn coordinate<'r>(now: Time, mut local: Site<'r>, mut remote: Site<'r>) -> Option<Time> {
+    introduce(&mut local, &remote);
+    let (here, there) = (
+        Rc::clone(region_name(local.executor)),
+        Rc::clone(region_name(remote.executor)),
+    );
+    let is_recovering = !std::mem::replace(&mut local.global.peers.peer(&there).is_recovered, true);
+    let tables = local.latest_catalog().after(None);
     let tables = tables.filter(|table| table.concerns_other_regions());
     let mut retry_at = None;
     for name in tables.map(|table| table.name.clone()).collect::<Vec<_>>() {
         let mut link = Link {
             now,
-            here: Rc::clone(&local.origin.region),
-            there: Rc::clone(&remote.origin.region),
+            here: Rc::clone(&here),
+            there: Rc::clone(&there),
             local,
             remote,
             name,
@@ -145,47 +154,52 @@ pub fn coordinate(now: Time, local: &mut Region, remote: &mut Region) -> Option<
         link.update_replica();
         link.update_witness();
         settings::propagate(&mut link);
-        retry_at = link.retry_at;
+        Link {
+            local,
+            remote,
+            retry_at,
+            ..
+        } = link;
     }
-    end_witnessing(local, remote);
-    local.follow_global();
-    remote.follow_global();
+    end_witnessing(&local, &mut remote);
+    local.global.track_changes(local.executor);
+    remote.global.track_changes(remote.executor);
     retry_at
 }
 
-/// Lets `local` know the tables of `remote`: requests are checked against them.
-fn introduce(local: &mut Region, remote: &Region) {
-    let (region, catalog) = (&remote.origin.region, remote.cluster.latest_catalog());
+/// Gives `local` the catalog of `remote`, against which requests are validated.
+fn introduce(local: &mut Site<'_>, remote: &Site<'_>) {
+    let (region, catalog) = (region_name(remote.executor), remote.latest_catalog());
     let known = local.global.peers.catalog(region);
     if known.is_some_and(|known| known.version() == catalog.version()) {
         return;
     }
     local.global.peers.peer(region).catalog = catalog.clone();
     let names: OrderedSet<Rc<str>> = catalog.after(None).map(|table| table.name.shared()).collect();
-    if local.cluster.latest_catalog().region(region) != Some(&names) {
-        local.cluster.know_region(region, names);
+    if local.latest_catalog().region(region) != Some(&names) {
+        local.executor.cluster.know_region(region, names);
     }
 }
 
-/// Has `remote` drop what it keeps as a witness for tables of `local` that have no such witness any more.
-fn end_witnessing(local: &Region, remote: &mut Region) {
+/// Drops the witness state in `remote` for tables of `local` that no longer list it as their witness.
+fn end_witnessing(local: &Site<'_>, remote: &mut Site<'_>) {
     let has_witness = |catalog: &Catalog, name: &TableName| {
         let witness = live(catalog, name).and_then(|table| table.witness());
-        witness.is_some_and(|witness| witness.region == remote.origin.region)
+        witness.is_some_and(|witness| witness.region == *region_name(remote.executor))
     };
-    let catalogs = [local.cluster.latest_catalog(), stored_catalog(local)];
-    let witnessed = &mut remote.global.agreement.witnessed;
-    witnessed.retain(&local.origin.region, |name| {
+    let catalogs = [local.latest_catalog(), local.stored_catalog()];
+    let witness = &mut remote.global.quorum.witness;
+    witness.retain(region_name(local.executor), |name| {
         catalogs.iter().any(|catalog| has_witness(catalog, name))
     });
-    remote.record_global();
+    remote.global.record(remote.executor);
 }
 
 /// One table of the local region, and its relation to the remote region.
 pub(super) struct Link<'r> {
     pub now: Time,
-    pub local: &'r mut Region,
-    pub remote: &'r mut Region,
+    pub local: Site<'r>,
+    pub remote: Site<'r>,
     /// The names of both regions.
     pub here: Rc<str>,
     pub there: Rc<str>,
@@ -196,24 +210,24 @@ pub(super) struct Link<'r> {
 impl Link<'_> {
     /// The table in the local region.
     pub fn table(&self) -> Option<Rc<Table>> {
-        live(self.local.cluster.latest_catalog(), &self.name).cloned()
+        live(self.local.latest_catalog(), &self.name).cloned()
     }
 
     /// The same as it is stored.
     pub fn stored_table(&self) -> Option<Rc<Table>> {
         let id = self.table()?.id;
-        let stored = live(stored_catalog(self.local), &self.name);
+        let stored = live(self.local.stored_catalog(), &self.name);
         stored.filter(|stored| stored.id == id).cloned()
     }
 
     /// The table in the remote region, if it lists the local one as a replica.
     pub fn replica(&self) -> Option<Rc<Table>> {
-        self.linked(self.remote.cluster.latest_catalog())
+        self.linked(self.remote.latest_catalog())
     }
 
     /// The same as it is stored. It may be an earlier table of that name.
     pub fn stored_replica(&self) -> Option<Rc<Table>> {
-        self.linked(stored_catalog(self.remote))
+        self.linked(self.remote.stored_catalog())
     }
 
     fn linked(&self, catalog: &Catalog) -> Option<Rc<Table>> {
@@ -233,7 +247,7 @@ impl Link<'_> {
 
     fn set_unconfirmed(&mut self, change: Option<Membership>) {
         let there = &self.there;
-        self.local.cluster.edit_table(&self.name, |table| {
+        self.local.executor.cluster.edit_table(&self.name, |table| {
             let unconfirmed = &mut table.sync_mut().unconfirmed;
             match change {
                 Some(change) => unconfirmed.insert(Rc::clone(there), change),
@@ -249,7 +263,7 @@ impl Link<'_> {
             .table()
             .is_some_and(|table| table.is_strong() && table.sync().epoch < epoch)
         {
-            let cluster = &mut self.local.cluster;
+            let cluster = &mut self.local.executor.cluster;
             cluster.edit_table(&self.name, |table| table.sync_mut().epoch = epoch);
         }
     }
@@ -260,14 +274,14 @@ impl Link<'_> {
         match (table.sync().unconfirmed.get(&self.there), self.replica()) {
             (Some(Membership::Create), None) => {
                 let there = &self.there;
-                let cluster = &mut self.local.cluster;
+                let cluster = &mut self.local.executor.cluster;
                 cluster.edit_table(&self.name, |table| table.create_replica_again(there));
             }
             (Some(Membership::Delete), Some(replica))
                 if table.replica_status(&self.there).is_none()
                     && !is_newcomer((&replica, &self.there), (&table, &self.here)) =>
             {
-                self.remote.cluster.drop_replica(self.name.as_str());
+                self.remote.executor.cluster.drop_replica(self.name.as_str());
             }
             _ => {}
         }
@@ -276,7 +290,7 @@ impl Link<'_> {
     /// Whether a transient state has lasted long enough. The first call starts it.
     fn is_transition_over(&mut self, table: TableId) -> bool {
         let now = self.now;
-        if !self.local.cluster.shows_transient_states() {
+        if !self.local.executor.cluster.shows_transient_states() {
             return true;
         }
         let end = *self.peer().transitions.get_or_insert_with(table, || now + TRANSITION);
@@ -301,7 +315,7 @@ impl Link<'_> {
 
     fn create(&mut self, table: &Table) {
         if self.replica().is_none() {
-            if self.remote.latest(&self.name).is_some() {
+            if latest(self.remote.executor, &self.name).is_some() {
                 // Another table has taken the name.
                 return self.forget(table);
             }
@@ -312,10 +326,10 @@ impl Link<'_> {
             if !self.is_transition_over(table.id) || !is_stored {
                 return;
             }
-            copy::create_replica(self.local, table, self.remote);
+            copy::create_replica(&self.local, table, &mut self.remote);
         }
         self.peer().transitions.remove(&table.id);
-        self.local.cluster.set_replica(&self.name, &self.there, true);
+        self.local.executor.cluster.set_replica(&self.name, &self.there, true);
         self.set_unconfirmed(Some(Membership::Create));
     }
 
@@ -327,7 +341,7 @@ impl Link<'_> {
             return;
         }
         if self.replica().is_some() {
-            self.remote.cluster.drop_replica(self.name.as_str());
+            self.remote.executor.cluster.drop_replica(self.name.as_str());
         }
         self.forget(table);
         self.set_unconfirmed(Some(Membership::Delete));
@@ -340,17 +354,17 @@ impl Link<'_> {
         peer.replicas.remove(&table.id);
         peer.leaving.remove(&table.name);
         peer.released.remove(&table.id);
-        self.local.cluster.set_replica(&self.name, &self.there, false);
+        self.local.executor.cluster.set_replica(&self.name, &self.there, false);
     }
 
-    /// Looks after a replica that the local table lists as active.
+    /// Reconciles a replica that the local table lists as active.
     fn maintain(&mut self, table: &Table, unconfirmed: Option<Membership>) {
         let Some(replica) = self.replica() else {
-            let theirs = live(self.remote.cluster.latest_catalog(), &self.name);
+            let theirs = live(self.remote.latest_catalog(), &self.name);
             if theirs.is_some_and(|theirs| {
                 is_newcomer((table, &self.here), (theirs, &self.there)) && have_common_replica(table, theirs)
             }) {
-                self.remote.cluster.set_replica(&self.name, &self.here, true);
+                self.remote.executor.cluster.set_replica(&self.name, &self.here, true);
             } else if self.stored_replica().is_none() {
                 self.forget(table);
             }
@@ -358,9 +372,9 @@ impl Link<'_> {
         };
         let former = self.peer().replicas.insert(table.id, replica.id);
         if former.is_some_and(|former| former != replica.id)
-            && let Some(followed) = self.local.global.tables.get_mut(&table.id)
+            && let Some(tracked) = self.local.global.tables.get_mut(&table.id)
         {
-            followed.reset(&self.there);
+            tracked.reset(&self.there);
             self.local.global.seen = None;
         }
         let is_stored = self.stored_replica().is_some_and(|stored| stored.id == replica.id);
@@ -399,12 +413,12 @@ impl Link<'_> {
         }
     }
 
-    /// Takes the next step for the table's witness. A witness needs no table: the replicas' greetings set it up.
+    /// Takes the next step for the table's witness. A witness needs no table: the replicas' `Hello` messages set it up.
     fn update_witness(&mut self) {
         let Some(table) = self.table() else { return };
         let Some(witness) = table.witness() else { return };
         let status_of = |table: Option<Rc<Table>>| table?.witness().map(|witness| witness.status);
-        let is_there = match witness.status {
+        let exists = match witness.status {
             RegionReplicaStatus::Creating => true,
             RegionReplicaStatus::Deleting => false,
             RegionReplicaStatus::Active | RegionReplicaStatus::Updating => return,
@@ -412,13 +426,16 @@ impl Link<'_> {
         let is_due = if witness.region == self.there {
             self.is_transition_over(table.id) && status_of(self.stored_table()) == Some(witness.status)
         } else {
-            is_there && status_of(self.replica()) == Some(RegionReplicaStatus::Active)
+            exists && status_of(self.replica()) == Some(RegionReplicaStatus::Active)
         };
         if is_due {
             if let Some(peer) = self.local.global.peers.peers.get_mut(&witness.region) {
                 peer.transitions.remove(&table.id);
             }
-            self.local.cluster.set_witness(&self.name, &witness.region, is_there);
+            self.local
+                .executor
+                .cluster
+                .set_witness(&self.name, &witness.region, exists);
         }
     }
 }
@@ -426,7 +443,7 @@ impl Link<'_> {
 /// Whether the first table is a new replica that the second has yet to list. Each comes with its region.
 fn is_newcomer((table, region): (&Table, &str), (other, other_region): (&Table, &str)) -> bool {
     let has_joined = table.sync().unconfirmed.get(other_region) == Some(&Membership::Join);
-    // Earlier releases stored no note of a join. A replica that the other region has deleted is usually the younger table, too.
+    // Earlier releases stored no record of a join. A replica that the other region has deleted is usually the younger table, too.
     let is_deleted = other.sync().unconfirmed.get(region) == Some(&Membership::Delete);
     has_joined || (!is_deleted && other.created_ms < table.created_ms)
 }

@@ -1,6 +1,6 @@
 //! Creates a replica as a copy of another region's table.
 
-use crate::region::Region;
+use super::{Site, latest, region_name};
 use crate::request::plan::Source;
 use crate::table::{
     Encryption, GlobalIndexSpec, GlobalTable, Membership, OnDemandThroughput, RegionReplica, RegionReplicaStatus,
@@ -9,16 +9,17 @@ use crate::table::{
 use std::rc::Rc;
 
 /// Creates the replica of `source`'s table in `target`, with its rows and their versions.
-pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
+pub fn create_replica(source: &Site<'_>, table: &Table, target: &mut Site<'_>) {
     // The copy counts as having all changes so far, so it must not get an index that is being deleted.
     let table = &settled(table);
-    let (from, own) = (&source.origin.region, Rc::clone(&target.origin.region));
+    let (from, own) = (region_name(source.executor), Rc::clone(region_name(target.executor)));
     let known = table.global.as_deref().cloned().unwrap_or_default();
     let overrides = known.replica(&own).map(|replica| replica.overrides.clone());
     let mut restored = target
+        .executor
         .cluster
         .begin_filled(spec_of(table, &overrides.unwrap_or_default()));
-    for row in source.cluster.walked(table, Source::Table).iter() {
+    for row in source.executor.cluster.walked(table, Source::Table).iter() {
         let added = restored.add(row.item().clone());
         debug_assert!(added.is_ok(), "a replica has the keys of its source");
     }
@@ -35,29 +36,35 @@ pub fn create_replica(source: &Region, table: &Table, target: &mut Region) {
     for other in &others {
         sync.unconfirmed.insert(Rc::clone(&other.region), Membership::Join);
     }
-    let made = restored.table_mut();
-    made.time_to_live.clone_from(&table.time_to_live);
-    made.scaling = (table.scaling.as_ref()).map(|scaling| Rc::new(scaling.in_region(from)));
-    made.regions = table.regions.clone().filter(|settings| settings.is_strong);
-    made.sync = Some(Rc::new(sync));
-    made.global = Some(Rc::new(GlobalTable {
+    let created = restored.table_mut();
+    created.time_to_live.clone_from(&table.time_to_live);
+    created.scaling = (table.scaling.as_ref()).map(|scaling| Rc::new(scaling.in_region(from)));
+    created.regions = table.regions.clone().filter(|settings| settings.is_strong);
+    created.sync = Some(Rc::new(sync));
+    created.global = Some(Rc::new(GlobalTable {
         replicas: [vec![RegionReplica::active(Rc::clone(from))], others].concat(),
-        source: known.source.map(|made| ReplicaSource {
-            region: Some(made.region.unwrap_or_else(|| Rc::clone(from))),
-            ..made
+        source: known.source.map(|created| ReplicaSource {
+            region: Some(created.region.unwrap_or_else(|| Rc::clone(from))),
+            ..created
         }),
     }));
-    // The replica is reported as created at once, so the router must know it at once.
-    target.cluster.without_latency(|cluster| cluster.make_filled(restored));
-    if let (Some(followed), Some(made)) = (source.global.tables.get(&table.id), target.latest(&table.name).cloned()) {
-        let rows = target.cluster.walked(&made, Source::Table);
-        let copy = followed.copy(rows, target.global.clock.tick());
-        target.global.tables.insert(made.id, copy);
+    // The replica is reported as created synchronously, so the router must learn of it synchronously too.
+    target
+        .executor
+        .cluster
+        .without_latency(|cluster| cluster.make_filled(restored));
+    if let (Some(tracked), Some(created)) = (
+        source.global.tables.get(&table.id),
+        latest(target.executor, &table.name).cloned(),
+    ) {
+        let rows = target.executor.cluster.walked(&created, Source::Table);
+        let copy = tracked.copy(rows, target.global.clock.tick());
+        target.global.tables.insert(created.id, copy);
     }
 }
 
-/// Ceilings with another one for reads, if there is one.
-fn with_ceiling(shared: Option<OnDemandThroughput>, read_max: Option<u64>) -> Option<OnDemandThroughput> {
+/// The shared on-demand maximums, with a replica's override for reads.
+fn with_read_max(shared: Option<OnDemandThroughput>, read_max: Option<u64>) -> Option<OnDemandThroughput> {
     match read_max {
         None => shared,
         Some(_) => Some(OnDemandThroughput {
@@ -67,7 +74,7 @@ fn with_ceiling(shared: Option<OnDemandThroughput>, read_max: Option<u64>) -> Op
     }
 }
 
-/// A table like another one, as far as replicas share their settings.
+/// The settings that a replica shares with `table`, with its own overrides.
 fn spec_of(table: &Table, overrides: &ReplicaOverrides) -> TableSpec {
     let globals = table.global_indexes.iter().map(|index| {
         let own = overrides.index(&index.name);
@@ -81,7 +88,7 @@ fn spec_of(table: &Table, overrides: &ReplicaOverrides) -> TableSpec {
                 read: own.and_then(|own| own.read_units).unwrap_or(units.read),
                 ..units
             },
-            on_demand: with_ceiling(index.on_demand, read_max),
+            on_demand: with_read_max(index.on_demand, read_max),
             warm: WarmChange::default(),
         }
     });
@@ -91,7 +98,7 @@ fn spec_of(table: &Table, overrides: &ReplicaOverrides) -> TableSpec {
             read: overrides.read_units.unwrap_or(table.throughput.units.read),
             ..table.throughput.units
         },
-        on_demand: with_ceiling(table.on_demand, overrides.read_max),
+        on_demand: with_read_max(table.on_demand, overrides.read_max),
         class: overrides.class.or(table.class),
         stream: table.stream.and_then(|stream| stream.view),
         encryption: table.encryption.as_ref().map(|shared| Encryption {

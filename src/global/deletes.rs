@@ -3,10 +3,9 @@
 //! Versions come from comparing a table with its earlier state. An item that is created and deleted between two comparisons shows in neither,
 //! and an earlier write of another region would then outlive the delete. So a delete that removed an item is checked when it completes.
 
-use super::rows::WrittenRow;
-use crate::cluster::{Completion, Ticket};
-use crate::ordered::OrderedMap;
-use crate::region::Region;
+use super::{GlobalTables, VersionedRow};
+use crate::cluster::Completion;
+use crate::executor::Executor;
 use crate::request::plan::{Action, Outcome, Work, Write, Written};
 use crate::table::{Ancestors, Table};
 use crate::value::key::OrderedBytes;
@@ -21,31 +20,10 @@ pub struct Deletes {
     rows: Vec<(usize, Rc<Table>, OrderedBytes)>,
 }
 
-/// The deletes of requests in flight.
-pub(super) type PendingDeletes = OrderedMap<Ticket, Box<Deletes>>;
-
-impl super::GlobalRows {
-    /// The deletes of a request that is about to be submitted, if it has any in an EVENTUAL global table.
-    #[inline]
-    pub(in crate::region) fn deletes_of(&self, work: &Work) -> Option<Box<Deletes>> {
-        if self.tables.is_empty() {
-            return None;
-        }
-        Deletes::of(work, self.clock.count())
-    }
-
-    pub(in crate::region) fn await_deletes(&mut self, ticket: Ticket, deletes: Box<Deletes>) {
-        self.deletes.insert(ticket, deletes);
-    }
-
-    pub(in crate::region) fn take_deletes(&mut self, ticket: Ticket) -> Option<Box<Deletes>> {
-        self.deletes.remove(&ticket)
-    }
-}
-
 impl Deletes {
+    /// The deletes in EVENTUAL global tables of a request that is about to be submitted, if it has any.
     #[inline(never)]
-    fn of(work: &Work, since: u64) -> Option<Box<Deletes>> {
+    pub fn of(work: &Work, since: u64) -> Option<Box<Deletes>> {
         let writes: Vec<Option<&Write>> = match work {
             Work::Write(write) => vec![Some(write)],
             Work::BatchWrite(writes) => writes.iter().map(Some).collect(),
@@ -61,30 +39,29 @@ impl Deletes {
         (!rows.is_empty()).then(|| Box::new(Deletes { since, rows }))
     }
 
-    /// Adds a tombstone for each delete that has removed an item, unless the row has got a version since the request was submitted.
-    #[inline(never)]
-    pub(in crate::region) fn complete(&self, region: &mut Region, completion: &Completion) {
-        region.follow_global();
+    /// Adds a tombstone for each delete that has removed an item, unless the row has received a version since the request was submitted.
+    pub fn complete(&self, global: &mut GlobalTables, executor: &mut Executor, completion: &Completion) {
+        global.track_changes(executor);
         for (part, table, row) in &self.rows {
             let Some(removed) = written(completion, *part).and_then(|written| written.before.as_ref()) else {
                 continue;
             };
-            let followed = region.global.tables.get(&table.id);
-            if followed.is_none_or(|followed| followed.has_version_after(row.as_bytes(), self.since)) {
+            let tracked = global.tables.get(&table.id);
+            if tracked.is_none_or(|tracked| tracked.has_version_after(row.as_bytes(), self.since)) {
                 continue;
             }
-            let tombstone = WrittenRow {
+            let tombstone = VersionedRow {
                 bytes: row.clone(),
                 key: table.key_of(removed.attributes()),
                 item: None,
-                version: region.next_version(table),
+                version: global.next_version(executor, table),
                 ancestors: Ancestors::default(),
                 lost: None,
             };
-            if let Some(followed) = region.global.tables.get_mut(&table.id) {
-                followed.add_tombstone(tombstone);
+            if let Some(tracked) = global.tables.get_mut(&table.id) {
+                tracked.add_tombstone(tombstone);
             }
-            region.record_global();
+            global.record(executor);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Tracks how much of a region's replication state is stored.
 //!
-//! Work that one region does for another counts as done only when it is stored. The host asks for a *mark*, stores the region's present state,
+//! Work that one region does for another counts as done only when it is stored. The host requests a *mark*, stores the region's current state,
 //! and hands the mark back. In a region without storage, nothing ever waits for a mark.
 
 use crate::table::Catalog;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// Names a state of a region that is to be stored. Later states have higher marks.
+/// Identifies a state of a region that is to be stored. Later states have higher marks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StorageMark(pub u64);
 
@@ -39,13 +39,13 @@ impl Durability {
         }
     }
 
-    /// Whether other regions have an interest in the storing of a catalog: it has a global table, or had one.
-    pub fn is_concerned(&self, catalog: &Catalog) -> bool {
+    /// Whether other regions depend on a catalog being stored: it has a global table, or had one.
+    pub fn is_relevant(&self, catalog: &Catalog) -> bool {
         let has_global = |catalog: &Catalog| catalog.after(None).any(|table| table.concerns_other_regions());
         !self.unstored.is_empty() || has_global(catalog) || has_global(&self.stored_catalog)
     }
 
-    /// Records the present state: its catalog, and the lowest count among its new versions.
+    /// Records the current state: its catalog, and the lowest count among its new versions.
     pub fn record(&mut self, catalog: &Catalog, oldest: Option<u64>) {
         let known = self.unstored.back().map_or(&self.stored_catalog, |last| &last.catalog);
         let is_same = known.version() == catalog.version();

@@ -28,7 +28,7 @@ impl Outbox {
         }
     }
 
-    /// Adds a row that has got a version with this count.
+    /// Adds a row that has received a version with this count.
     pub fn push(&mut self, row: OrderedBytes, count: u64) {
         self.oldest = Some(self.oldest.map_or(count, |oldest| oldest.min(count)));
         self.rows.push(row);

@@ -3,13 +3,13 @@
 //! A region numbers its changes and keeps each until the other replica has stored it. That replica stores the number with the change, so it
 //! applies each change once and in order.
 
-use super::coordination::Link;
+use super::coordination::{Link, Peers};
 use crate::cluster::{Completion, Ticket};
 use crate::error::table::ReplicaFault;
 use crate::error::{Error, Exceeded};
+use crate::executor::{Executor, MemoryEstimate, Request};
 use crate::expression::ExpressionCache;
 use crate::ordered::OrderedMap;
-use crate::region::{Region, room};
 use crate::request::plan::{Control, Plan, SharedAsk, Sharing, Source, TableAsk, Work};
 use crate::request::{Context, Operation, dispatch};
 use crate::table::{
@@ -27,7 +27,7 @@ const QUOTA_DELAY: Span = Span::from_ms(60_000);
 
 /// The changes of other regions that were submitted here.
 #[derive(Debug, Default)]
-pub struct Applying {
+pub struct IncomingChanges {
     /// By table and the region that sent it.
     attempts: OrderedMap<(TableId, Rc<str>), Attempt>,
     has_ended: bool,
@@ -40,8 +40,8 @@ struct Attempt {
     result: Option<Result<(), Error>>,
 }
 
-impl Applying {
-    /// Takes note of a completion, if it is that of a change.
+impl IncomingChanges {
+    /// Records the result of a change. Other completions, such as those that a fork inherits, are ignored.
     pub fn finish(&mut self, completion: &Completion) {
         let mut attempts = self.attempts.iter_mut().map(|(_, attempt)| attempt);
         if let Some(attempt) = attempts.find(|attempt| attempt.ticket == completion.ticket) {
@@ -56,16 +56,9 @@ impl Applying {
     }
 }
 
-/// If a request changes a setting that replicas share, has the admin actor note that for them in the same step.
-#[inline]
-pub(in crate::region) fn share(work: &mut Work, operation: Operation, tree: &[u8]) {
-    if let Work::Control(control) = work {
-        share_control(control, operation, tree);
-    }
-}
-
+/// If a request changes a setting that replicas share, makes the admin actor queue it for them atomically with the change.
 #[cold]
-fn share_control(control: &mut Control, operation: Operation, tree: &[u8]) {
+pub(super) fn share(control: &mut Control, request: Request<'_>) {
     let Control::Of(table, ask) = control else { return };
     let is_shared = match ask {
         // Each region protects its own replica.
@@ -78,29 +71,19 @@ fn share_control(control: &mut Control, operation: Operation, tree: &[u8]) {
             table: Rc::clone(table),
             ask: ask.clone(),
             sharing: Sharing::Send(SharedChange::Request {
-                operation: Rc::from(operation.name()),
-                request: Rc::from(tree),
+                operation: Rc::from(request.operation.name()),
+                request: Rc::from(request.tree),
             }),
         }));
     }
 }
 
-impl Region {
-    /// Rejects a change that the table's rows, or the quotas of its other regions, do not allow.
-    #[inline]
-    pub(in crate::region) fn check_global(&self, plan: &Plan) -> Result<(), Error> {
-        match &plan.work {
-            Work::Control(Control::Of(table, ask)) => check(self, table, ask),
-            _ => Ok(()),
-        }
-    }
-}
-
+/// See [`GlobalTables::check`](super::GlobalTables::check).
 #[cold]
-fn check(region: &Region, table: &Table, ask: &TableAsk) -> Result<(), Error> {
+pub(super) fn check(peers: &Peers, executor: &Executor, table: &Table, ask: &TableAsk) -> Result<(), Error> {
     match ask {
         TableAsk::Replicas(change) if matches!(**change, ReplicaChange::Unite(..)) => {
-            let rows = region.cluster.walked(table, Source::Table);
+            let rows = executor.cluster.walked(table, Source::Table);
             match rows.count() == 0 {
                 true => Ok(()),
                 false => Err(Error::invalid(ReplicaFault::StrongWithItems)),
@@ -108,7 +91,7 @@ fn check(region: &Region, table: &Table, ask: &TableAsk) -> Result<(), Error> {
         }
         TableAsk::Update(change) => {
             let mut others = table.global.iter().flat_map(|global| global.present());
-            others.try_for_each(|other| match region.global.peers.catalog(other) {
+            others.try_for_each(|other| match peers.catalog(other) {
                 Some(catalog) => check_quota(catalog, table, change, other),
                 None => Ok(()),
             })
@@ -130,7 +113,7 @@ fn check_quota(catalog: &Catalog, table: &Table, change: &TableChange, region: &
     catalog.check_quota_of_change(replica, &change, region)
 }
 
-/// Has the remote replica apply the next change that the local table has for it, and drops the changes that it has stored.
+/// Applies the local table's next pending change to the remote replica, and drops the changes that the replica has stored.
 pub(super) fn propagate(link: &mut Link<'_>) {
     let (Some(table), Some(replica)) = (link.table(), link.replica()) else {
         return;
@@ -147,25 +130,25 @@ pub(super) fn propagate(link: &mut Link<'_>) {
     let first = last + 1 - table.owed_to(&there).count() as u64;
     if applied > last {
         // The number is that of an earlier table in this region.
-        return note_applied(link, first - 1);
+        return mark_applied(link, first - 1);
     }
     let stored = link.stored_replica().filter(|stored| stored.id == replica.id);
     let stored = stored.map_or(0, |stored| stored.applied_changes(&here)).min(applied);
     if stored >= first {
-        let cluster = &mut link.local.cluster;
+        let cluster = &mut link.local.executor.cluster;
         cluster.edit_table(&link.name, |table| table.drop_owed(&there, stored + 1 - first));
     }
     if applied + 1 < first && table.owed.len() as u64 > last + 1 - first {
         // The replica was copied from a third region that lacked some changes.
-        let cluster = &mut link.local.cluster;
+        let cluster = &mut link.local.executor.cluster;
         if cluster.edit_table(&link.name, |table| table.owe_since(&there, applied)) {
             return;
         }
     }
     let limit = link.stored_table().map_or(0, |stored| stored.shared_changes());
-    let mut owed = (first..=limit).zip(table.owed_to(&there));
-    let Some((number, change)) = owed.find(|(number, _)| *number > applied) else {
-        return note_rejection(link, None);
+    let mut pending = (first..=limit).zip(table.owed_to(&there));
+    let Some((number, change)) = pending.find(|(number, _)| *number > applied) else {
+        return set_rejection(link, None);
     };
     match apply(link, &replica, number, change) {
         None => {}
@@ -174,17 +157,17 @@ pub(super) fn propagate(link: &mut Link<'_>) {
         Some(Err(ref error @ Error::LimitExceededException(ref exceeded))) => match **exceeded {
             Exceeded::OnlineIndexes => link.retry_after(BUSY_DELAY),
             Exceeded::Account { .. } if number < last && is_superseded(link, &table, &replica) => {
-                note_applied(link, number);
+                mark_applied(link, number);
             }
             _ => {
-                note_rejection(link, error.message().map(Rc::from));
+                set_rejection(link, error.message().map(Rc::from));
                 link.retry_after(QUOTA_DELAY);
             }
         },
         // Any other error means that the replica has this setting already, or one that conflicts with it.
         Some(Ok(()) | Err(_)) => {
-            note_applied(link, number);
-            note_rejection(link, None);
+            mark_applied(link, number);
+            set_rejection(link, None);
         }
     }
 }
@@ -192,16 +175,16 @@ pub(super) fn propagate(link: &mut Link<'_>) {
 /// Applies a change in the remote region. `None` while that is in progress.
 fn apply(link: &mut Link<'_>, replica: &Table, number: u64, change: &SharedChange) -> Option<Result<(), Error>> {
     let table = link.table()?;
-    let remote = &mut *link.remote;
+    let remote = &mut link.remote;
     let key = (replica.id, Rc::clone(&link.here));
-    let attempts = &remote.global.applying.attempts;
+    let attempts = &remote.global.settings.attempts;
     if attempts.get(&key).is_none_or(|attempt| attempt.number != number) {
         let (operation, request) = match change {
             SharedChange::Request { operation, request } => (operation, request),
             SharedChange::Override(region, overrides) => {
                 let other = (*region != link.there).then_some(region);
                 let is_idle = other.map_or_else(|| replica.check_idle(), |_| Ok(()));
-                let cluster = &mut remote.cluster;
+                let cluster = &mut remote.executor.cluster;
                 let is_active = table.replica_status(region) == Some(RegionReplicaStatus::Active);
                 if other.is_some() && is_active && replica.replica_status(region).is_none() {
                     // That replica is new, and has not announced itself there yet.
@@ -211,33 +194,31 @@ fn apply(link: &mut Link<'_>, replica: &Table, number: u64, change: &SharedChang
             }
         };
         let sharing = Sharing::Receive(Rc::clone(&link.here), number);
-        let ticket = match plan(remote, operation, request, sharing) {
-            Ok(work) => remote.cluster.submit(link.now, work),
+        let ticket = match plan(remote.executor, operation, request, sharing) {
+            Ok(work) => remote.executor.cluster.submit(link.now, work),
             Err(error) => return Some(Err(error)),
         };
         let result = None;
-        let attempts = &mut remote.global.applying.attempts;
+        let attempts = &mut remote.global.settings.attempts;
         attempts.insert(key.clone(), Attempt { number, ticket, result });
-        remote.collect();
+        remote.global.collect(remote.executor);
     }
-    let attempts = &mut remote.global.applying.attempts;
+    let attempts = &mut remote.global.settings.attempts;
     let result = attempts.get_mut(&key)?.result.take()?;
     attempts.remove(&key);
     Some(result)
 }
 
 /// Plans another region's request. No caller has sent it here, so neither policies nor injected faults apply.
-fn plan(region: &Region, operation: &str, request: &[u8], sharing: Sharing) -> Result<Work, Error> {
+fn plan(executor: &Executor, operation: &str, request: &[u8], sharing: Sharing) -> Result<Work, Error> {
     let operation = Operation::ALL.iter().find(|known| known.name() == operation);
     let context = Context {
         expressions: &mut ExpressionCache::default(),
-        catalog: region.cluster.latest_catalog(),
-        origin: &region.origin,
+        catalog: executor.cluster.latest_catalog(),
+        origin: executor.origin(),
     };
     let Plan { work, .. } = dispatch(*operation.ok_or(Error::UnknownOperationException)?, request, context)?;
-    if let Some(cause) = region.unavailable(room::need(&work, &region.cluster)) {
-        return Err(Error::ServiceUnavailable(cause));
-    }
+    executor.admit(MemoryEstimate::of(&work, &executor.cluster))?;
     match work {
         Work::Control(Control::Of(table, ask)) => {
             let shared = SharedAsk { table, ask, sharing };
@@ -261,27 +242,27 @@ fn is_superseded(link: &Link<'_>, table: &Table, replica: &Table) -> bool {
         ..TableChange::default()
     };
     let mut names = table.global_indexes.iter().map(|index| index.name.as_str());
-    let catalog = link.remote.cluster.latest_catalog();
+    let catalog = link.remote.executor.cluster.latest_catalog();
     table.billing == replica.billing
         && names.all(|name| replica.global_index(name).is_some())
         && check_quota(catalog, table, &present, &link.there).is_ok()
 }
 
-fn note_applied(link: &mut Link<'_>, number: u64) {
+fn mark_applied(link: &mut Link<'_>, number: u64) {
     let here = Rc::clone(&link.here);
-    link.remote.cluster.edit_table(&link.name, |table| {
+    link.remote.executor.cluster.edit_table(&link.name, |table| {
         table.sync_mut().applied.insert(here, number);
     });
 }
 
 /// Sets the reason that DescribeTable shows for a replica that lacks a change.
-fn note_rejection(link: &mut Link<'_>, reason: Option<Rc<str>>) {
+fn set_rejection(link: &mut Link<'_>, reason: Option<Rc<str>>) {
     let there = Rc::clone(&link.there);
     if link
         .table()
         .is_some_and(|table| table.sync().rejections.get(&there) != reason.as_ref())
     {
-        link.local.cluster.edit_table(&link.name, |table| {
+        link.local.executor.cluster.edit_table(&link.name, |table| {
             let rejections = &mut table.sync_mut().rejections;
             match reason {
                 Some(reason) => rejections.insert(there, reason),

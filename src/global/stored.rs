@@ -1,12 +1,12 @@
-//! The versions of rows in the journal: writes them, and reads them back.
+//! Writes row versions to the journal, and recovers them.
 
-use super::WrittenRow;
 use super::durability::Durability;
-use super::rows::{Followed, item_of};
-use super::strong::{WitnessImage, Witnessed};
+use super::quorum::{Witness, WitnessImage};
+use super::table::{TrackedTable, item_of};
+use super::{GlobalTables, VersionedRow, global_tables};
 use crate::btree::Tree;
+use crate::executor::Executor;
 use crate::ordered::OrderedMap;
-use crate::region::Region;
 use crate::request::plan::Source;
 use crate::store::Corrupt;
 use crate::store::records::RecordWriter;
@@ -15,27 +15,27 @@ use crate::table::{Ancestors, RowVersion, TableId};
 use crate::time::Time;
 use crate::value::Item;
 
-/// The versions that a journal has.
+/// The versions in a journal.
 #[derive(Debug, Default)]
 pub struct StoredVersions {
-    tables: OrderedMap<TableId, Tree<WrittenRow>>,
+    tables: OrderedMap<TableId, Tree<VersionedRow>>,
     witnessed: WitnessImage,
 }
 
 impl StoredVersions {
-    /// Those of a region, as of its last [`Region::follow_global`].
-    pub fn of(region: &Region) -> Self {
+    /// A region's versions, as of its last [`GlobalTables::track_changes`].
+    pub fn of(global: &GlobalTables) -> Self {
         let mut tables = OrderedMap::new();
-        for (id, followed) in region.global.tables.iter() {
-            tables.insert(*id, followed.versions().clone());
+        for (id, tracked) in global.tables.iter() {
+            tables.insert(*id, tracked.versions().clone());
         }
-        let witnessed = region.global.agreement.witnessed.image();
+        let witnessed = global.quorum.witness.image();
         StoredVersions { tables, witnessed }
     }
 
-    /// Writes those that have changed in a region since the last group.
-    pub fn write_changes(&mut self, region: &Region, out: &mut RecordWriter) {
-        let now = StoredVersions::of(region);
+    /// Writes the versions that have changed since the last commit batch.
+    pub fn write_changes(&mut self, global: &GlobalTables, out: &mut RecordWriter) {
+        let now = StoredVersions::of(global);
         now.write_since(self, out);
         *self = now;
     }
@@ -60,12 +60,13 @@ impl StoredVersions {
 /// The versions that were read from a storage.
 #[derive(Debug, Default)]
 pub struct RecoveredVersions {
-    /// In their order: the key of each row, its version, and what that has replaced.
+    /// In journal order: each row's key, its version, and the versions that it replaced.
     tables: OrderedMap<TableId, Vec<(Item, RowVersion, Ancestors)>>,
-    witnessed: Witnessed,
+    witnessed: Witness,
 }
 
 impl RecoveredVersions {
+    /// Replays a row's version.
     pub fn add(&mut self, table: TableId, key: Item, version: RowVersion) {
         let known = self.tables.get_or_insert_with(table, Vec::new);
         known.push((key, version, Ancestors::default()));
@@ -81,10 +82,13 @@ impl RecoveredVersions {
         Ok((version, ancestors))
     }
 
+    /// Replays a table for which the region is a witness.
     pub fn add_witnessed(&mut self, table: WitnessedTable) {
         self.witnessed.restore_table(table);
     }
 
+    /// Replays a row of such a table.
+    ///
     /// # Errors
     /// [`Corrupt::Undecodable`] if its table was not added.
     pub fn add_witnessed_row(&mut self, row: WitnessedRow) -> Result<(), Corrupt> {
@@ -94,19 +98,19 @@ impl RecoveredVersions {
             .ok_or(Corrupt::Undecodable)
     }
 
-    /// Gives them to the recovered region, whose time was `stored` when it was stored last.
-    pub fn restore(mut self, region: &mut Region, stored: Time) {
-        for table in region.global_tables() {
-            let clock = &region.global.clock;
+    /// Installs them in the recovered region, which was last stored at the time `stored`.
+    pub fn restore(mut self, global: &mut GlobalTables, executor: &Executor, stored: Time) {
+        for table in global_tables(executor) {
+            let clock = &global.clock;
             clock.observe(stored, 0, table.sync().epoch);
-            let rows = region.cluster.walked(&table, Source::Table);
-            let mut followed = Followed::new(rows.clone(), 0);
+            let rows = executor.cluster.walked(&table, Source::Table);
+            let mut tracked = TrackedTable::new(rows.clone(), 0);
             for (key, version, ancestors) in self.tables.remove(&table.id).unwrap_or_default() {
                 let Some(bytes) = table.row_key(key.attributes()).map(|key| key.bytes) else {
                     continue;
                 };
                 clock.observe(version.at, version.count, version.epoch);
-                let row = WrittenRow {
+                let row = VersionedRow {
                     item: item_of(&rows, bytes.as_bytes()).cloned(),
                     bytes,
                     key,
@@ -114,12 +118,12 @@ impl RecoveredVersions {
                     ancestors,
                     lost: None,
                 };
-                followed.restore(row, table.is_strong());
+                tracked.restore(row, table.is_strong());
             }
-            region.global.tables.insert(table.id, followed);
+            global.tables.insert(table.id, tracked);
         }
-        self.witnessed.resume(&region.global.clock);
-        region.global.agreement.witnessed = self.witnessed;
-        region.global.durability = Durability::recovered(region.cluster.latest_catalog());
+        self.witnessed.resume(&global.clock);
+        global.quorum.witness = self.witnessed;
+        global.durability = Durability::recovered(executor.cluster.latest_catalog());
     }
 }

@@ -1,34 +1,35 @@
-//! The rows of one global table: their versions, what has changed here, and what was received.
+//! The replication state of one global table: row versions, outgoing rows and received rows.
 
 use super::arrivals::{Arrivals, WriteOutcome};
+use super::batch::SentRow;
 use super::outbox::Outbox;
 use crate::btree::{self, Tree};
 use crate::ordered::OrderedMap;
 use crate::rows::TableSnapshot;
-use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table};
+use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table, TableName};
 use crate::time::Time;
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
 
-/// A row that has been written lately.
+/// A recently written row and its version.
 #[derive(Clone, Debug)]
-pub struct WrittenRow {
-    /// Its key, as rows are ordered by it.
+pub struct VersionedRow {
+    /// Its encoded key.
     pub bytes: OrderedBytes,
     /// The attributes of its key.
     pub key: Item,
     /// The item; `None` if it was deleted.
     pub item: Option<Item>,
-    /// When and where.
+    /// When and where it was written.
     pub version: RowVersion,
-    /// What it has replaced.
+    /// The versions that it replaced.
     pub ancestors: Ancestors,
-    /// A write of this region that is lost, because the row's present version did not know of it: the count of that write's version.
+    /// The count of a local write that was lost because it was concurrent with this version.
     pub lost: Option<u64>,
 }
 
-impl btree::Row for WrittenRow {
+impl btree::Row for VersionedRow {
     fn key(&self) -> &[u8] {
         self.bytes.as_bytes()
     }
@@ -60,18 +61,18 @@ impl btree::Row for Doubt {
     }
 }
 
-/// What becomes of a local write.
+/// The replication outcome of a local write.
 #[derive(Clone, Copy, Debug)]
 pub enum Verdict {
     /// It is replicated.
     Accepted,
-    /// A round of a STRONG table that began `at` has made it, and must reach a quorum before `until`.
+    /// It belongs to a round of a STRONG table that began `at` and must reach a quorum before `until`.
     Proposed { at: Time, until: Time },
     /// It was applied after its round had timed out. Other regions may have written the row since, so it is rolled back.
     Late,
 }
 
-/// So many versions are kept in any case: looking for those to forget costs time.
+/// Below this number of versions, scanning for old ones is not worth the time.
 const KEPT_MIN: usize = 1024;
 
 /// The other regions that are sent the writes of a table.
@@ -90,63 +91,60 @@ pub fn item_of<'r>(rows: &'r TableSnapshot, key: &[u8]) -> Option<&'r Item> {
     rows.get(key).map(|row| row.item())
 }
 
-/// A row to send, with its [`Doubt::until`].
-type OutgoingRow = (WrittenRow, Option<Time>);
-
-/// What a region knows of the rows of a global table.
+/// One region's replication state for a global table.
 #[derive(Debug, Default)]
-pub struct Followed {
-    /// The rows, as they were seen last.
+pub struct TrackedTable {
+    /// The last snapshot that was compared.
     rows: TableSnapshot,
     /// The versions of exactly those rows, so that both are stored together. A version is kept until all regions have stored it.
-    versions: Tree<WrittenRow>,
+    versions: Tree<VersionedRow>,
     /// For each other region with a replica.
     outboxes: OrderedMap<Rc<str>, Outbox>,
     arrivals: Arrivals,
     /// Writes of received rows that have ended since the rows were seen last.
     finished: Vec<(OrderedBytes, Time, WriteOutcome)>,
     doubts: Tree<Doubt>,
-    /// The lowest count among the versions that were added since [`Followed::take_unrecorded`].
+    /// The lowest count among the versions that were added since [`TrackedTable::take_unrecorded`].
     unrecorded: Option<u64>,
     /// Counts the versions that became known.
     revision: u64,
     /// The revision up to which another region is known to have stored all versions.
     confirmed: u64,
-    /// From this number of versions on, [`Followed::forget`] looks for old ones.
-    crowded: usize,
-    /// What was sent before this count was meant for an earlier table of that name.
+    /// From this number of versions on, [`TrackedTable::forget`] looks for old ones.
+    scan_at: usize,
+    /// Rows sent before this count belong to an earlier table of that name.
     since: u64,
-    /// The regions that have joined since [`Followed::take_met`].
-    met: Vec<Rc<str>>,
+    /// The regions that have joined since [`TrackedTable::take_joined`].
+    joined: Vec<Rc<str>>,
 }
 
-impl Followed {
+impl TrackedTable {
     pub fn new(rows: TableSnapshot, since: u64) -> Self {
-        Followed {
+        TrackedTable {
             rows,
             since,
-            ..Followed::default()
+            ..TrackedTable::default()
         }
     }
 
     /// For a new replica, whose rows are a copy of this one's. Writes in flight may be older than those rows.
     pub fn copy(&self, rows: TableSnapshot, since: u64) -> Self {
-        Followed {
+        TrackedTable {
             versions: self.versions.clone(),
             doubts: self.doubts.clone(),
             unrecorded: Some(0),
-            ..Followed::new(rows, since)
+            ..TrackedTable::new(rows, since)
         }
     }
 
     /// Adds a stored version. Whether it has reached a quorum is not stored.
-    pub fn restore(&mut self, row: WrittenRow, is_strong: bool) {
+    pub fn restore(&mut self, row: VersionedRow, is_strong: bool) {
         self.set_doubt(&row.bytes, is_strong.then(Time::default));
         self.versions.insert(row);
     }
 
     /// The versions of the rows as they were seen last.
-    pub fn versions(&self) -> &Tree<WrittenRow> {
+    pub fn versions(&self) -> &Tree<VersionedRow> {
         &self.versions
     }
 
@@ -155,22 +153,22 @@ impl Followed {
         self.unrecorded.take()
     }
 
-    /// Whether something was sent to this very table.
-    pub fn is_meant(&self, sent: u64) -> bool {
+    /// Whether rows that were sent at this count belong to this table, not to an earlier one of the same name.
+    pub fn existed_at(&self, sent: u64) -> bool {
         self.since <= sent
     }
 
     /// The latest version of a row, applied or not.
-    fn known(&self, row: &[u8]) -> Option<&WrittenRow> {
+    fn known(&self, row: &[u8]) -> Option<&VersionedRow> {
         self.arrivals.target(row).or_else(|| self.versions.get(row))
     }
 
-    fn set_version(&mut self, row: WrittenRow, oldest: u64) {
+    fn set_version(&mut self, row: VersionedRow, oldest: u64) {
         self.unrecorded = Some(self.unrecorded.map_or(oldest, |known| known.min(oldest)));
         self.versions.insert(row);
     }
 
-    fn enqueue(&mut self, row: &WrittenRow, except: Option<&str>) {
+    fn enqueue(&mut self, row: &VersionedRow, except: Option<&str>) {
         self.revision += 1;
         for (region, outbox) in self.outboxes.iter_mut() {
             if except != Some(region) {
@@ -180,14 +178,14 @@ impl Followed {
     }
 
     /// Compares the rows with those seen last, and gives local writes the new `version`.
-    pub fn follow(
+    pub fn track(
         &mut self,
         table: &Table,
         rows: TableSnapshot,
         version: &RowVersion,
-        judge: impl Fn(&[u8]) -> Verdict,
+        verdict: impl Fn(&[u8]) -> Verdict,
     ) {
-        self.meet(&recipients(table), version.count);
+        self.set_recipients(&recipients(table), version.count);
         let before = std::mem::replace(&mut self.rows, rows.clone());
         for change in rows.changes_since(&before).iter() {
             let row = change.row;
@@ -197,7 +195,7 @@ impl Followed {
                 self.set_version(received, count);
                 continue;
             }
-            let replaced = self.versions.get(row.key()).cloned().unwrap_or_else(|| WrittenRow {
+            let replaced = self.versions.get(row.key()).cloned().unwrap_or_else(|| VersionedRow {
                 bytes: OrderedBytes::new(row.key()),
                 key: table.key_of(row.item().attributes()),
                 item: change.before.map(|row| row.item().clone()),
@@ -205,25 +203,25 @@ impl Followed {
                 ancestors: Ancestors::default(),
                 lost: None,
             });
-            self.write_locally(replaced, item.cloned(), version, judge(row.key()));
+            self.write_locally(replaced, item.cloned(), version, verdict(row.key()));
         }
         for (key, at, outcome) in std::mem::take(&mut self.finished) {
             let item = item_of(&rows, key.as_bytes());
             if let Some(undone) = self.arrivals.finish(&key, at, outcome) {
-                self.write_locally(undone, item.cloned(), version, judge(key.as_bytes()));
+                self.write_locally(undone, item.cloned(), version, verdict(key.as_bytes()));
             }
             self.complete(key.as_bytes());
         }
     }
 
     /// A write of this region has replaced a version. Received versions that were not applied are not among its ancestors: they are lost.
-    fn write_locally(&mut self, replaced: WrittenRow, item: Option<Item>, version: &RowVersion, verdict: Verdict) {
+    fn write_locally(&mut self, replaced: VersionedRow, item: Option<Item>, version: &RowVersion, verdict: Verdict) {
         let (at, doubt) = match verdict {
             Verdict::Accepted => (version.at, None),
             Verdict::Proposed { at, until } => (at, Some(until)),
             Verdict::Late => {
                 // If it is stored before it is rolled back, it must lose against every other version.
-                let late = WrittenRow {
+                let late = VersionedRow {
                     item,
                     version: RowVersion {
                         count: 0,
@@ -236,7 +234,7 @@ impl Followed {
                 return self.arrivals.add(target.unwrap_or(replaced));
             }
         };
-        let written = WrittenRow {
+        let written = VersionedRow {
             item,
             version: RowVersion { at, ..version.clone() },
             ancestors: replaced.ancestors.and(&replaced.version, &version.region),
@@ -258,8 +256,8 @@ impl Followed {
         }
     }
 
-    /// Adds the version of a local delete that [`Followed::follow`] could not see. An earlier received item may have taken its place since.
-    pub fn add_tombstone(&mut self, tombstone: WrittenRow) {
+    /// Adds the version of a local delete that [`TrackedTable::track`] could not see. An earlier received item may have taken its place since.
+    pub fn add_tombstone(&mut self, tombstone: VersionedRow) {
         let row = tombstone.bytes.clone();
         self.enqueue(&tombstone, None);
         self.arrivals.add(tombstone);
@@ -268,7 +266,7 @@ impl Followed {
 
     /// Sets the regions that are sent writes. A new replica was copied from one region, and a reopened one may have missed what was in
     /// flight: each gets all versions.
-    pub fn meet(&mut self, regions: &[Rc<str>], since: u64) {
+    pub fn set_recipients(&mut self, regions: &[Rc<str>], since: u64) {
         self.outboxes.retain(|region, _| regions.contains(region));
         for region in regions {
             if !self.outboxes.contains_key(region) {
@@ -277,40 +275,45 @@ impl Followed {
                 keys.chain(self.arrivals.keys())
                     .for_each(|key| outbox.push(key.clone(), 0));
                 self.outboxes.insert(Rc::clone(region), outbox);
-                self.met.push(Rc::clone(region));
+                self.joined.push(Rc::clone(region));
             }
         }
     }
 
-    /// Treats a region as new at the next [`Followed::meet`]: its replica was deleted and created again.
+    /// Treats a region as new at the next [`TrackedTable::set_recipients`]: its replica was deleted and created again.
     pub fn reset(&mut self, region: &str) {
         self.outboxes.remove(region);
     }
 
     /// The regions that have joined since the last call.
-    pub fn take_met(&mut self) -> Vec<Rc<str>> {
-        std::mem::take(&mut self.met)
+    pub fn take_joined(&mut self) -> Vec<Rc<str>> {
+        std::mem::take(&mut self.joined)
     }
 
-    /// Empties the outbox for a region: each row with its [`Doubt::until`], and the lowest count that they cover.
-    pub fn take(&mut self, to: &str) -> Option<(Vec<OutgoingRow>, u64)> {
-        let outbox = self.outboxes.get_mut(to)?;
-        let oldest = outbox.backlog()?;
-        let rows = outbox.take().into_iter().filter_map(|key| {
-            let doubt = self.doubts.get(key.as_bytes()).map(|doubt| doubt.until);
-            Some((self.known(key.as_bytes())?.clone(), doubt))
-        });
-        Some((rows.collect(), oldest))
+    /// Moves the outbox for a region into `sent`, and lowers `oldest` to the lowest count that it covers.
+    pub fn drain_outbox(&mut self, table: &TableName, to: &str, sent: &mut Vec<SentRow>, oldest: &mut u64) {
+        let Some(outbox) = self.outboxes.get_mut(to) else {
+            return;
+        };
+        let Some(count) = outbox.backlog() else { return };
+        *oldest = count.min(*oldest);
+        sent.extend(outbox.take().into_iter().filter_map(|key| {
+            Some(SentRow {
+                table: table.clone(),
+                row: self.known(key.as_bytes())?.clone(),
+                doubt: self.doubts.get(key.as_bytes()).map(|doubt| doubt.until),
+            })
+        }));
     }
 
-    /// Receives a row of an eventually consistent table. Returns how many more writes of this region are lost: -1 if one turns out to be an
+    /// Receives a row of an eventually consistent table. Returns the change in the number of lost local writes: -1 if one turns out to be an
     /// ancestor of this version.
-    pub fn receive(&mut self, mut row: WrittenRow, sent: u64, own: &str) -> i32 {
+    pub fn receive(&mut self, mut row: VersionedRow, sent: u64, own: &str) -> i32 {
         if self.knows(&row) {
             return 0;
         }
         let known = self.known(row.bytes.as_bytes());
-        // Only the region that has made a write counts its loss: so it counts once.
+        // Only the region that has made a write counts its loss, so it is counted once.
         let made = known.filter(|known| &*known.version.region == own);
         let made = made.map(|known| known.version.count);
         let before = known.and_then(|known| known.lost);
@@ -330,13 +333,13 @@ impl Followed {
     }
 
     /// Whether this version of a row is known, or a later one.
-    pub fn knows(&self, row: &WrittenRow) -> bool {
+    pub fn knows(&self, row: &VersionedRow) -> bool {
         let known = self.known(row.bytes.as_bytes());
         known.is_some_and(|known| known.version >= row.version)
     }
 
     /// Receives a row of a STRONG table and forwards it to the third region. Returns false if it was known.
-    fn relay(&mut self, row: &WrittenRow, doubt: Option<Time>, from: &str) -> bool {
+    fn relay(&mut self, row: &VersionedRow, doubt: Option<Time>, from: &str) -> bool {
         let known = self.known(row.bytes.as_bytes()).map(|known| &known.version);
         let is_new = known.is_none_or(|known| *known < row.version);
         if is_new || (known == Some(&row.version) && doubt.is_none()) {
@@ -349,7 +352,7 @@ impl Followed {
     }
 
     /// Receives a row of a STRONG table in its witness, which keeps only the version.
-    pub fn keep(&mut self, row: WrittenRow, doubt: Option<Time>, from: &str) {
+    pub fn receive_as_witness(&mut self, row: VersionedRow, doubt: Option<Time>, from: &str) {
         if self.relay(&row, doubt, from) {
             let count = row.version.count;
             self.set_version(row, count);
@@ -357,7 +360,7 @@ impl Followed {
     }
 
     /// Receives a row of a STRONG table in a replica. Returns false if it was known.
-    pub fn take_in(&mut self, row: WrittenRow, doubt: Option<Time>, from: &str) -> bool {
+    pub fn receive_strong(&mut self, row: VersionedRow, doubt: Option<Time>, from: &str) -> bool {
         let is_new = self.relay(&row, doubt, from);
         if is_new {
             self.arrivals.add(row);
@@ -385,7 +388,7 @@ impl Followed {
     }
 
     /// Gives a row that is in doubt a new version, which a round proposes.
-    pub fn propose_again(&mut self, row: &[u8], version: &RowVersion, until: Time) {
+    pub fn repropose(&mut self, row: &[u8], version: &RowVersion, until: Time) {
         if let Some(known) = self.versions.get(row).cloned() {
             let (item, at) = (known.item.clone(), version.at);
             self.write_locally(known, item, version, Verdict::Proposed { at, until });
@@ -399,7 +402,7 @@ impl Followed {
         }
     }
 
-    /// The present revision, unless another region is known to have stored it.
+    /// The current revision, unless another region is known to have stored it.
     pub fn unconfirmed(&self) -> Option<u64> {
         (self.confirmed < self.revision).then_some(self.revision)
     }
@@ -410,7 +413,7 @@ impl Followed {
     }
 
     /// Begins the writes that are due. Returns each version, with the item that its row must still have.
-    pub fn begin_writes(&mut self, now: Time) -> Vec<(WrittenRow, Option<Item>)> {
+    pub fn begin_writes(&mut self, now: Time) -> Vec<(VersionedRow, Option<Item>)> {
         let mut writes = Vec::new();
         for key in self.arrivals.take_due(now) {
             self.complete(key.as_bytes());
@@ -429,12 +432,12 @@ impl Followed {
         }
     }
 
-    /// The write of a received row has ended. The next [`Followed::follow`] evaluates it.
+    /// The write of a received row has ended. The next [`TrackedTable::track`] evaluates it.
     pub fn finish(&mut self, row: OrderedBytes, now: Time, outcome: WriteOutcome) {
         self.finished.push((row, now, outcome));
     }
 
-    /// What was received and is not applied yet.
+    /// The received rows that are not applied yet.
     pub fn arrivals(&self) -> &Arrivals {
         &self.arrivals
     }
@@ -448,17 +451,17 @@ impl Followed {
 
     /// Forgets the versions with a count below `before`, if all regions of the table are open.
     pub fn forget(&mut self, before: u64, is_open: impl Fn(&str) -> bool) {
-        if self.versions.len() < self.crowded.max(KEPT_MIN) || !self.outboxes.keys().all(|region| is_open(region)) {
+        if self.versions.len() < self.scan_at.max(KEPT_MIN) || !self.outboxes.keys().all(|region| is_open(region)) {
             return;
         }
         // The latest version stays: after a restart, the version clock continues from it.
         let latest = self.versions.iter().map(|known| &known.version).max();
-        let is_old = |known: &&WrittenRow| known.version.count < before && Some(&known.version) != latest;
+        let is_old = |known: &&VersionedRow| known.version.count < before && Some(&known.version) != latest;
         let old = self.versions.iter().filter(is_old);
         for key in old.map(|known| known.bytes.clone()).collect::<Vec<_>>() {
             self.versions.remove(key.as_bytes());
             self.doubts.remove(key.as_bytes());
         }
-        self.crowded = 2 * self.versions.len();
+        self.scan_at = 2 * self.versions.len();
     }
 }

@@ -10,10 +10,11 @@ use super::options::EngineOptions;
 use super::policy;
 use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
 use crate::error::{Error, Unavailable};
+use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
 use crate::http::{Edge, Exchange, Now, Routed};
 use crate::ordered::OrderedMap;
 use crate::region::journal::{Fallback, Journal};
-use crate::region::{Answer, Caller, LiveId, Region, Room};
+use crate::region::{LiveId, Region};
 use crate::request::Operation;
 use crate::store::answer::Outcome;
 use crate::table::Origin;
@@ -72,6 +73,10 @@ pub struct Engine {
     pub(super) fallback: Fallback,
     /// Whether the last response came from the region itself although the fallback is active: it was pending, or is repeated.
     pub(super) is_response_late: bool,
+    /// [`CallResult::is_write`] of the last response.
+    is_write: bool,
+    /// [`CallResult::may_be_stale`] of the last response.
+    pub(super) may_be_stale: bool,
     edge: Edge,
     request_ids: Random,
     /// Exchanges whose operation is pending.
@@ -109,6 +114,8 @@ impl Engine {
             journal: Journal::new(),
             fallback: Fallback::default(),
             is_response_late: false,
+            is_write: false,
+            may_be_stale: false,
             edge,
             request_ids: Random::new(seed, Purpose::Requests),
             exchanges: OrderedMap::new(),
@@ -143,7 +150,7 @@ impl Engine {
                     limit_bytes: self.memory.limit_bytes(),
                 })
             };
-            let status = self.load(Answer::Failed(refusal));
+            let status = self.load(Response::Failed(refusal));
             self.finish(status);
             return 0;
         }
@@ -153,18 +160,14 @@ impl Engine {
     /// Runs an operation whose request tree is the first `length` bytes of the request area. Returns a status.
     pub fn call(&mut self, operation: usize, length: usize, now_ms: f64) -> u32 {
         let now = Time::from_ms(now_ms);
-        let answer = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
-            (Some(operation), Some(tree)) if self.fallback.is_active() => {
-                self.is_response_late = false;
-                self.fallback.call(&mut self.region, now, None, (operation, tree))
+        let call = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
+            (Some(operation), Some(tree)) => {
+                handle(&mut self.region, &mut self.fallback, now, Request::new(operation, tree))
             }
-            (Some(operation), Some(tree)) if policy::is_attached_by(operation) => {
-                policy::call(&mut self.region, now, None, operation, tree)
-            }
-            (Some(operation), Some(tree)) => self.region.call(now, operation, tree),
-            (None, _) | (_, None) => Answer::Failed(Error::UnknownOperationException),
+            (None, _) | (_, None) => CallResult::rejected(Error::UnknownOperationException),
         };
-        let status = self.load(answer);
+        self.is_response_late = false;
+        let status = self.load_call(call);
         self.finish(status)
     }
 
@@ -193,23 +196,24 @@ impl Engine {
                     principal: call.principal,
                     environment: call.environment,
                 };
-                let answer = if self.fallback.is_active() {
-                    let request = (call.operation, &call.tree[..]);
-                    self.fallback.call(&mut self.region, now, Some(&caller), request)
-                } else {
-                    policy::call(&mut self.region, now, Some(&caller), call.operation, &call.tree)
+                let request = Request {
+                    caller: Some(&caller),
+                    operation: call.operation,
+                    tree: &call.tree,
                 };
-                match answer {
-                    Answer::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
-                    Answer::Failed(error) => self.load_response(call.exchange.fail(&error)),
-                    Answer::Pending(ticket) => {
+                let result = handle(&mut self.region, &mut self.fallback, now, request);
+                (self.is_write, self.may_be_stale) = (result.is_write, result.may_be_stale);
+                match result.response {
+                    Response::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
+                    Response::Failed(error) => self.load_response(call.exchange.fail(&error)),
+                    Response::Pending(ticket) => {
                         self.exchanges.insert(ticket, call.exchange);
-                        self.load(Answer::Pending(ticket))
+                        self.load(Response::Pending(ticket))
                     }
                 }
             }
             // The package writes request trees; this one was not written by it.
-            Err(Malformed) => self.load(Answer::Failed(Error::InternalServerError)),
+            Err(Malformed) => self.load(Response::Failed(Error::InternalServerError)),
         };
         self.finish(status)
     }
@@ -235,14 +239,19 @@ impl Engine {
     /// Loads the registers with the next completed request; 0 when there is none.
     #[wasm_bindgen(js_name = nextCompletion)]
     pub fn next_completion(&mut self) -> u32 {
-        let Some((ticket, result)) = self.region.next_completion() else {
+        let Some(Completed {
+            ticket,
+            result,
+            is_write,
+        }) = self.region.executor.pending.completed.pop_front()
+        else {
             return 0;
         };
+        (self.is_write, self.may_be_stale) = (is_write, false);
         let status = match (self.exchanges.remove(&ticket), result) {
             (Some(exchange), Ok(tree)) => self.load_response(exchange.succeed(&tree)),
             (Some(exchange), Err(error)) => self.load_response(exchange.fail(&error)),
-            (None, Ok(tree)) => self.load(Answer::Done(tree)),
-            (None, Err(error)) => self.load(Answer::Failed(error)),
+            (None, result) => self.load(result.into()),
         };
         self.is_response_late = true;
         self.set(Register::Ticket, ticket.0);
@@ -407,7 +416,7 @@ impl Engine {
                 self.set(Register::Ticket, id.0);
                 self.load_response(Vec::new())
             }
-            Err(error) => self.load(Answer::Failed(error)),
+            Err(error) => self.load(Response::Failed(error)),
         };
         self.finish(status)
     }
@@ -420,7 +429,7 @@ impl Engine {
         };
         let status = match news {
             Ok(response) => self.load_response(response),
-            Err(error) => self.load(Answer::Failed(error)),
+            Err(error) => self.load(Response::Failed(error)),
         };
         self.set(Register::Ticket, id.0);
         self.finish(status);
@@ -433,16 +442,21 @@ impl Engine {
         self.fallback.close_live(&mut self.region, LiveId(id));
     }
 
-    pub(super) fn load(&mut self, answer: Answer) -> Status {
+    pub(super) fn load_call(&mut self, call: CallResult) -> Status {
+        (self.is_write, self.may_be_stale) = (call.is_write, call.may_be_stale);
+        self.load(call.response)
+    }
+
+    pub(super) fn load(&mut self, answer: Response) -> Status {
         match answer {
-            Answer::Done(tree) => self.load_response(tree),
-            Answer::Failed(error) => {
+            Response::Done(tree) => self.load_response(tree),
+            Response::Failed(error) => {
                 let mut writer = Writer::new();
                 error.write_flat(&mut writer);
                 self.response = writer.into_bytes();
                 Status::Failed
             }
-            Answer::Pending(ticket) => {
+            Response::Pending(ticket) => {
                 self.set(Register::Ticket, ticket.0);
                 self.response.clear();
                 Status::Pending
@@ -469,7 +483,7 @@ impl Engine {
     pub(super) fn repeat(&mut self, outcome: Outcome) -> u32 {
         self.is_response_late = true;
         let status = match outcome {
-            Outcome::Begun => self.load(Answer::Failed(Error::InternalServerError)),
+            Outcome::Begun => self.load(Response::Failed(Error::InternalServerError)),
             Outcome::Done(response) => self.load_response(response),
             Outcome::Failed(error) => {
                 self.response = error;
@@ -493,7 +507,7 @@ impl Engine {
         let recorded = self.region.recorded().wrapping_add(self.fallback.switches());
         self.set(Register::Recorded, recorded);
         self.set(Register::Noted, self.region.trace().noted() as u32);
-        self.set(Register::IsWrite, u32::from(self.region.is_write()));
+        self.set(Register::IsWrite, u32::from(self.is_write));
         status as u32
     }
 
@@ -502,4 +516,15 @@ impl Engine {
             *place = word;
         }
     }
+}
+
+/// Runs a request on the region, or on its fallback during a storage outage.
+#[inline]
+fn handle(region: &mut Region, fallback: &mut Fallback, now: Time, request: Request<'_>) -> CallResult {
+    if fallback.is_active() {
+        return fallback.call(region, now, request);
+    }
+    let result = region.handle(now, request);
+    policy::warn_about(request, &result.response);
+    result
 }

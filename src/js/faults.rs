@@ -1,9 +1,9 @@
-//! Faults that a caller asks for: reads their options, and refuses what AWS would never answer.
+//! Parses the options of `db.faults`, and rejects faults that AWS never produces.
 
 use super::engine::Engine;
 use super::options::type_error;
 use crate::error::key::KeyTrouble;
-use crate::region::{Among, Blow, Exception, Fault, FaultId};
+use crate::lab::inject::{Effect, Exception, Fault, FaultId, LostKey, Selector};
 use crate::request::Operation;
 use crate::time::Span;
 use serde::Deserialize;
@@ -34,7 +34,7 @@ impl Engine {
     pub fn set_fault(&mut self, options: JsValue) -> Result<u32, JsValue> {
         let options: FaultOptions = serde_wasm_bindgen::from_value(options)?;
         let fault = options.fault().map_err(|reason| type_error(&reason))?;
-        Ok(self.region.set_fault(fault).0)
+        Ok(self.region.faults.add(fault).0)
     }
 
     /// Takes a key from the tables that are encrypted with it; returns the number of that fault.
@@ -50,34 +50,35 @@ impl Engine {
             "denied" => KeyTrouble::Denied,
             _ => return Err(type_error(&format!("Unknown trouble '{trouble}' of a key"))),
         };
-        Ok(self.region.lose_key(key, trouble).0)
+        let since = self.region.now();
+        Ok(self.region.faults.lose_key(LostKey { key, trouble, since }).0)
     }
 
-    /// Takes a fault back.
+    /// Removes a fault.
     #[wasm_bindgen(js_name = clearFault)]
     pub fn clear_fault(&mut self, id: u32) {
-        self.region.clear_fault(FaultId(id));
+        self.region.faults.remove(FaultId(id));
     }
 
-    /// Takes all faults back.
+    /// Removes all faults.
     #[wasm_bindgen(js_name = clearFaults)]
     pub fn clear_faults(&mut self) {
-        self.region.clear_faults();
+        self.region.faults.clear();
     }
 
-    /// How often a fault has struck.
+    /// How many requests a fault has affected.
     pub fn strikes(&self, id: u32) -> u32 {
-        self.region.strikes(FaultId(id))
+        self.region.faults.hits(FaultId(id))
     }
 }
 
 impl FaultOptions {
     fn fault(self) -> Result<Fault, String> {
         let operation = self.operation.as_deref().map(operation).transpose()?;
-        let blow = match (&self.error, self.throttled, self.carried_out) {
-            (Some(name), _, false) => Blow::Refused(exception(name, operation)?),
+        let effect = match (&self.error, self.throttled, self.carried_out) {
+            (Some(name), _, false) => Effect::Reject(exception(name, operation)?),
             (Some(name), _, true) => match exception(name, operation)? {
-                exception if exception.may_hide_success() => Blow::Lost(exception),
+                exception if exception.may_hide_success() => Effect::LoseResponse(exception),
                 _ => {
                     let able = names(|exception| exception.may_hide_success());
                     return Err(format!(
@@ -86,24 +87,24 @@ impl FaultOptions {
                 }
             },
             (None, true, _) => match operation {
-                Some(operation) if !Exception::ThrottlingException.is_of(operation) => {
+                Some(operation) if !Exception::ThrottlingException.applies_to(operation) => {
                     return Err(format!(
                         "{} uses no capacity of a table, so it is not throttled",
                         operation.name()
                     ));
                 }
-                Some(_) | None => Blow::Throttled,
+                Some(_) | None => Effect::Throttle,
             },
-            (None, false, _) => Blow::None,
+            (None, false, _) => Effect::None,
         };
         Ok(Fault {
-            among: Among::Fitting {
+            selector: Selector::Matching {
                 operation,
                 table: self.table,
             },
             after: self.after,
             times: self.times,
-            blow,
+            effect,
             delay: Span::from_micros((self.delay_ms * 1000.0) as u64),
         })
     }
@@ -123,10 +124,10 @@ fn exception(name: &str, operation: Option<Operation>) -> Result<Exception, Stri
     let exception =
         found.ok_or_else(|| format!("Unknown error '{name}' for a fault; use one of {}", names(|_| true)))?;
     match operation {
-        Some(operation) if !exception.is_of(operation) => Err(format!(
+        Some(operation) if !exception.applies_to(operation) => Err(format!(
             "DynamoDB does not answer {} with {name}; use one of {}",
             operation.name(),
-            names(|exception| exception.is_of(operation))
+            names(|exception| exception.applies_to(operation))
         )),
         Some(_) | None => Ok(exception),
     }

@@ -33,13 +33,13 @@ impl Engine {
         opened: Option<f64>,
         is_required: bool,
     ) -> Result<Option<Vec<u8>>, JsValue> {
-        let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.unstored_bytes());
+        let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
         if let Some(after) = opened {
             records.opened(after as u64);
         }
-        self.region.follow_global();
+        self.region.global.track_changes(&mut self.region.executor);
         let has_changed = self.journal.take(&self.region, &mut records).map_err(corrupt)?;
-        self.region.note_journalled();
+        self.region.executor.mark_persisted();
         self.capture();
         if !has_changed && !is_required {
             return Ok(None);
@@ -52,7 +52,7 @@ impl Engine {
     /// Says that what changes from now on will be taken in groups, and whether reads fall back to the stored state while the storage fails.
     #[wasm_bindgen(js_name = beginJournal)]
     pub fn begin_journal(&mut self, has_fallback: bool) {
-        self.region.note_journalled();
+        self.region.executor.mark_persisted();
         if has_fallback {
             let revision = self.revision();
             self.fallback = Fallback::new(&self.region, revision);
@@ -61,9 +61,9 @@ impl Engine {
 
     /// Takes everything for stored, in a checkpoint that is to begin at once.
     pub fn adopt(&mut self) {
-        self.region.follow_global();
+        self.region.global.track_changes(&mut self.region.executor);
         self.journal.adopt(&self.region);
-        self.region.note_journalled();
+        self.region.executor.mark_persisted();
         self.capture();
     }
 
@@ -135,7 +135,7 @@ impl Engine {
     /// Whether the last response is valid even if another process has written to the storage.
     #[wasm_bindgen(js_name = mayResponseBeStale)]
     pub fn may_response_be_stale(&self) -> bool {
-        self.region.may_be_stale()
+        self.may_be_stale
     }
 }
 

@@ -13,7 +13,7 @@
 //! there is room. Then every database of the process looks before it grows.
 
 use super::budget::Budget;
-use crate::region::{Need, Room};
+use crate::executor::{HostMemory, MemoryEstimate};
 use core::arch::wasm32::memory_size;
 use std::cell::Cell;
 
@@ -139,7 +139,7 @@ impl Memory {
 
     /// Whether what is needed can be had, if necessary from other databases. `bytes` is all that the request takes.
     #[cold]
-    fn finds(&self, need: Need, bytes: usize) -> bool {
+    fn finds(&self, need: MemoryEstimate, bytes: usize) -> bool {
         let Some(budget) = &self.budget else {
             return self.fits(need);
         };
@@ -153,14 +153,17 @@ impl Memory {
     }
 
     /// Whether what is needed can be had, and the reserve beside it.
-    fn fits(&self, need: Need) -> bool {
+    fn fits(&self, need: MemoryEstimate) -> bool {
         // A full database can be emptied, and an emptied one be read: each goes deeper into the reserve.
         let whole = self.reserve_bytes();
         let (reserve, growth) = match need {
-            Need::Grow(bytes) => (whole, bytes),
-            Need::GrowAndGather { growth, gathered } => (whole.saturating_add(gathered), growth),
-            Need::Delete => (whole / 2, 0),
-            Need::Read => (whole / 4, 0),
+            MemoryEstimate::Grow(bytes) => (whole, bytes),
+            MemoryEstimate::GrowWithBuffer {
+                growth,
+                buffer: gathered,
+            } => (whole.saturating_add(gathered), growth),
+            MemoryEstimate::Delete => (whole / 2, 0),
+            MemoryEstimate::Read => (whole / 4, 0),
         };
         let mut taken: Vec<Vec<u8>> = Vec::new();
         let is_too_much = reserve as u64 + growth as u64 > bytes_of(self.limit_pages);
@@ -185,16 +188,19 @@ impl Memory {
     }
 }
 
-impl Room for Memory {
+impl HostMemory for Memory {
     #[inline]
-    fn has(&self, need: Need) -> bool {
-        if need == Need::Read && memory_size(0) < self.scarce_pages() {
+    fn has_free(&self, need: MemoryEstimate) -> bool {
+        if need == MemoryEstimate::Read && memory_size(0) < self.scarce_pages() {
             return true;
         }
         let (growth, gathered) = match need {
-            Need::Grow(bytes) => (bytes, 0),
-            Need::GrowAndGather { growth, gathered } => (growth, gathered),
-            Need::Read | Need::Delete => (0, 0),
+            MemoryEstimate::Grow(bytes) => (bytes, 0),
+            MemoryEstimate::GrowWithBuffer {
+                growth,
+                buffer: gathered,
+            } => (growth, gathered),
+            MemoryEstimate::Read | MemoryEstimate::Delete => (0, 0),
         };
         let is_plenty = memory_size(0) + growth.saturating_add(gathered) / PAGE_BYTES < self.scarce_pages();
         let has_room = SHARED.with(|shared| {

@@ -3,8 +3,9 @@
 use super::budget::Budget;
 use super::memory::Memory;
 use crate::cluster::{InvalidNetwork, Network};
+use crate::executor::HostMemory;
 use crate::http::{DEFAULT_ACCOUNT, Edge};
-use crate::region::{ClockStart, RegionOptions, Room};
+use crate::region::{ClockStart, RegionOptions};
 use crate::sigv4::{Credentials, Secret};
 use crate::table::Origin;
 use crate::time::{Span, Time};
@@ -155,7 +156,7 @@ impl EngineOptions {
             split_bytes: self.cluster.thresholds.split_bytes.map(|bytes| bytes as u64),
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
-            room: Rc::clone(memory) as Rc<dyn Room>,
+            memory: Rc::clone(memory) as Rc<dyn HostMemory>,
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),
                 goes_on: self.clock.goes_on.unwrap_or(true),

@@ -1,7 +1,7 @@
 //! Several regions in one process: the host joins them, carries batches between them, and reports what they have stored.
 
 use super::engine::Engine;
-use crate::region::{Batch, StorageMark, coordinate};
+use crate::global::{Batch, StorageMark};
 use crate::time::Time;
 use std::rc::Rc;
 use wasm_bindgen::prelude::*;
@@ -11,18 +11,20 @@ impl Engine {
     /// Joins another region of this process: they share the clock that orders their writes.
     #[wasm_bindgen(js_name = joinRegion)]
     pub fn join_region(&mut self, other: &Engine) {
-        self.region.join(&other.region);
+        self.region.global.join(&other.region.global);
     }
 
     /// Whether something has happened since the last call for which all pairs of regions are to be coordinated.
     #[wasm_bindgen(js_name = needsCoordination)]
     pub fn needs_coordination(&mut self) -> bool {
-        self.region.needs_coordination()
+        self.region.global.needs_coordination(&self.region.executor)
     }
 
     /// Does what the definitions of this region's global tables need of another region. Returns when it is to be called again in any case.
     pub fn coordinate(&mut self, now_ms: f64, other: &mut Engine) -> Option<f64> {
-        coordinate(Time::from_ms(now_ms), &mut self.region, &mut other.region).map(Time::as_ms)
+        self.region
+            .coordinate(Time::from_ms(now_ms), &mut other.region)
+            .map(Time::as_ms)
     }
 
     /// Applies what was received. Returns whether something is still to be applied.
@@ -34,42 +36,50 @@ impl Engine {
     /// A mark for the present state, if other regions wait for it to be stored.
     #[wasm_bindgen(js_name = storageMark)]
     pub fn storage_mark(&mut self) -> Option<f64> {
-        self.region.storage_mark().map(|mark| mark.0 as f64)
+        self.region
+            .global
+            .storage_mark(&mut self.region.executor)
+            .map(|mark| mark.0 as f64)
     }
 
     /// The state of a mark is stored.
     #[wasm_bindgen(js_name = noteStored)]
     pub fn note_stored(&mut self, mark: f64) {
-        self.region.note_stored(StorageMark(mark as u64));
+        self.region.global.mark_stored(StorageMark(mark as u64));
     }
 
     /// Whether a request with a timeout waits for this region's storage.
     #[wasm_bindgen(js_name = isStorageAwaited)]
     pub fn is_storage_awaited(&self) -> bool {
-        self.region.is_storage_awaited()
+        self.region.global.is_storage_awaited(&self.region.executor)
     }
 
     /// The lowest count among the versions that this region has yet to send, apply or store.
     pub fn backlog(&mut self) -> f64 {
-        self.region.backlog() as f64
+        self.region.global.backlog(&mut self.region.executor) as f64
     }
 
     /// Forgets the versions that no region needs any more. `horizon` is the minimum over all backlogs and all batches in flight.
     #[wasm_bindgen(js_name = forgetVersions)]
     pub fn forget_versions(&mut self, horizon: f64) {
-        self.region.forget_versions(horizon as u64);
+        self.region.global.forget_versions(horizon as u64);
     }
 
     /// What another region has yet to get; `undefined` if it has everything.
     #[wasm_bindgen(js_name = takeBatch)]
     pub fn take_batch(&mut self, to: &str) -> Option<ReplicationBatch> {
-        self.region.take_batch(to).map(ReplicationBatch)
+        self.region
+            .global
+            .take_batch(&mut self.region.executor, to)
+            .map(ReplicationBatch)
     }
 
     /// Takes note that another region has got what was written here.
     #[wasm_bindgen(js_name = noteArrival)]
     pub fn note_arrival(&mut self, now_ms: f64, to: &str, batch: &ReplicationBatch) {
-        self.region.note_arrival(Time::from_ms(now_ms), &Rc::from(to), &batch.0);
+        batch
+            .0
+            .record_latency(&mut self.region.executor, Time::from_ms(now_ms), &Rc::from(to));
     }
 
     /// Takes in what another region has written. Returns how many more writes of this region are lost, because later ones did not know of them.

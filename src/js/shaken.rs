@@ -1,7 +1,8 @@
 //! The engine of a database that a test shakes: what is to happen to its requests, and what did.
 
 use super::engine::Engine;
-use crate::region::{Event, Region, RegionOptions, Shaken, Shaking};
+use crate::lab::explore::{Event, Explorer, ExplorerOptions};
+use crate::region::{Region, RegionOptions};
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
@@ -9,10 +10,10 @@ impl Engine {
     /// Has requests from now on meet the events of `plan`, three numbers each: the request's, the kind of the event, and the request
     /// that an answer is to be older than. Beside these, what can happen does in `chance` of a million cases, as `seed` says.
     pub fn shake(&mut self, seed: f64, kinds: u32, looks: bool, chance: u32, requests_max: u32, plan: &[u32]) {
-        let mut shaken = Shaken::new(Shaking {
+        let mut explorer = Explorer::new(ExplorerOptions {
             seed: seed as i64 as u64,
             kinds,
-            looks,
+            finds_candidates: looks,
             chance,
             requests_max,
         });
@@ -20,10 +21,10 @@ impl Engine {
             if let [request, kind, than] = *event
                 && let Some(event) = Event::of(kind, than)
             {
-                shaken.plan(request, event);
+                explorer.schedule(request, event);
             }
         }
-        self.region.shake(shaken);
+        self.region.explorer = Some(Box::new(explorer));
     }
 
     /// Lets go of all data. Whoever is late may still write a request, but the engine is not to be called any more.
@@ -37,7 +38,7 @@ impl Engine {
     /// None that data can cause.
     pub fn asked(&self) -> Result<JsValue, JsValue> {
         let serializer = serde_wasm_bindgen::Serializer::json_compatible();
-        let asked = self.region.shaken().map(Shaken::asked).unwrap_or_default();
+        let asked = self.region.explorer.as_deref().map(Explorer::log).unwrap_or_default();
         Ok(serde::Serialize::serialize(asked, &serializer)?)
     }
 }

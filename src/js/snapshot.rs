@@ -3,7 +3,8 @@
 use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
-use crate::region::{Need, Region, Restore, Room};
+use crate::executor::{HostMemory, MemoryEstimate};
+use crate::region::{Region, Restore};
 use crate::store::Corrupt;
 use crate::store::manifest::{self, Generation, Manifest};
 use crate::store::snapshot::{ChunkedRecovery, Sink, SnapshotReader, SnapshotWriter};
@@ -198,7 +199,7 @@ impl Restoring {
 /// A JS `Error` once memory is full.
 pub(super) fn check_room(memory: &Memory, piece_bytes: usize) -> Result<(), JsValue> {
     memory.keep_room(piece_bytes.saturating_mul(GROWTH_MAX));
-    if memory.has(Need::Read) {
+    if memory.has_free(MemoryEstimate::Read) {
         return Ok(());
     }
     let limit = memory.limit_bytes() >> 20;

@@ -2,7 +2,8 @@
 
 use super::engine::Engine;
 use crate::error::Error;
-use crate::region::{Answer, ExportLines, ImportLines};
+use crate::executor::CallResult;
+use crate::region::{ExportLines, ImportLines};
 use crate::request::respond::answer_transfer;
 use crate::request::wire;
 use crate::table::{Ending, Failure, TransferCounts, TransferId};
@@ -41,9 +42,9 @@ impl Engine {
     pub fn put_line(&mut self, id: &str, line: &[u8], now_ms: f64) -> u32 {
         let answer = match TransferId::parse(id) {
             Some(id) => self.region.put_line(Time::from_ms(now_ms), id, line),
-            None => Answer::Failed(Error::InternalServerError),
+            None => CallResult::rejected(Error::InternalServerError),
         };
-        let status = self.load(answer);
+        let status = self.load_call(answer);
         self.finish(status)
     }
 

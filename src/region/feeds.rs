@@ -54,13 +54,14 @@ impl Region {
 
     /// Counts the changes that streams have recorded, and wraps: equal figures mean that there is nothing new to read.
     pub fn recorded(&self) -> u32 {
-        self.cluster.recorded()
+        self.executor.cluster.recorded()
     }
 
     fn feed(&self, stream: &ChangeStream) -> Feed {
-        let arn = self.origin.stream(&stream.table_name, stream.label_ms);
+        let arn = self.executor.origin().stream(&stream.table_name, stream.label_ms);
         let shard_chains = || {
-            self.cluster
+            self.executor
+                .cluster
                 .shard_chains()
                 .filter(|shard_chain| shard_chain.stream() == stream.id)
         };
@@ -69,8 +70,8 @@ impl Region {
         let is_behind = shard_chains().any(|shard_chain| {
             let subscription = shard_chain.subscription();
             subscription.is_some_and(|subscription| {
-                let place = self.cluster.partition(subscription.route().partition);
-                let most_advanced = place.and_then(|place| self.cluster.most_advanced(place));
+                let place = self.executor.cluster.partition(subscription.route().partition);
+                let most_advanced = place.and_then(|place| self.executor.cluster.most_advanced(place));
                 most_advanced.is_none_or(|most_advanced| Some(most_advanced.committed()) > subscription.received())
             })
         });

@@ -4,10 +4,10 @@
 //! what has changed. Only a query with a `Limit` reads its rows again when one of them has changed: others may have moved into it.
 
 use super::Region;
-use super::reading::Reading;
 use crate::cluster::ImageVersion;
-use crate::error::{Error, Unavailable};
-use crate::region::Need;
+use crate::error::Error;
+use crate::executor::Reading;
+use crate::executor::{MemoryEstimate, Request};
 use crate::replica::{Row, shown_item};
 use crate::request::Operation;
 use crate::request::plan::{Source, Walk};
@@ -88,7 +88,7 @@ impl Region {
     /// # Errors
     /// What the operation would answer; UnknownOperationException if it is not one of the three.
     pub fn open_live(&mut self, operation: Operation, request: &[u8]) -> Result<LiveId, Error> {
-        let plan = self.plan(None, operation, request)?;
+        let plan = self.executor.plan(Request::new(operation, request))?;
         let reading = Reading::of(plan)?;
         // The rows of a place are those that its queries were told last. This one is to begin with what there is.
         self.look_live();
@@ -129,7 +129,7 @@ impl Region {
             self.live.places.push(Place {
                 table: Rc::clone(table),
                 source: *source,
-                rows: self.cluster.walked(table, *source),
+                rows: self.executor.cluster.walked(table, *source),
                 queries: Vec::new(),
             });
             self.live.places.len() - 1
@@ -148,12 +148,8 @@ impl Region {
                 .collect(),
         }];
         let bytes = query.rows.iter().map(|row| row.item().bytes().len()).sum();
-        let news = if self.room.has(Need::Grow(bytes)) {
-            query.reading.view.tell(true, query.rows.len(), &all)
-        } else {
-            let limit_bytes = self.room.limit_bytes();
-            Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }))
-        };
+        let checked = self.executor.memory().check(MemoryEstimate::Grow(bytes));
+        let news = checked.and_then(|()| query.reading.view.tell(true, query.rows.len(), &all));
         let has_failed = news.is_err();
         self.live.news.push_back((query.id, news));
         if !has_failed {
@@ -175,7 +171,7 @@ impl Region {
             self.plan_live();
         }
         for place in &mut self.live.places {
-            let now = self.cluster.walked(&place.table, place.source);
+            let now = self.executor.cluster.walked(&place.table, place.source);
             let changes = place.follow(now);
             if changes.is_empty() {
                 continue;
@@ -194,7 +190,10 @@ impl Region {
     fn plan_live(&mut self) {
         for mut place in std::mem::take(&mut self.live.places) {
             for mut query in std::mem::take(&mut place.queries) {
-                let planned = self.plan(None, query.operation, &query.request).and_then(Reading::of);
+                let planned = self
+                    .executor
+                    .plan(Request::new(query.operation, &query.request))
+                    .and_then(Reading::of);
                 match planned {
                     Err(error) => self.live.news.push_back((query.id, Err(error))),
                     Ok(reading) if place.is(reading.walk.table.id, reading.walk.source) => {

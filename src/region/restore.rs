@@ -1,7 +1,7 @@
-//! Restores a region: takes the records of a snapshot in their order, and gives out a region in which nothing is under way.
+//! Builds a quiescent region from the records of a snapshot.
 //!
-//! Its clock may be another than the one it was stored by, and behind it. Then what was stored is no more recent than now, and what was yet
-//! to come is as far ahead as it was.
+//! The new clock may be behind the one that the snapshot was stored with. Past times are then clamped to now, and future times keep their
+//! distance.
 
 use super::{Region, RegionOptions};
 use crate::cluster::{Misfit, Network, Past, Restored};
@@ -14,14 +14,14 @@ use crate::time::{CallersClock, FormerClock, Time};
 use crate::value::Item;
 use std::rc::Rc;
 
-/// How time goes on for a region that was stored.
+/// How the clock resumes in a restored region.
 #[derive(Clone, Copy, Debug)]
 pub struct ClockStart {
-    /// What time it is.
+    /// The current time.
     pub start: Time,
-    /// True if time goes on from where it was, should that be later.
+    /// Whether the clock resumes at the stored time if that is later.
     pub goes_on: bool,
-    /// What time it is by the clock of those who call, where that is another.
+    /// The time on the callers' clock, if it differs.
     pub callers_now: Option<Time>,
     /// As [`CallersClock::until_seconds`].
     pub callers_until_seconds: u64,
@@ -39,7 +39,7 @@ impl Default for ClockStart {
 }
 
 impl ClockStart {
-    /// What time it is for a region that was stored at `stored`.
+    /// The time at which a region resumes that was stored at `stored`.
     fn now(&self, stored: Time) -> Time {
         if self.goes_on {
             self.start.max(stored)
@@ -48,7 +48,7 @@ impl ClockStart {
         }
     }
 
-    /// How to read the times to live that were stored.
+    /// How to interpret the stored TTL values.
     fn callers_clock(&self, stored: Time) -> CallersClock {
         let seconds = |time: Time| time.whole_ms() / 1000;
         let now = seconds(self.now(stored));
@@ -65,12 +65,12 @@ impl ClockStart {
 }
 
 impl Region {
-    /// Begins a region from a snapshot's stream.
+    /// Starts restoring a region from a snapshot's records.
     pub fn restore(options: RegionOptions) -> Restore {
         Restore {
             clock: options.clock,
             network: options.network,
-            // Without latency, all tables are known and all indexes filled when the region is handed out.
+            // Without latency, all tables are known and all backfills are done when the region is returned.
             region: Region::new(RegionOptions {
                 network: Network::default(),
                 ..options
@@ -97,12 +97,12 @@ impl Restore {
     /// The region, once the stream has ended.
     ///
     /// # Errors
-    /// [`Misfit`] if the stream held what cannot be in a region: it was not written by one.
+    /// [`Misfit`] if the stream is inconsistent, and so was not written by a region.
     pub fn finish(mut self) -> Result<Region, Misfit> {
         self.close_table();
         self.close_stream();
         self.region.set_callers_clock(CallersClock::default());
-        let cluster = &mut self.region.cluster;
+        let cluster = &mut self.region.executor.cluster;
         if self.network != Network::default() {
             while cluster.has_postponed() {
                 cluster.step(cluster.now());
@@ -122,14 +122,14 @@ impl Restore {
 
     fn close_table(&mut self) {
         if let Some(table) = self.table.take() {
-            let restored = self.region.cluster.restore(table);
+            let restored = self.region.executor.cluster.restore(table);
             self.note(restored);
         }
     }
 
     fn close_stream(&mut self) {
         if let Some((stream, histories)) = self.stream.take() {
-            self.region.cluster.restore_stream(stream, histories);
+            self.region.executor.cluster.restore_stream(stream, histories);
         }
     }
 
@@ -139,7 +139,7 @@ impl Restore {
         }
     }
 
-    /// Takes in the next table, with the rows that it has already.
+    /// Adds the next table, with the rows that it has already.
     pub(super) fn whole_table(&mut self, mut restored: Restored) {
         self.close_table();
         if let Some(time_to_live) = &mut restored.table_mut().time_to_live {
@@ -148,25 +148,25 @@ impl Restore {
         self.table = Some(restored);
     }
 
-    /// Takes in a backup, after all tables.
+    /// Adds a backup, after all tables.
     pub(super) fn backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
         self.close_table();
-        self.region.cluster.restore_backup(backup, rows);
+        self.region.executor.cluster.restore_backup(backup, rows);
     }
 
-    /// Takes in what a table was, after all tables.
+    /// Adds a table's PITR history, after all tables.
     pub(super) fn recovery(&mut self, table: TableId, recovery: Recovery, past: Past) {
         self.close_table();
-        self.region.cluster.restore_past(table, recovery, past);
+        self.region.executor.cluster.restore_past(table, recovery, past);
     }
 
-    /// Takes in an export or an import, after all tables.
+    /// Adds an export or an import, after all tables.
     pub(super) fn transfer(&mut self, transfer: &Rc<Transfer>) {
         self.close_table();
-        self.region.cluster.restore_transfer(transfer);
+        self.region.executor.cluster.restore_transfer(transfer);
     }
 
-    /// A moment that has passed.
+    /// Clamps a past time to now.
     fn past(&self, stored_ms: u64) -> u64 {
         stored_ms.min(self.region.now().whole_ms())
     }
@@ -174,13 +174,13 @@ impl Restore {
 
 impl Sink for Restore {
     fn region(&mut self, region: RegionRecord) {
-        self.region.seed = region.seed;
+        self.region.executor.restore_seed(region.seed);
         let stored = Time::from_whole_ms(region.now_ms);
         self.region.set_callers_clock(self.clock.callers_clock(stored));
-        self.region.cluster.resume(&region, self.clock.now(stored));
+        self.region.executor.cluster.resume(&region, self.clock.now(stored));
     }
     fn table(&mut self, table: Table) {
-        self.whole_table(self.region.cluster.begin_restore(table));
+        self.whole_table(self.region.executor.cluster.begin_restore(table));
     }
     fn scaling(&mut self, scaling: Scaling) {
         if let Some(table) = &mut self.table {

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 use snowglobe::error::Error;
-use snowglobe::region::{Answer, Caller, Region, RegionOptions};
+use snowglobe::executor::{Caller, Request, Response};
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::policy::{Environment, Principal};
 use snowglobe::request::{Operation, wire};
 use snowglobe::table::Origin;
@@ -51,10 +52,14 @@ impl Guarded {
             },
         };
         let tree = wire::read_body(operation, body.to_string().as_bytes())?;
-        match self.0.call_as(now, Some(&caller), operation, &tree) {
-            Answer::Done(_) => Ok(()),
-            Answer::Failed(error) => Err(error),
-            Answer::Pending(_) => panic!("nothing delays an answer here"),
+        let request = Request {
+            caller: Some(&caller),
+            ..Request::new(operation, &tree)
+        };
+        match self.0.handle(now, request).response {
+            Response::Done(_) => Ok(()),
+            Response::Failed(error) => Err(error),
+            Response::Pending(_) => panic!("nothing delays an answer here"),
         }
     }
 

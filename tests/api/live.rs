@@ -4,7 +4,8 @@ use super::capacity::INDEXED;
 use serde_json::{Value, json};
 use snowglobe::cluster::{Purpose, Random};
 use snowglobe::error::Error;
-use snowglobe::region::{Answer, LiveId, Region, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::{LiveId, Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::wire;
 use snowglobe::time::Time;
@@ -48,9 +49,9 @@ impl Live {
     fn call(&mut self, operation: Operation, body: &Value) -> Result<Value, Error> {
         let tree = wire::read_body(operation, body.to_string().as_bytes())?;
         match self.region.call(Time::from_whole_ms(0), operation, &tree) {
-            Answer::Done(tree) => Ok(json_of(&tree)),
-            Answer::Failed(error) => Err(error),
-            Answer::Pending(_) => panic!("nothing waits here"),
+            Response::Done(tree) => Ok(json_of(&tree)),
+            Response::Failed(error) => Err(error),
+            Response::Pending(_) => panic!("nothing waits here"),
         }
     }
 

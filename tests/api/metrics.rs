@@ -4,8 +4,10 @@ use serde_json::{Value, json};
 use snowglobe::cluster::Network;
 use snowglobe::error::Error;
 use snowglobe::error::throttling::Access;
+use snowglobe::executor::Response;
+use snowglobe::lab::inject::{Effect, Exception, Fault, Selector};
 use snowglobe::metrics::{Metric, Query, Sample};
-use snowglobe::region::{Among, Answer, Blow, Exception, Fault, Region, RegionOptions};
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::wire;
 use snowglobe::time::{Span, Time};
@@ -42,9 +44,9 @@ impl Measured {
     fn call(&mut self, operation: Operation, body: Value) -> Result<Value, Error> {
         let tree = wire::read_body(operation, body.to_string().as_bytes())?;
         let tree = match self.region.call(Time::from_whole_ms(self.now_ms), operation, &tree) {
-            Answer::Done(tree) => tree,
-            Answer::Failed(error) => return Err(error),
-            Answer::Pending(ticket) => loop {
+            Response::Done(tree) => tree,
+            Response::Failed(error) => return Err(error),
+            Response::Pending(ticket) => loop {
                 self.now_ms += 1;
                 self.region.step(Time::from_whole_ms(self.now_ms));
                 if let Some((answered, result)) = self.region.next_completion() {
@@ -193,21 +195,22 @@ fn errors_are_told_apart() {
     assert_eq!(measured.of(account(Metric::UserErrors)), (2, 2));
 
     let fault = |exception| Fault {
-        among: Among::Arrivals,
+        selector: Selector::All,
         after: 0,
         times: Some(1),
-        blow: Blow::Refused(exception),
+        effect: Effect::Reject(exception),
         delay: Span::ZERO,
     };
     let get = json!({"TableName": "Movies", "Key": {"id": {"S": "a"}}});
-    measured.region.set_fault(fault(Exception::InternalServerError));
+    measured.region.faults.add(fault(Exception::InternalServerError));
     measured.call(GetItem, get.clone()).unwrap_err();
     for metric in [Metric::SystemErrors, Metric::FaultInjectionServiceInducedErrors] {
         assert_eq!(measured.of(movies(metric)), (1, 1));
     }
     measured
         .region
-        .set_fault(fault(Exception::TransactionConflictException));
+        .faults
+        .add(fault(Exception::TransactionConflictException));
     measured
         .call(DeleteItem, json!({"TableName": "Movies", "Key": {"id": {"S": "a"}}}))
         .unwrap_err();

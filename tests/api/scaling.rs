@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 use snowglobe::error::Error;
+use snowglobe::executor::Response;
 use snowglobe::region::journal::{Journal, Replay};
-use snowglobe::region::{Answer, Region, RegionOptions};
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::{tree, wire};
 use snowglobe::store::records::RecordWriter;
@@ -47,9 +48,9 @@ impl Scaled {
 
     fn call_tree(&mut self, operation: Operation, tree: &[u8]) -> Result<Value, Error> {
         match self.region.call(Time::from_whole_ms(self.now_ms), operation, tree) {
-            Answer::Done(tree) => Ok(json_of(&tree)),
-            Answer::Failed(error) => Err(error),
-            Answer::Pending(_) => panic!("without latency, all is answered at once"),
+            Response::Done(tree) => Ok(json_of(&tree)),
+            Response::Failed(error) => Err(error),
+            Response::Pending(_) => panic!("without latency, all is answered at once"),
         }
     }
 
@@ -174,7 +175,7 @@ fn indexes_and_reads_move_by_themselves() {
     let mut scaled = Scaled::new(RegionOptions::default());
     let settings = json!({"MinimumUnits": 1, "MaximumUnits": 4,
         "ScalingPolicyUpdate": {"PolicyName": "mine", "TargetTrackingScalingPolicyConfiguration": {"TargetValue": 70}}});
-    let region = scaled.region.origin().region.to_string();
+    let region = scaled.region.executor.origin().region.to_string();
     let shown = scaled.scale(json!({"ReplicaUpdates": [{"RegionName": region,
         "ReplicaProvisionedReadCapacityAutoScalingUpdate": settings,
         "ReplicaGlobalSecondaryIndexUpdates": [{"IndexName": "groups", "ProvisionedReadCapacityAutoScalingUpdate": settings}]}]}));

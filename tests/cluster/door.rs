@@ -3,7 +3,8 @@
 use serde_json::Value;
 use snowglobe::cluster::Network;
 use snowglobe::error::Error;
-use snowglobe::region::{Answer, Region, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::{Operation, wire};
 use snowglobe::time::{Span, Time};
 
@@ -52,16 +53,16 @@ impl Door {
         })
     }
     /// Begins a call.
-    pub fn begin(&mut self, operation: Operation, body: &str) -> Answer {
+    pub fn begin(&mut self, operation: Operation, body: &str) -> Response {
         let tree = wire::read_body(operation, body.as_bytes()).unwrap();
         self.region.call(self.now, operation, &tree)
     }
     /// Calls, and lets as much time pass as the answer takes.
     pub fn call(&mut self, operation: Operation, body: &str) -> Result<Value, Error> {
         match self.begin(operation, body) {
-            Answer::Done(tree) => Ok(json(&tree)),
-            Answer::Failed(error) => Err(error),
-            Answer::Pending(ticket) => loop {
+            Response::Done(tree) => Ok(json(&tree)),
+            Response::Failed(error) => Err(error),
+            Response::Pending(ticket) => loop {
                 self.now = self.region.next_deadline().expect("a pending call waits for something");
                 self.region.step(self.now);
                 while let Some((answered, result)) = self.region.next_completion() {

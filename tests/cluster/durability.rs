@@ -429,5 +429,5 @@ fn a_read_that_waits_for_a_paused_replica_fails_when_its_table_is_deleted() {
     door.begin(Operation::GetItem, &get_body(1, true));
     door.begin(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
     door.advance_ms(60_000);
-    assert_eq!(door.region.pending(), 0);
+    assert_eq!(door.region.executor.pending.count(), 0);
 }

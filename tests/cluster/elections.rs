@@ -2,7 +2,7 @@
 
 use super::door::{Door, TABLE, get_body, network, put_body};
 use snowglobe::cluster::{Network, Partition, ReplicaId, TableOrIndex, Target};
-use snowglobe::region::Answer;
+use snowglobe::executor::Response;
 use snowglobe::request::Operation;
 use snowglobe::time::Span;
 
@@ -69,7 +69,7 @@ fn a_leader_that_dies_at_any_moment_of_a_write_has_it_judged_once() {
         let mut door = Door::on(network([1.0, 5.0], 0.0, 0.0));
         door.ok(Operation::CreateTable, TABLE);
         door.settle();
-        let Answer::Pending(_) = door.begin(Operation::PutItem, &put_once(1)) else {
+        let Response::Pending(_) = door.begin(Operation::PutItem, &put_once(1)) else {
             panic!("the network takes time");
         };
         if !door.step(steps) {
@@ -132,7 +132,7 @@ fn transactions_that_meet_a_paused_leader_keep_their_order() {
         door.region.cluster_mut().pause(&leader).unwrap();
         let mut open = 0;
         for number in 1..=resumed_after / 100 {
-            let Answer::Pending(_) = door.begin(Operation::TransactWriteItems, &transaction(number)) else {
+            let Response::Pending(_) = door.begin(Operation::TransactWriteItems, &transaction(number)) else {
                 panic!("nobody prepares it");
             };
             open += 1;
@@ -159,7 +159,7 @@ fn the_timer_of_a_pause_may_outlast_it() {
     door.now = door.now + Span::from_ms(1_400);
     door.region.step(door.now);
     door.region.cluster_mut().pause(&leader).unwrap();
-    let Answer::Pending(_) = door.begin(Operation::PutItem, &put_body(1, "red")) else {
+    let Response::Pending(_) = door.begin(Operation::PutItem, &put_body(1, "red")) else {
         panic!("a paused leader does not answer");
     };
     door.region.cluster_mut().resume_replicas(&leader).unwrap();
@@ -185,7 +185,7 @@ fn refuse_late(by: Span) -> (Door, Span, bool) {
     // The deletion takes the place of a request that was there before the put: so it is sent again first.
     door.begin(Operation::GetItem, &get_body(1, true));
     pass(&mut door, 1_500);
-    let Answer::Pending(put) = door.begin(Operation::PutItem, &put_once(1)) else {
+    let Response::Pending(put) = door.begin(Operation::PutItem, &put_once(1)) else {
         panic!("the network takes time");
     };
     pass(&mut door, 2_100);

@@ -4,6 +4,7 @@ use super::door::{Door, START, TABLE, put_body};
 use serde_json::{Value, json};
 use snowglobe::error::Error;
 use snowglobe::error::key::KeyTrouble;
+use snowglobe::lab::inject::{FaultId, LostKey};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation::{self, *};
 
@@ -33,13 +34,18 @@ fn refusal(door: &mut Door, operation: Operation, body: &str) -> String {
     format!("{before}{after}")
 }
 
+fn lose_key(door: &mut Door, key: &str, trouble: KeyTrouble) -> FaultId {
+    let (key, since) = (key.to_owned(), door.region.now());
+    door.region.faults.lose_key(LostKey { key, trouble, since })
+}
+
 #[test]
 fn nothing_of_a_table_can_be_read_or_written_without_its_key() {
     let arn = "arn:aws:kms:local-1:000000000000:key/1234";
     let mut door = door(named(arn));
     door.ok(CreateTable, &TABLE.replace("Things", "Others"));
     // Another name of the same key.
-    let lost = door.region.lose_key("1234".to_owned(), KeyTrouble::Disabled);
+    let lost = lose_key(&mut door, "1234", KeyTrouble::Disabled);
     let sentence = format!(
         "ValidationException: KMS key disabled error: com.amazonaws.services.kms.model.DisabledException: {arn} is disabled. (Service: AWSKMS; Status Code: 400; Error Code: DisabledException;  Proxy: null)"
     );
@@ -65,11 +71,11 @@ fn nothing_of_a_table_can_be_read_or_written_without_its_key() {
     let protection = r#"{"TableName":"Things","DeletionProtectionEnabled":false}"#;
     door.ok(UpdateTable, protection);
 
-    door.region.clear_fault(lost);
-    assert_eq!(door.region.strikes(lost), 6);
+    door.region.faults.remove(lost);
+    assert_eq!(door.region.faults.hits(lost), 6);
     assert_eq!(door.describe()["TableStatus"], "ACTIVE");
     assert!(door.ok(GetItem, GET)["Item"].is_object());
-    door.region.lose_key(arn.to_owned(), KeyTrouble::Disabled);
+    lose_key(&mut door, arn, KeyTrouble::Disabled);
     door.ok(DeleteTable, THINGS);
 }
 
@@ -82,9 +88,9 @@ fn a_key_that_cannot_be_used_encrypts_no_table() {
         table["SSESpecification"] = named(key);
         table.to_string()
     };
-    door.region.lose_key("alias/gone".to_owned(), KeyTrouble::Deleted);
-    door.region.lose_key("going".to_owned(), KeyTrouble::PendingDeletion);
-    door.region.lose_key("secret".to_owned(), KeyTrouble::Denied);
+    lose_key(&mut door, "alias/gone", KeyTrouble::Deleted);
+    lose_key(&mut door, "going", KeyTrouble::PendingDeletion);
+    lose_key(&mut door, "secret", KeyTrouble::Denied);
     let gone = "ValidationException: KMS validation error: com.amazonaws.services.kms.model.NotFoundException: Alias arn:aws:kms:local-1:000000000000:alias/gone is not found. ";
     let going = "ValidationException: KMS validation error: com.amazonaws.services.kms.model.KMSInvalidStateException: arn:aws:kms:local-1:000000000000:key/going is pending deletion. ";
     for (key, beginning) in [
@@ -99,11 +105,10 @@ fn a_key_that_cannot_be_used_encrypts_no_table() {
     }
     door.ok(GetItem, GET);
     // The key that AWS manages can be lost, too, and all faults can be taken back at once.
-    door.region
-        .lose_key("alias/aws/dynamodb".to_owned(), KeyTrouble::Denied);
+    lose_key(&mut door, "alias/aws/dynamodb", KeyTrouble::Denied);
     let refused = door.call(GetItem, GET);
     assert!(matches!(refused, Err(Error::AccessDeniedException(_))), "{refused:?}");
-    door.region.clear_faults();
+    door.region.faults.clear();
     door.ok(GetItem, GET);
     door.ok(UpdateTable, &change("alias/gone"));
 }

@@ -3,7 +3,8 @@
 use super::door::{Door, INDEXED_TABLE, TABLE, get_body, network, put_body};
 use snowglobe::cluster::Network;
 use snowglobe::error::{Error, Missing};
-use snowglobe::region::{Answer, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::RegionOptions;
 use snowglobe::replica::RoleName;
 use snowglobe::request::Operation;
 
@@ -17,7 +18,7 @@ fn latency_shows_stale_reads_and_index_lag_and_both_pass() {
         door.put(number, "red");
         let consistent = door.begin(Operation::GetItem, &get_body(number, true));
         let eventual = door.begin(Operation::GetItem, &get_body(number, false));
-        let (Answer::Pending(consistent), Answer::Pending(eventual)) = (consistent, eventual) else {
+        let (Response::Pending(consistent), Response::Pending(eventual)) = (consistent, eventual) else {
             panic!("reads take time");
         };
         lag += u64::from(number) + 1 - door.scan_count(Some("global"));
@@ -44,7 +45,7 @@ fn the_default_network_answers_at_once_and_leaves_nothing_under_way() {
     for number in 0..50 {
         assert!(matches!(
             door.begin(Operation::PutItem, &put_body(number, "red")),
-            Answer::Done(_)
+            Response::Done(_)
         ));
         assert!(door.region.next_deadline().is_none());
         assert_eq!(door.scan_count(Some("global")), u64::from(number) + 1);
@@ -72,11 +73,11 @@ fn requests_for_a_table_that_is_deleted_meanwhile_are_told_so() {
             ];
             for answer in calls {
                 match answer {
-                    Answer::Pending(_) => pending += 1,
-                    Answer::Failed(error) => {
+                    Response::Pending(_) => pending += 1,
+                    Response::Failed(error) => {
                         assert_eq!(error, Error::ResourceNotFoundException(Missing::Resource));
                     }
-                    Answer::Done(_) => panic!("nothing is answered at once here"),
+                    Response::Done(_) => panic!("nothing is answered at once here"),
                 }
             }
             door.advance_ms(2);
@@ -93,7 +94,7 @@ fn requests_for_a_table_that_is_deleted_meanwhile_are_told_so() {
             }
         }
         assert_eq!(
-            (pending, door.region.pending()),
+            (pending, door.region.executor.pending.count()),
             (0, 0),
             "everything is answered, one way or the other"
         );

@@ -3,8 +3,9 @@
 
 use super::door::{ADD_INDEX, Door, INDEXED_TABLE, TABLE, network};
 use serde_json::{Value, json};
+use snowglobe::executor::Response;
 use snowglobe::limits;
-use snowglobe::region::{Answer, RegionOptions};
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation::{self, *};
 
 const NAMED: &str = r#"{"TableName":"Things"}"#;
@@ -53,7 +54,7 @@ fn region(states: States, table: &str) -> Door {
 /// Begins both calls at one moment, and says what came of them, in their order.
 fn at_once(door: &mut Door, calls: [(Operation, &str); 2]) -> [String; 2] {
     let tickets = calls.map(|(operation, body)| match door.begin(operation, body) {
-        Answer::Pending(ticket) => ticket,
+        Response::Pending(ticket) => ticket,
         answered => panic!("{body} was planned before the other call took effect: {answered:?}"),
     });
     door.settle();

@@ -1,7 +1,8 @@
 //! A host whose memory is full: what a region still does there, and what it refuses before anything has happened.
 
 use super::door::{ADD_INDEX, Door, INDEXED_TABLE, TABLE, get_body, put_body};
-use snowglobe::region::{Need, RegionOptions, Room};
+use snowglobe::executor::{HostMemory, MemoryEstimate};
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -10,12 +11,15 @@ use std::rc::Rc;
 #[derive(Debug)]
 struct Left(Cell<usize>);
 
-impl Room for Left {
-    fn has(&self, need: Need) -> bool {
+impl HostMemory for Left {
+    fn has_free(&self, need: MemoryEstimate) -> bool {
         match need {
-            Need::Read | Need::Delete => true,
-            Need::Grow(bytes) => bytes <= self.0.get(),
-            Need::GrowAndGather { growth, gathered } => growth + gathered <= self.0.get(),
+            MemoryEstimate::Read | MemoryEstimate::Delete => true,
+            MemoryEstimate::Grow(bytes) => bytes <= self.0.get(),
+            MemoryEstimate::GrowWithBuffer {
+                growth,
+                buffer: gathered,
+            } => growth + gathered <= self.0.get(),
         }
     }
     fn limit_bytes(&self) -> u64 {
@@ -26,7 +30,7 @@ impl Room for Left {
 fn in_memory(left: usize) -> (Door, Rc<Left>) {
     let room = Rc::new(Left(Cell::new(left)));
     let door = Door::new(RegionOptions {
-        room: Rc::clone(&room) as Rc<dyn Room>,
+        memory: Rc::clone(&room) as Rc<dyn HostMemory>,
         ..RegionOptions::default()
     });
     (door, room)

@@ -11,7 +11,8 @@ use super::door::{Door, network};
 use serde_json::{Value, json};
 use snowglobe::cluster::{Network, Purpose, Random, Ticket};
 use snowglobe::error::{CancellationReason, Error};
-use snowglobe::region::{Answer, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation::{self, *};
 use snowglobe::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,9 +137,9 @@ impl History {
             outcome: Outcome::Unknown,
         });
         match self.door.begin(operation, &body.to_string()) {
-            Answer::Pending(ticket) => drop(self.asked.insert(ticket, number)),
-            Answer::Done(tree) => self.take(number, Ok(tree)),
-            Answer::Failed(error) => self.take(number, Err(error)),
+            Response::Pending(ticket) => drop(self.asked.insert(ticket, number)),
+            Response::Done(tree) => self.take(number, Ok(tree)),
+            Response::Failed(error) => self.take(number, Err(error)),
         }
     }
 

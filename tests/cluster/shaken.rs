@@ -1,28 +1,29 @@
 //! A region that is shaken: its reads may be as old as replicas are, and no older.
 
 use super::door::{Door, TABLE, put_body};
-use snowglobe::region::{Event, RegionOptions, Shaken, Shaking};
+use snowglobe::lab::explore::{Event, Explorer, ExplorerOptions};
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
 
 const SCAN: &str = r#"{"TableName":"Things"}"#;
-const EVERYTHING: Shaking = Shaking {
+const EVERYTHING: ExplorerOptions = ExplorerOptions {
     seed: 1,
     kinds: u32::MAX,
-    looks: true,
+    finds_candidates: true,
     chance: 0,
     requests_max: u32::MAX,
 };
 
-fn shaken(shaking: Shaking) -> Door {
+fn shaken(shaking: ExplorerOptions) -> Door {
     let mut door = Door::new(RegionOptions::default());
     door.ok(Operation::CreateTable, TABLE);
-    door.region.shake(Shaken::new(shaking));
+    door.region.explorer = Some(Box::new(Explorer::new(shaking)));
     door
 }
 
 fn last_possible(door: &Door) -> Vec<Event> {
-    let asked = door.region.shaken().unwrap().asked();
-    asked.last().unwrap().possible.clone()
+    let asked = door.region.explorer.as_ref().unwrap().log();
+    asked.last().unwrap().candidates.clone()
 }
 
 #[test]
@@ -54,7 +55,7 @@ fn a_write_that_changes_nothing_is_no_event() {
 #[test]
 fn the_same_seed_draws_the_same_events() {
     let met = |seed| {
-        let mut door = shaken(Shaking {
+        let mut door = shaken(ExplorerOptions {
             seed,
             chance: 500_000,
             ..EVERYTHING
@@ -63,8 +64,8 @@ fn the_same_seed_draws_the_same_events() {
             door.ok(Operation::PutItem, &put_body(number, "red"));
             door.ok(Operation::Scan, SCAN);
         }
-        let asked = door.region.shaken().unwrap().asked();
-        asked.iter().map(|asked| asked.met).collect::<Vec<_>>()
+        let asked = door.region.explorer.as_ref().unwrap().log();
+        asked.iter().map(|asked| asked.event).collect::<Vec<_>>()
     };
     assert_eq!(met(1), met(1));
     assert_ne!(met(1), met(2));

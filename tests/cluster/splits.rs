@@ -3,7 +3,8 @@
 use super::door::{Door, INDEXED_TABLE, get_body, network, put_body};
 use serde_json::Value;
 use snowglobe::cluster::{Network, PartitionId, SplitError};
-use snowglobe::region::{Answer, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
 use std::collections::BTreeSet;
 
@@ -150,7 +151,7 @@ fn a_split_at_any_moment_loses_nothing_and_does_nothing_twice() {
                 r#"{"TableName":"Things","ConsistentRead":true}"#.to_owned(),
             ),
         ] {
-            let Answer::Pending(ticket) = door.begin(operation, &body) else {
+            let Response::Pending(ticket) = door.begin(operation, &body) else {
                 panic!("the network takes time");
             };
             asked.push((ticket, operation));

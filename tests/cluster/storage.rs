@@ -66,7 +66,7 @@ fn a_fork_in_the_middle_of_writes_has_what_was_acknowledged() {
     assert_eq!(read["Item"]["colour"]["S"], "blue");
     fork.settle();
     assert_eq!(fork.scan_count(Some("global")), 501);
-    assert_eq!(fork.region.pending(), 0);
+    assert_eq!(fork.region.executor.pending.count(), 0);
 }
 
 #[test]

@@ -7,7 +7,8 @@ use super::storage::{restore, snapshot};
 use serde_json::{Value, json};
 use snowglobe::cluster::{ReplicaId, TableOrIndex, Target, Ticket};
 use snowglobe::error::Error;
-use snowglobe::region::{Answer, RegionOptions};
+use snowglobe::executor::Response;
+use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation::{self, *};
 use snowglobe::time::Span;
 
@@ -69,7 +70,7 @@ fn balances(door: &mut Door) -> [i64; 3] {
 /// Begins a call that cannot be answered at once.
 fn begin(door: &mut Door, operation: Operation, body: &str) -> Ticket {
     match door.begin(operation, body) {
-        Answer::Pending(ticket) => ticket,
+        Response::Pending(ticket) => ticket,
         other => panic!("{body} was answered {other:?}"),
     }
 }

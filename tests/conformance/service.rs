@@ -8,8 +8,9 @@
     reason = "a mistake in a case must stop the test that reads it"
 )]
 
+use snowglobe::executor;
 use snowglobe::http::{Edge, Routed};
-use snowglobe::region::{Answer, Region, RegionOptions};
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::{Operation, Service as Api};
 use snowglobe::table::Origin;
 use snowglobe::time::Time;
@@ -78,9 +79,9 @@ impl Service {
             Routed::Answer(tree) => tree,
             Routed::Check(check) => check.decide(self.region.catalog()),
             Routed::Call(call) => match self.region.call(self.now, call.operation, &call.tree) {
-                Answer::Done(tree) => call.exchange.succeed(&tree),
-                Answer::Failed(error) => call.exchange.fail(&error),
-                Answer::Pending(_) => panic!("nothing delays an answer here"),
+                executor::Response::Done(tree) => call.exchange.succeed(&tree),
+                executor::Response::Failed(error) => call.exchange.fail(&error),
+                executor::Response::Pending(_) => panic!("nothing delays an answer here"),
             },
         };
         response(&tree)

@@ -1,4 +1,4 @@
-//! Replicas of tables in other regions, as far as this region knows of them. `region::global::coordination` has the other regions do their part.
+//! Replicas of tables in other regions, as far as this region knows of them. `global::coordination` has the other regions do their part.
 
 use super::{Admin, Output};
 use crate::cluster::message::RequestId;

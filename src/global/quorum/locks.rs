@@ -1,31 +1,31 @@
-//! Which region has which rows for itself.
+//! Row locks, held by rounds of this region or of others.
 
 use super::{RoundNumber, RowName};
 use crate::ordered::OrderedMap;
 use crate::time::Time;
 use std::rc::Rc;
 
-/// A row that one round of requests has for itself.
+/// A round's exclusive lock on a row.
 #[derive(Debug)]
 pub struct Lock {
     pub region: Rc<str>,
     pub round: RoundNumber,
-    /// When it ends by itself; `None` for those of this region.
+    /// When it expires; `None` for a local round.
     until: Option<Time>,
 }
 
 impl Lock {
-    fn is_over(&self, now: Time) -> bool {
+    fn is_expired(&self, now: Time) -> bool {
         self.until.is_some_and(|until| until <= now)
     }
 }
 
-/// The rows that are locked.
+/// The lock table.
 #[derive(Debug, Default)]
 pub struct Locks(OrderedMap<RowName, Lock>);
 
 impl Locks {
-    /// Locks rows. Whoever had them has them no more.
+    /// Locks rows, replacing any existing locks.
     pub fn lock<'r>(
         &mut self,
         rows: impl Iterator<Item = &'r RowName>,
@@ -39,34 +39,32 @@ impl Locks {
         }
     }
 
-    /// True while nobody has a row.
     #[inline]
-    pub fn are_free(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Gives the rows of a round back.
+    /// Releases the locks of a round.
     pub fn release(&mut self, round: RoundNumber) {
         self.0.retain(|_, lock| lock.round != round);
     }
 
-    /// Forgets the locks that have ended.
-    pub fn forget(&mut self, now: Time) {
-        self.0.retain(|_, lock| !lock.is_over(now));
+    /// Removes expired locks.
+    pub fn expire(&mut self, now: Time) {
+        self.0.retain(|_, lock| !lock.is_expired(now));
     }
 
-    /// The lock of a row, as it was seen last.
+    /// A row's lock, even if it has expired.
     pub fn get(&self, row: &RowName) -> Option<&Lock> {
         self.0.get(row)
     }
 
-    /// Who has a row for itself.
+    /// A row's lock, unless it has expired.
     pub fn holder(&self, row: &RowName, now: Time) -> Option<&Lock> {
-        self.0.get(row).filter(|lock| !lock.is_over(now))
+        self.0.get(row).filter(|lock| !lock.is_expired(now))
     }
 
-    /// When the next one ends by itself.
-    pub fn next_end(&self) -> Option<Time> {
+    pub fn next_expiry(&self) -> Option<Time> {
         self.0.values().filter_map(|lock| lock.until).min()
     }
 }

@@ -1,53 +1,59 @@
-//! What regions tell each other about requests.
+//! The messages of the quorum protocol, and their handlers.
 //!
-//! Letters between two regions arrive in order. One that would change a row which is locked for a third region waits until it is not.
+//! Envelopes between two regions arrive in order. One that would change a row that is locked for a third region waits for the lock.
 
-use super::{RoundNumber, RowName};
+use super::{Participant, RoundNumber, RowName, strong_replica};
 use crate::error::Error;
-use crate::region::Region;
-use crate::region::global::receipt::Receipt;
-use crate::region::global::{Batch, GlobalRows, Sent};
+use crate::global::batch::SentRow;
+use crate::global::receipt::Receipt;
+use crate::global::{VersionedRow, region_name};
 use crate::table::TableName;
 use crate::time::Time;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// What regions tell each other beside rows.
+/// A message between two regions.
 #[derive(Clone, Debug)]
-pub enum Word {
-    /// The sender begins to tell what it has of a table, which these regions have.
-    Greet { table: TableName, replicas: Vec<Rc<str>> },
-    /// The sender wants to hear what there is of some tables, and to have some rows for itself.
-    Ask {
+pub enum Message {
+    /// The sender starts sending its rows of a table that has replicas in these regions.
+    Hello { table: TableName, replicas: Vec<Rc<str>> },
+    /// Requests the latest rows of some tables, and locks on the rows to write.
+    Prepare {
         round: RoundNumber,
         tables: Vec<TableName>,
         rows: Vec<RowName>,
         until: Time,
     },
-    /// It has heard it, and has the rows unless they are taken.
-    Agree { round: RoundNumber, is_taken: bool },
-    /// The sender is done with those rows, and wants to know whether what it has sent has arrived in time and is stored.
+    /// The reply, which follows the rows. It is not granted if another round holds one of the locks.
+    Vote { round: RoundNumber, is_granted: bool },
+    /// Releases a round's locks, and requests confirmation that the preceding rows arrived in time and are stored.
     Confirm {
         round: RoundNumber,
         tables: Vec<TableName>,
         until: Time,
     },
-    /// It is.
+    /// The reply.
     Confirmed { round: RoundNumber },
 }
 
-/// Rows and words of another region that are to be taken in.
-#[derive(Debug)]
-pub struct Letter {
-    rows: Vec<Sent>,
-    words: Vec<Word>,
-    /// The regions' common counter when it was sent.
-    count: u64,
-    /// As [`Batch::oldest`].
-    pub(super) oldest: u64,
+/// The part of a batch for STRONG tables. Its rows are processed before its messages.
+#[derive(Clone, Debug)]
+pub(in crate::global) struct Envelope {
+    pub rows: Vec<SentRow>,
+    pub(super) messages: Vec<Message>,
+    /// The version counter when it was sent.
+    pub count: u64,
+    /// The lowest count among the versions that its batch covers.
+    pub oldest: u64,
 }
 
-/// A [`Word::Confirmed`] that is sent when the rows before it are stored.
+impl Envelope {
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.messages.is_empty()
+    }
+}
+
+/// A [`Message::Confirmed`] to send once the preceding rows are stored.
 #[derive(Debug)]
 pub struct Confirmation {
     to: Rc<str>,
@@ -57,181 +63,177 @@ pub struct Confirmation {
 }
 
 impl Confirmation {
-    pub(super) fn is_storing(&self) -> bool {
+    pub fn is_storing(&self) -> bool {
         matches!(self.receipt, Receipt::Storing(_))
     }
 }
 
-impl Region {
-    /// Takes in what another region has sent about tables that are strong everywhere.
-    pub(in crate::region::global) fn receive_letter(&mut self, now: Time, batch: &Batch) {
-        let (rows, words) = batch.strong.clone();
-        if rows.is_empty() && words.is_empty() {
-            return;
-        }
-        let inbox = &mut self.global.agreement.inbox;
-        let letters = inbox.get_or_insert_with(Rc::clone(&batch.from), VecDeque::new);
-        letters.push_back(Letter {
-            rows,
-            words,
-            count: batch.count,
-            oldest: batch.oldest,
-        });
-        self.go_on_strong(now);
-    }
-
-    /// Reads what has arrived, as far as it does not have to wait.
-    pub(super) fn read_letters(&mut self, now: Time) {
-        let mut goes_on = true;
-        while goes_on {
-            goes_on = false;
-            let senders: Vec<Rc<str>> = self.global.agreement.inbox.keys().cloned().collect();
+impl Participant<'_> {
+    /// Processes envelopes until all that remain are blocked.
+    pub(super) fn process_inbox(&mut self) {
+        let mut has_progressed = true;
+        while std::mem::take(&mut has_progressed) {
+            let senders: Vec<Rc<str>> = self.global.quorum.inbox.keys().cloned().collect();
             for from in senders {
-                while let Some(letter) = self.next_letter(now, &from) {
-                    goes_on = true;
-                    self.take_in(now, &from, letter.rows, letter.count);
-                    self.record_global();
-                    for word in letter.words {
-                        self.hear(now, &from, word);
+                while let Some(envelope) = self.next_envelope(&from) {
+                    has_progressed = true;
+                    self.receive_rows(&from, envelope.rows, envelope.count);
+                    self.global.record(self.executor);
+                    for message in envelope.messages {
+                        self.handle(&from, message);
                     }
                 }
             }
         }
     }
 
-    /// Sets up the tables that a region's next letter introduces to its witness: the letter's rows need them.
-    fn read_greetings(&mut self, from: &Rc<str>) {
-        let GlobalRows { agreement, clock, .. } = &mut self.global;
-        let letter = agreement.inbox.get(from).and_then(VecDeque::front);
-        for word in letter.iter().flat_map(|letter| &letter.words) {
-            if let Word::Greet { table, replicas } = word
-                && !replicas.contains(&self.origin.region)
+    /// Sets up the witness state for the tables that a region's next envelope introduces, because its rows need it.
+    fn peek_hellos(&mut self, from: &Rc<str>) {
+        let quorum = &mut self.global.quorum;
+        let envelope = quorum.inbox.get(from).and_then(VecDeque::front);
+        for message in envelope.iter().flat_map(|envelope| &envelope.messages) {
+            if let Message::Hello { table, replicas } = message
+                && !replicas.contains(region_name(self.executor))
             {
-                agreement.witnessed.meet(table, replicas, clock);
+                quorum.witness.add_table(table, replicas, &self.global.clock);
             }
         }
-        self.record_global();
+        self.global.record(self.executor);
     }
 
-    /// The next letter of a region, if it changes nothing that is locked for a third one.
-    fn next_letter(&mut self, now: Time, from: &Rc<str>) -> Option<Letter> {
-        self.read_greetings(from);
-        let own = &self.origin.region;
-        let agreement = &self.global.agreement;
-        let letter = agreement.inbox.get(from)?.front()?;
-        let is_locked = letter.rows.iter().any(|Sent { table, row, .. }| {
-            let holder = agreement.locks.holder(&(table.clone(), row.bytes.clone()), now);
+    /// A region's next envelope, unless it is blocked by a third region's lock or by an epoch that is not stored.
+    fn next_envelope(&mut self, from: &Rc<str>) -> Option<Envelope> {
+        self.peek_hellos(from);
+        let (own, now, quorum) = (region_name(self.executor), self.now, &self.global.quorum);
+        let envelope = quorum.inbox.get(from)?.front()?;
+        let is_locked = envelope.rows.iter().any(|SentRow { table, row, .. }| {
+            let holder = quorum.locks.holder(&(table.clone(), row.bytes.clone()), now);
             holder.is_some_and(|lock| {
-                // A request of this region holds nothing up before it is carried out: what has arrived is written first.
-                let is_between = lock.region == *own && !agreement.is_running(lock.round);
-                lock.region != *from && lock.region != row.version.region && !is_between && !self.knows(table, row)
+                // A local round blocks nothing before it runs: received rows are applied first.
+                let yields = lock.region == *own && !quorum.is_running(lock.round);
+                lock.region != *from && lock.region != row.version.region && !yields && !self.knows(table, row)
             })
         });
-        let is_early = letter.words.iter().any(|word| match word {
-            Word::Ask { tables, until, .. } => now < *until && !tables.iter().all(|table| self.has_stored_epoch(table)),
-            Word::Greet { .. } | Word::Agree { .. } | Word::Confirm { .. } | Word::Confirmed { .. } => false,
+        let is_early = envelope.messages.iter().any(|message| match message {
+            Message::Prepare { tables, until, .. } => {
+                now < *until && !tables.iter().all(|table| self.has_stored_epoch(table))
+            }
+            Message::Hello { .. } | Message::Vote { .. } | Message::Confirm { .. } | Message::Confirmed { .. } => false,
         });
         if is_locked || is_early {
             return None;
         }
-        let inbox = &mut self.global.agreement.inbox;
-        let letters = inbox.get_mut(from)?;
-        let letter = letters.pop_front();
-        if letters.is_empty() {
+        let inbox = &mut self.global.quorum.inbox;
+        let queue = inbox.get_mut(from)?;
+        let envelope = queue.pop_front();
+        if queue.is_empty() {
             inbox.remove(from);
         }
-        letter
+        envelope
     }
 
-    fn take_in(&mut self, now: Time, from: &Rc<str>, rows: Vec<Sent>, count: u64) {
-        self.follow_global();
+    /// Whether this region has this version of a row, or a later one.
+    fn knows(&self, table: &TableName, row: &VersionedRow) -> bool {
+        match strong_replica(self.executor, table) {
+            Some(_) => self.tracked(table).is_some_and(|tracked| tracked.knows(row)),
+            None => self.global.quorum.witness.knows(table, row),
+        }
+    }
+
+    /// Whether this region is a replica or the witness of a STRONG table.
+    fn is_member(&self, table: &TableName) -> bool {
+        strong_replica(self.executor, table).is_some() || self.global.quorum.witness.has(table)
+    }
+
+    fn receive_rows(&mut self, from: &Rc<str>, rows: Vec<SentRow>, count: u64) {
+        self.global.track_changes(self.executor);
         for mut sent in rows {
-            // With this region, a write that arrives in time has its quorum.
-            sent.doubt = sent.doubt.filter(|until| *until <= now);
-            if !self.latest(&sent.table).is_some_and(|own| own.is_strong()) {
-                self.global.agreement.witnessed.keep(sent, from);
+            // This region completes the quorum of a write that arrives in time.
+            sent.doubt = sent.doubt.filter(|until| *until <= self.now);
+            if strong_replica(self.executor, &sent.table).is_none() {
+                self.global.quorum.witness.receive(sent, from);
                 continue;
             }
-            let Sent { table, row, doubt } = sent;
-            let followed = self.followed_mut(&table).filter(|followed| followed.is_meant(count));
-            if followed.is_some_and(|followed| followed.take_in(row, doubt, from)) && doubt.is_some() {
-                self.global.agreement.doubted = self.global.clock.tick();
+            let SentRow { table, row, doubt } = sent;
+            let tracked = self.tracked_mut(&table).filter(|tracked| tracked.existed_at(count));
+            if tracked.is_some_and(|tracked| tracked.receive_strong(row, doubt, from)) && doubt.is_some() {
+                self.global.quorum.last_doubt = self.global.clock.tick();
             }
         }
-        self.settle_rows(now);
+        self.global.apply_arrivals(self.executor, self.now);
     }
 
-    fn hear(&mut self, now: Time, from: &Rc<str>, word: Word) {
-        match word {
-            Word::Greet { table, .. } => {
-                self.global.agreement.witnessed.note_heard(&table, from);
-                self.record_global();
+    fn handle(&mut self, from: &Rc<str>, message: Message) {
+        match message {
+            Message::Hello { table, .. } => {
+                self.global.quorum.witness.mark_synced(&table, from);
+                self.global.record(self.executor);
             }
-            Word::Ask {
+            Message::Prepare {
                 round,
                 tables,
                 rows,
                 until,
             } => {
-                let is_whole = |table: &TableName| self.has(table) && self.global.agreement.witnessed.is_whole(table);
-                if tables.iter().all(is_whole) && tables.iter().all(|table| self.has_stored_epoch(table)) {
-                    let is_taken = !self.give_rows(now, from, round, &rows, until);
-                    self.global.agreement.tell(from, Word::Agree { round, is_taken });
+                let witness = &self.global.quorum.witness;
+                let can_vote =
+                    |table| self.is_member(table) && witness.is_synced(table) && self.has_stored_epoch(table);
+                if tables.iter().all(can_vote) {
+                    let is_granted = self.grant_locks(from, round, &rows, until);
+                    self.global.quorum.send(from, Message::Vote { round, is_granted });
                 }
             }
-            Word::Agree { round, is_taken } => self.note_agreed(now, from, round, is_taken),
-            Word::Confirm { round, tables, until } => {
-                self.global.agreement.locks.release(round);
-                if now < until && tables.iter().all(|table| self.has(table)) {
+            Message::Vote { round, is_granted } => self.count_vote(from, round, is_granted),
+            Message::Confirm { round, tables, until } => {
+                self.global.quorum.locks.release(round);
+                if self.now < until && tables.iter().all(|table| self.is_member(table)) {
                     // Without a storage, having received the rows is enough.
-                    let receipt = Receipt::new(self, if self.has_storage() { &tables } else { &[] });
-                    let to = Rc::clone(from);
-                    let confirmations = &mut self.global.agreement.confirmations;
-                    confirmations.push(Confirmation {
+                    let tables = if self.executor.has_journal() { &tables[..] } else { &[] };
+                    let (to, receipt) = (Rc::clone(from), Receipt::new(self.global, self.executor, tables));
+                    self.global.quorum.confirmations.push(Confirmation {
                         to,
                         round,
                         until,
                         receipt,
                     });
-                    self.send_confirmations(now);
+                    self.send_confirmations();
                 }
             }
-            Word::Confirmed { round } => self.note_confirmed(now, round),
+            Message::Confirmed { round } => self.commit(round),
         }
     }
 
     /// Sends the confirmations whose rows are stored, and drops those whose rounds have timed out.
-    pub(super) fn send_confirmations(&mut self, now: Time) {
-        if self.global.agreement.confirmations.is_empty() {
+    pub(super) fn send_confirmations(&mut self) {
+        if self.global.quorum.confirmations.is_empty() {
             return;
         }
-        self.follow_global();
-        for mut waiting in std::mem::take(&mut self.global.agreement.confirmations) {
-            if waiting.receipt.poll(self) {
+        self.global.track_changes(self.executor);
+        for mut waiting in std::mem::take(&mut self.global.quorum.confirmations) {
+            if waiting.receipt.poll(self.global, self.executor) {
                 let round = waiting.round;
-                self.global.agreement.tell(&waiting.to, Word::Confirmed { round });
-            } else if now < waiting.until {
-                self.global.agreement.confirmations.push(waiting);
+                self.global.quorum.send(&waiting.to, Message::Confirmed { round });
+            } else if self.now < waiting.until {
+                self.global.quorum.confirmations.push(waiting);
             }
         }
     }
 
-    /// Locks rows for another region. Returns false if one of them is taken. Of two requests that no third region has decided between, the
-    /// earlier one gets them.
-    fn give_rows(&mut self, now: Time, to: &Rc<str>, round: RoundNumber, rows: &[RowName], until: Time) -> bool {
-        let agreement = &self.global.agreement;
-        let holders = rows.iter().filter_map(|row| agreement.locks.holder(row, now));
-        let mut later = Vec::new();
-        for holder in holders.filter(|lock| lock.round != round) {
-            if holder.round < round || !agreement.is_asking(holder.round) {
-                return false;
-            }
-            later.push(holder.round);
+    /// Locks rows for another region's round. Returns false on a conflict. The earlier round wins against a local one that has no vote yet.
+    fn grant_locks(&mut self, to: &Rc<str>, round: RoundNumber, rows: &[RowName], until: Time) -> bool {
+        let quorum = &self.global.quorum;
+        let holders = rows.iter().filter_map(|row| quorum.locks.holder(row, self.now));
+        let losers: Vec<_> = holders.map(|lock| lock.round).filter(|other| *other != round).collect();
+        if losers
+            .iter()
+            .any(|other| *other < round || !quorum.is_preparing(*other))
+        {
+            return false;
         }
-        for number in later {
-            self.end_round(now, number, Some(Error::ReplicatedWriteConflictException));
+        for number in losers {
+            self.end_round(number, Some(Error::ReplicatedWriteConflictException));
         }
-        self.global.agreement.locks.lock(rows.iter(), to, round, Some(until));
+        self.global.quorum.locks.lock(rows.iter(), to, round, Some(until));
         true
     }
 }

@@ -1,203 +1,234 @@
-//! Requests about tables that are strong in all regions.
+//! Multi-Region strong consistency: a request to a STRONG table needs a quorum of two out of three regions.
 //!
-//! Three regions take part. One of them may be a witness, which has the latest writes and no table. A request is answered when two of the
-//! three agree on it. As any two of them have one in common, nothing is forgotten that two have agreed on.
+//! One of the three may be a witness, which keeps the latest writes but no table. Any two quorums intersect, so no acknowledged write is
+//! lost. A *round* has three steps:
 //!
-//! 1. The region that was asked *asks* the others. Each tells first what it has and the asker may not. A write also locks its items there:
-//!    another region that wants to write them meanwhile is refused. One answer is enough.
-//! 2. The request is carried out as in any other table, once what has been told about its items is written.
-//! 3. What it has written goes to the others. When one *confirms* that it has stored it, the caller gets its answer. A read needs that only if
-//!    it may have shown a write that no other region has stored yet.
+//! 1. The region that received the request sends `Prepare`. Each peer sends the rows that the sender may lack, then a `Vote`. A write also
+//!    locks its items there, so that a concurrent write from another region is rejected. One vote in favour is enough.
+//! 2. Once the received rows for its items are applied, the request is executed as on any other table.
+//! 3. Its writes are sent to the peers with `Confirm`. When one has stored them and replies `Confirmed`, the caller gets the response. A
+//!    read needs this step only if it may have returned a write that no other region has stored.
 //!
-//! The regions have two seconds for all that. After that, the others no longer keep the items locked, and nobody confirms anything: regions have
-//! one clock. So a write that nobody has confirmed by then loses to any that was made later, and its caller is told that it has failed. Only the
-//! region that was asked keeps its own locks until the request has been carried out. That can take longer, if a partition has lost its leader.
-//! A write that is carried out so late is taken back.
+//! A round times out after two seconds. The peers then release its locks and no longer confirm it, which is safe because the regions share
+//! one clock. An unconfirmed write loses to any later one, and its caller gets an error. The originating region keeps its own locks until
+//! the execution ends, which can take longer if a partition has lost its leader. A write that is applied that late is rolled back.
 //!
 //! A write that missed its quorum is *in doubt*: another region may hold a later write that does not know of it. After a restart, all stored
-//! versions are in doubt. Before a request shows such a row, the row is written again under a new version (read repair), so what was shown
-//! stays.
+//! versions are in doubt. Before a request returns such a row, the row is rewritten under a new version (read repair), so that a value that
+//! was read cannot disappear.
 //!
-//! Writes of one region to one item do not refuse each other. Those that come while others are on their way wait, and then go together: the
-//! regions agree on all of them at once.
-//!
-//! | File | Has |
-//! |---|---|
-//! | `scope.rs` | what a request is about |
-//! | `rounds.rs` | the requests of this region, from the first question to the answer |
-//! | `repair.rs` | read repair of rows that are in doubt |
-//! | `letters.rs` | what the regions tell each other |
-//! | `locks.rs` | which region has which rows for itself |
-//! | `witness.rs` | the latest writes of tables that this region does not have |
+//! Writes from one region to one item do not conflict. They queue behind the round in flight, and then share one round.
 
-#[path = "message.rs"]
-mod letters;
 mod locks;
+mod message;
 mod repair;
 mod rounds;
 mod scope;
 mod witness;
 
-pub(super) use letters::Word;
-pub(in crate::region) use scope::is_strong;
+pub(super) use message::Envelope;
+pub use scope::needs_quorum;
+pub(super) use witness::{Witness, WitnessImage};
 
-use super::coordination::stored_catalog;
-use super::rows::Verdict;
-use super::{Sent, WrittenRow};
+use super::table::{TrackedTable, Verdict};
+use super::{GlobalTables, latest};
+use crate::error::Error;
+use crate::error::table::ReplicaFault;
+use crate::executor::{CallResult, Executor, Request};
 use crate::ordered::OrderedMap;
-use crate::region::Region;
+use crate::request::plan::Work;
 use crate::table::{Table, TableName};
 use crate::time::Time;
 use crate::value::key::OrderedBytes;
-use letters::{Confirmation, Letter};
 use locks::Locks;
+use message::{Confirmation, Message};
 use rounds::Round;
+use scope::Scope;
 use std::collections::VecDeque;
 use std::rc::Rc;
-pub(super) use witness::{WitnessImage, Witnessed};
 
-/// A row, by its table and its key.
+/// A row's table and key.
 type RowName = (TableName, OrderedBytes);
 
-/// Names a round of requests among those of all regions. An earlier one has a lower number.
+/// Identifies a round among those of all regions. An earlier round has a lower number.
 type RoundNumber = u64;
 
-/// What a region knows of requests about tables that are strong everywhere.
+/// One region's state in the quorum protocol.
 #[derive(Debug, Default)]
-pub(super) struct Agreement {
+pub(super) struct Quorum {
     rounds: OrderedMap<RoundNumber, Round>,
     locks: Locks,
-    inbox: OrderedMap<Rc<str>, VecDeque<Letter>>,
-    outgoing: OrderedMap<Rc<str>, Vec<Word>>,
+    inbox: OrderedMap<Rc<str>, VecDeque<Envelope>>,
+    outbox: OrderedMap<Rc<str>, Vec<Message>>,
     /// Confirmations that wait for the storage.
     confirmations: Vec<Confirmation>,
-    pub(super) witnessed: Witnessed,
-    /// The regions' common counter when a write last came into doubt here.
-    doubted: u64,
+    pub witness: Witness,
+    /// The version counter when a write last came into doubt here.
+    last_doubt: u64,
 }
 
-impl Agreement {
-    /// The verdict on a write, if a request of this region makes it just now and in time. It counts as written when that began, so that what
-    /// was written elsewhere since then wins.
-    pub(super) fn proposal(&self, table: &TableName, row: &[u8], now: Time) -> Option<Verdict> {
+impl Quorum {
+    /// The verdict on a write that belongs to a local round that has not timed out. It is dated to the start of the execution, so that
+    /// later writes of other regions win.
+    pub fn proposal(&self, table: &TableName, row: &[u8], now: Time) -> Option<Verdict> {
         if self.rounds.is_empty() {
             return None;
         }
         let lock = self.locks.get(&(table.clone(), OrderedBytes::new(row)))?;
         let round = self.rounds.get(&lock.round)?;
-        let until = round.until;
-        round
-            .begun
-            .filter(|_| now < until)
-            .map(|at| Verdict::Proposed { at, until })
+        let (at, until) = (round.started?, round.until);
+        (now < until).then_some(Verdict::Proposed { at, until })
     }
 
-    /// What another region is to be told: rows of tables for which this one is a witness, and words.
-    pub(super) fn take(&mut self, to: &str, oldest: &mut u64) -> (Vec<Sent>, Vec<Word>) {
-        (
-            self.witnessed.take(to, oldest),
-            self.outgoing.remove(to).unwrap_or_default(),
-        )
+    /// Takes the messages for a region, and the rows that the witness forwards to it. `count` is the current version counter.
+    pub fn take_envelope(&mut self, to: &str, count: u64) -> Envelope {
+        let mut oldest = count;
+        Envelope {
+            rows: self.witness.drain_outboxes(to, &mut oldest),
+            messages: self.outbox.remove(to).unwrap_or_default(),
+            count,
+            oldest,
+        }
     }
 
-    /// Has another region know that this one begins to tell what it has of a table.
-    pub(super) fn greet(&mut self, region: &Rc<str>, table: &Table, own: &Rc<str>) {
+    pub fn enqueue(&mut self, from: &Rc<str>, envelope: Envelope) {
+        let inbox = self.inbox.get_or_insert_with(Rc::clone(from), VecDeque::new);
+        inbox.push_back(envelope);
+    }
+
+    /// Announces to a region that this one starts sending its rows of a table.
+    pub fn greet(&mut self, region: &Rc<str>, table: &Table, own: &Rc<str>) {
         let others = table.global.iter().flat_map(|global| global.regions());
         let replicas = std::iter::once(Rc::clone(own)).chain(others).collect();
         let table = table.name.clone();
-        self.tell(region, Word::Greet { table, replicas });
+        self.send(region, Message::Hello { table, replicas });
     }
 
-    /// The lowest count among the versions that wait in letters, or that the witness has yet to forward.
-    pub(super) fn backlog(&self, is_open: impl Fn(&str) -> bool) -> Option<u64> {
-        let letters = self.inbox.values().flatten().map(|letter| letter.oldest);
-        letters.chain(self.witnessed.backlog(is_open)).min()
+    /// The lowest count among the versions in the inbox, and those that the witness has yet to forward.
+    pub fn backlog(&self, is_open: impl Fn(&str) -> bool) -> Option<u64> {
+        let received = self.inbox.values().flatten().map(|envelope| envelope.oldest);
+        received.chain(self.witness.backlog(is_open)).min()
     }
 
-    /// Whether something that another region has told is yet to be taken in.
-    pub(super) fn is_behind(&self) -> bool {
-        !self.inbox.is_empty()
+    fn send(&mut self, region: &Rc<str>, message: Message) {
+        self.outbox
+            .get_or_insert_with(Rc::clone(region), Vec::new)
+            .push(message);
     }
 
-    /// True while regions agree on nothing.
+    fn broadcast(&mut self, scope: &Scope, message: &Message) {
+        for region in scope.peers() {
+            self.send(&region, message.clone());
+        }
+    }
+
+    /// The numbers of the rounds that match a predicate, oldest first.
+    fn select(&self, matches: impl Fn(&Round) -> bool) -> Vec<RoundNumber> {
+        let rounds = self.rounds.iter().filter(|(_, round)| matches(round));
+        rounds.map(|(number, _)| *number).collect()
+    }
+}
+
+/// A region running the protocol at one moment.
+struct Participant<'r> {
+    global: &'r mut GlobalTables,
+    executor: &'r mut Executor,
+    now: Time,
+}
+
+impl Participant<'_> {
+    fn tracked(&self, table: &TableName) -> Option<&TrackedTable> {
+        self.global.tracked(self.executor, table)
+    }
+
+    fn tracked_mut(&mut self, table: &TableName) -> Option<&mut TrackedTable> {
+        self.global.tracked_mut(self.executor, table)
+    }
+
+    fn has_stored_epoch(&self, table: &TableName) -> bool {
+        self.global.has_stored_epoch(self.executor, table)
+    }
+}
+
+/// This region's replica of a STRONG table; `None` in a witness.
+fn strong_replica<'e>(executor: &'e Executor, table: &TableName) -> Option<&'e Rc<Table>> {
+    latest(executor, table).filter(|table| table.is_strong())
+}
+
+impl GlobalTables {
+    /// Starts a round for work that [`needs_quorum`]. `None` if this region responds alone: until all replicas are active, and in a fork,
+    /// which has no peers.
+    #[cold]
+    #[inline(never)]
+    pub fn begin_round(
+        &mut self,
+        executor: &mut Executor,
+        now: Time,
+        request: Request<'_>,
+        work: &Work,
+    ) -> Option<CallResult> {
+        if matches!(work, Work::TransactWrite(_) | Work::TransactGet(_)) {
+            let error = Error::invalid(ReplicaFault::StrongWith { what: "transactions" });
+            return Some(executor.execute(now, request, Err(error)));
+        }
+        executor.cluster.latest_catalog().regions().next()?;
+        let scope = Scope::of(work);
+        let global = self;
+        (!scope.tables.is_empty()).then(|| Participant { global, executor, now }.begin(request, work, scope))
+    }
+
+    /// Expires timed-out rounds, processes the inbox, and runs ready rounds. `execute` is the request path below the quorum.
     #[inline]
-    pub(in crate::region) fn is_quiet(&self) -> bool {
-        self.rounds.is_empty() && self.locks.are_free()
+    pub fn step_quorum(&mut self, executor: &mut Executor, now: Time, execute: impl Execute) {
+        let quorum = &self.quorum;
+        if quorum.rounds.is_empty() && quorum.inbox.is_empty() && quorum.confirmations.is_empty() {
+            return;
+        }
+        let global = self;
+        let mut participant = Participant { global, executor, now };
+        participant.collect_results();
+        participant.expire_rounds();
+        participant.global.quorum.locks.expire(now);
+        participant.process_inbox();
+        participant.send_confirmations();
+        participant.run_ready(execute);
+        participant.resume_repaired();
     }
 
-    /// When something happens though nobody tells anything.
-    pub(in crate::region) fn next_deadline(&self) -> Option<Time> {
-        let rounds = self.rounds.values().filter(|round| round.has_end());
-        let ends = rounds.map(|round| round.resumes_at(self).unwrap_or(round.until).min(round.until));
-        let locks = self.locks.next_end().filter(|_| self.is_behind());
+    /// Whether there is no round and no lock, and so no deadline.
+    #[inline]
+    pub fn is_quiescent(&self) -> bool {
+        self.quorum.rounds.is_empty() && self.quorum.locks.is_empty()
+    }
+
+    /// When [`GlobalTables::step_quorum`] has work to do even if no message arrives.
+    pub fn next_deadline(&self) -> Option<Time> {
+        let quorum = &self.quorum;
+        let rounds = quorum.rounds.values().filter(|round| round.can_time_out());
+        let ends = rounds.map(|round| round.resumes_at(quorum).unwrap_or(round.until).min(round.until));
+        let locks = quorum.locks.next_expiry().filter(|_| !quorum.inbox.is_empty());
         ends.chain(locks).min()
     }
 
-    fn tell(&mut self, region: &Rc<str>, word: Word) {
-        self.outgoing.get_or_insert_with(Rc::clone(region), Vec::new).push(word);
+    /// Whether a request with a timeout waits for this region's storage. A virtual clock should then wait too.
+    pub fn is_storage_awaited(&self, executor: &Executor) -> bool {
+        let mut tables = executor.cluster.latest_catalog().after(None);
+        self.quorum.confirmations.iter().any(Confirmation::is_storing)
+            || !self.quorum.witness.has_stored_epochs(&self.durability)
+            || tables.any(|table| table.is_strong() && !self.has_stored_epoch(executor, &table.name))
     }
 
-    fn tell_all(&mut self, regions: &[Rc<str>], word: &Word) {
-        for region in regions {
-            self.tell(region, word.clone());
-        }
-    }
-}
-
-impl Region {
-    /// Goes on with whatever can go on now.
-    pub(in crate::region) fn go_on_strong(&mut self, now: Time) {
-        let agreement = &self.global.agreement;
-        if agreement.rounds.is_empty() && !agreement.is_behind() && agreement.confirmations.is_empty() {
-            return;
-        }
-        self.take_results(now);
-        self.give_up_late(now);
-        self.global.agreement.locks.forget(now);
-        self.read_letters(now);
-        self.send_confirmations(now);
-        self.run_ready(now);
-        self.resume_repaired(now);
-    }
-
-    /// Whether a request with a timeout waits for this region's storage. A virtual clock should wait for it, too.
-    pub fn is_storage_awaited(&self) -> bool {
-        let mut confirmations = self.global.agreement.confirmations.iter();
-        let mut tables = self.cluster.latest_catalog().after(None);
-        confirmations.any(Confirmation::is_storing)
-            || !self
-                .global
-                .agreement
-                .witnessed
-                .has_stored_epochs(&self.global.durability)
-            || tables.any(|table| table.is_strong() && !self.has_stored_epoch(&table.name))
-    }
-
-    /// Whether the epoch of a table is stored. Before that, this region takes part in no quorum: a later opening could use the epoch again.
-    fn has_stored_epoch(&self, table: &TableName) -> bool {
-        let stored = stored_catalog(self).get(table.as_str());
-        match self.latest(table).filter(|own| own.is_strong()) {
+    /// Whether a table's epoch is stored. Until then this region joins no quorum, because a later opening could reuse the epoch.
+    fn has_stored_epoch(&self, executor: &Executor, table: &TableName) -> bool {
+        let stored = self.stored_catalog(executor).get(table.as_str());
+        match strong_replica(executor, table) {
             Some(own) => stored.is_some_and(|stored| stored.sync().epoch == own.sync().epoch),
-            None => self
-                .global
-                .agreement
-                .witnessed
-                .has_stored_epochs(&self.global.durability),
-        }
-    }
-
-    /// Whether this region takes part in what is written in a table.
-    fn has(&self, table: &TableName) -> bool {
-        let own = self.latest(table);
-        own.is_some_and(|own| own.is_strong()) || self.global.agreement.witnessed.has(table)
-    }
-
-    /// Whether a row is known here as it is told, or has been written later.
-    fn knows(&self, table: &TableName, row: &WrittenRow) -> bool {
-        let own = self.latest(table).filter(|own| own.is_strong());
-        match own {
-            Some(own) => (self.global.tables.get(&own.id)).is_some_and(|rows| rows.knows(row)),
-            None => self.global.agreement.witnessed.knows(table, row),
+            None => self.quorum.witness.has_stored_epochs(&self.durability),
         }
     }
 }
+
+/// Plans and executes a request that has its quorum.
+pub trait Execute: FnMut(&mut GlobalTables, &mut Executor, Request<'_>) -> CallResult {}
+
+impl<F: FnMut(&mut GlobalTables, &mut Executor, Request<'_>) -> CallResult> Execute for F {}

@@ -1,80 +1,75 @@
-//! The requests of this region, from the first question to the others until their callers are answered.
+//! Drives the rounds of local requests, from `Prepare` to the response.
 
-use super::letters::Word;
+use super::message::Message;
 use super::scope::Scope;
-use super::{Agreement, RoundNumber};
+use super::{Execute, Participant, Quorum, RoundNumber};
 use crate::cluster::{Measured, Ticket};
 use crate::error::Error;
-use crate::error::table::ReplicaFault;
-use crate::region::global::arrivals::Arrivals;
-use crate::region::{Answer, Answered, Caller, Region};
-use crate::request::Operation;
-use crate::request::plan::{Plan, Work};
+use crate::executor::{CallResult, Completed, OwnedRequest, Request};
+use crate::global::region_name;
+use crate::request::plan::Work;
 use crate::table::TableName;
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
-/// For so long a request waits for other regions. Before, it may have waited as long for others of its own region.
-pub(super) const PATIENCE: Span = Span::from_ms(2000);
+/// How long a round waits for other regions. It may first have queued as long behind local rounds.
+pub(super) const TIMEOUT: Span = Span::from_ms(2000);
 
-/// How far a round is.
+/// The state of a round. `since` is the version counter when `Prepare` was sent.
 #[derive(Debug)]
 pub(super) enum Stage {
-    /// Another round of this region has one of its rows.
-    Waiting,
-    /// Other regions are asked.
-    Asking {
-        /// The regions' common counter at that moment.
+    /// Another local round holds one of its rows.
+    Queued,
+    /// Waits for votes.
+    Preparing {
         since: u64,
-        agreed: Vec<Rc<str>>,
-        refused: Vec<Rc<str>>,
+        granted: Vec<Rc<str>>,
+        denied: Vec<Rc<str>>,
     },
-    /// It is carried out when what has arrived by then is written.
+    /// Has a quorum, and waits until each table's arrivals up to a number are applied.
     Ready { since: u64, arrived: Vec<(TableName, u64)> },
-    /// It waits for another round to repair rows that it may show, and starts over no earlier than `not_before`.
+    /// Waits for another round to repair rows that it may read, and restarts no earlier than `not_before`.
     Repairing { repair: RoundNumber, not_before: Time },
-    /// It is carried out.
+    /// Its requests are executing.
     Running { since: u64 },
-    /// It is still carried out, but its callers have been told that it has failed.
+    /// Still executing, but its callers have received a timeout.
     Late,
-    /// Another region is to confirm its answers. That also confirms these revisions of its tables.
+    /// Waits for `Confirmed`, which also confirms these revisions of its tables.
     Confirming(Vec<(TableName, u64)>),
 }
 
-/// Requests of this region that others agree on together. There are several if they have waited for the same rows.
+/// Local requests that share one quorum. There are several if they queued for the same rows.
 #[derive(Debug)]
 pub struct Round {
-    requests: Vec<Request>,
+    requests: Vec<RoundRequest>,
     pub(super) scope: Scope,
     pub(super) stage: Stage,
     pub(super) until: Time,
-    /// When it began to be carried out.
-    pub(super) begun: Option<Time>,
-    /// True once it has waited for a repair.
+    /// When its execution started.
+    pub(super) started: Option<Time>,
+    /// Whether it has waited for a repair.
     pub(super) has_repaired: bool,
 }
 
 #[derive(Debug)]
-struct Request {
+struct RoundRequest {
     ticket: Ticket,
-    caller: Option<Caller>,
-    operation: Operation,
-    tree: Rc<[u8]>,
+    request: OwnedRequest,
     measured: Measured,
-    /// The ticket of its execution in this region. It differs from the caller's, who may get a timeout while the execution continues.
+    /// The ticket of its local execution. It differs from the caller's, who may get a timeout while the execution continues.
     execution: Option<Ticket>,
-    answered: Option<Answered>,
+    response: Option<Completed>,
 }
 
 impl Round {
-    /// A round without requests so far.
+    /// A round without requests.
     pub(super) fn new(scope: Scope, now: Time) -> Self {
         Round {
             requests: Vec::new(),
             scope,
-            stage: Stage::Waiting,
-            until: now + PATIENCE,
-            begun: None,
+            stage: Stage::Queued,
+            until: now + TIMEOUT,
+            started: None,
             has_repaired: false,
         }
     }
@@ -83,8 +78,16 @@ impl Round {
         self.scope.writes.is_empty()
     }
 
-    /// Whether it is given up after some time. A read that has been agreed on is answered whenever it is carried out.
-    pub(super) fn has_end(&self) -> bool {
+    fn is_queued(&self) -> bool {
+        matches!(self.stage, Stage::Queued)
+    }
+
+    fn is_running(&self) -> bool {
+        matches!(self.stage, Stage::Running { .. } | Stage::Late)
+    }
+
+    /// A read that has its quorum responds however long its execution takes.
+    pub(super) fn can_time_out(&self) -> bool {
         match self.stage {
             Stage::Late => false,
             Stage::Running { .. } => !self.is_read(),
@@ -93,410 +96,359 @@ impl Round {
     }
 
     /// Whether it may have written something that no other region has.
-    fn is_open(&self) -> bool {
-        let is_begun = matches!(self.stage, Stage::Running { .. } | Stage::Late | Stage::Confirming(_));
-        is_begun && !self.is_read()
+    fn has_unconfirmed_writes(&self) -> bool {
+        (self.is_running() || matches!(self.stage, Stage::Confirming(_))) && !self.is_read()
     }
 }
 
-impl Agreement {
+impl Quorum {
     pub(super) fn is_running(&self, round: RoundNumber) -> bool {
+        self.rounds.get(&round).is_some_and(Round::is_running)
+    }
+
+    pub(super) fn is_preparing(&self, round: RoundNumber) -> bool {
         let round = self.rounds.get(&round);
-        round.is_some_and(|round| matches!(round.stage, Stage::Running { .. } | Stage::Late))
+        round.is_some_and(|round| matches!(round.stage, Stage::Preparing { .. }))
     }
 
-    pub(super) fn is_asking(&self, round: RoundNumber) -> bool {
-        let round = self.rounds.get(&round);
-        round.is_some_and(|round| matches!(round.stage, Stage::Asking { .. }))
+    /// The queued rounds that write a row of `scope`.
+    fn queued_for(&self, scope: &Scope) -> Vec<RoundNumber> {
+        self.select(|other| other.is_queued() && other.scope.conflicts_with(scope))
     }
 
-    /// The rounds that wait for a row which another one has.
-    fn behind(&self, scope: &Scope) -> Vec<RoundNumber> {
-        let rounds = self.rounds.iter();
-        let behind = rounds.filter(|(_, other)| matches!(other.stage, Stage::Waiting) && other.scope.meets(scope));
-        behind.map(|(number, _)| *number).collect()
+    /// Whether another local round holds a round's rows, or has queued for them longer.
+    fn must_queue(&self, number: RoundNumber, round: &Round, now: Time, own: &Rc<str>) -> bool {
+        let mut holders = round.scope.writes.iter().filter_map(|row| self.locks.holder(row, now));
+        holders.any(|lock| lock.region == *own && lock.round != number)
+            || (round.is_queued() && self.queued_for(&round.scope).iter().any(|other| *other < number))
     }
 
-    /// Whether a round has to wait for another one of this region: one that has its rows, or has waited for them longer.
-    fn has_to_wait(&self, number: RoundNumber, round: &Round, now: Time, own: &Rc<str>) -> bool {
-        let holders = round.scope.writes.iter().filter_map(|row| self.locks.holder(row, now));
-        let is_held = holders
-            .into_iter()
-            .any(|lock| lock.region == *own && lock.round != number);
-        let is_new = matches!(round.stage, Stage::Waiting);
-        is_held || (is_new && self.behind(&round.scope).iter().any(|other| *other < number))
-    }
-
-    /// Has the requests that wait for the rows of a round go with it.
-    fn gather(&mut self, number: RoundNumber, round: &mut Round) {
-        for other in self.behind(&round.scope) {
-            let is_within = |other: &Round| other.scope.is_within(&round.scope);
-            if other != number && self.rounds.get(&other).is_some_and(is_within) {
-                let joined = self.rounds.remove(&other);
-                round
-                    .requests
-                    .extend(joined.into_iter().flat_map(|joined| joined.requests));
+    /// Merges the queued rounds that write only rows of `round` into it.
+    fn merge_queued(&mut self, round: &mut Round) {
+        for other in self.queued_for(&round.scope) {
+            if self
+                .rounds
+                .get(&other)
+                .is_some_and(|other| other.scope.is_within(&round.scope))
+                && let Some(other) = self.rounds.remove(&other)
+            {
+                round.requests.extend(other.requests);
             }
         }
     }
 }
 
-impl Region {
-    /// Begins a request that several regions have to agree on. `None` if this one answers it alone: until all of them have the table, and if this
-    /// is a copy, which knows no other regions.
-    #[cold]
-    #[inline(never)]
-    pub(in crate::region) fn begin_strong(
-        &mut self,
-        now: Time,
-        caller: Option<&Caller>,
-        (operation, tree): (Operation, &[u8]),
-        plan: &Plan,
-    ) -> Option<Answer> {
-        if matches!(plan.work, Work::TransactWrite(_) | Work::TransactGet(_)) {
-            let error = Error::invalid(ReplicaFault::StrongWith { what: "transactions" });
-            self.is_write = false;
-            self.cluster.count_refused(now, &error);
-            return Some(Answer::Failed(error));
-        }
-        self.cluster.latest_catalog().regions().next()?;
-        let scope = Scope::of(&plan.work);
-        if scope.tables.is_empty() {
-            return None;
-        }
-        let measured = self.cluster.measure(now, operation, &plan.work);
-        let ticket = self.new_ticket(now);
+impl Participant<'_> {
+    /// Starts a round for one request.
+    pub(super) fn begin(&mut self, request: Request<'_>, work: &Work, scope: Scope) -> CallResult {
+        let measured = self.executor.cluster.measure(self.now, request.operation, work);
+        let ticket = self.executor.new_ticket(self.now);
+        self.global.process_reports(self.executor);
         let number = self.global.clock.tick();
-        let request = Request {
+        let mut round = Round::new(scope, self.now);
+        round.requests.push(RoundRequest {
             ticket,
-            caller: caller.cloned(),
-            operation,
-            tree: Rc::from(tree),
+            request: OwnedRequest::new(request),
             measured,
             execution: None,
-            answered: None,
-        };
-        let round = Round {
-            requests: vec![request],
-            ..Round::new(scope, now)
-        };
-        self.global.agreement.rounds.insert(number, round);
-        self.ask(now, number);
-        Some(Answer::Pending(ticket))
+            response: None,
+        });
+        let is_write = !round.is_read();
+        self.global.quorum.rounds.insert(number, round);
+        self.prepare(number);
+        CallResult::pending(ticket, is_write)
     }
 
-    /// Asks the other regions, unless another round of this one is at the same rows.
-    pub(super) fn ask(&mut self, now: Time, number: RoundNumber) {
+    /// Sends a round's `Prepare`, unless it must queue.
+    pub(super) fn prepare(&mut self, number: RoundNumber) {
         let since = self.global.clock.tick();
-        let own = Rc::clone(&self.origin.region);
-        let agreement = &mut self.global.agreement;
-        let waits = |round: &Round| agreement.has_to_wait(number, round, now, &own);
-        if agreement.rounds.get(&number).is_none_or(waits) {
+        let (own, now, quorum) = (region_name(self.executor), self.now, &mut self.global.quorum);
+        if (quorum.rounds.get(&number)).is_none_or(|round| quorum.must_queue(number, round, now, own)) {
             return;
         }
-        let Some(mut round) = agreement.rounds.remove(&number) else {
+        let Some(mut round) = quorum.rounds.remove(&number) else {
             return;
         };
-        if matches!(round.stage, Stage::Waiting) {
-            round.until = now + PATIENCE;
-            agreement.gather(number, &mut round);
+        if round.is_queued() {
+            round.until = now + TIMEOUT;
+            quorum.merge_queued(&mut round);
         }
         let rows = &round.scope.writes;
-        let is_free = |row: &&_| agreement.locks.holder(row, now).is_none();
-        let free: Vec<_> = rows.iter().filter(is_free).cloned().collect();
-        agreement.locks.lock(free.iter(), &own, number, None);
-        let ask = Word::Ask {
+        let free: Vec<_> = rows
+            .iter()
+            .filter(|row| quorum.locks.holder(row, now).is_none())
+            .collect();
+        quorum.locks.lock(free.into_iter(), own, number, None);
+        let prepare = Message::Prepare {
             round: number,
             tables: round.scope.table_names(),
             rows: rows.iter().cloned().collect(),
             until: round.until,
         };
-        agreement.tell_all(&round.scope.peers(), &ask);
-        round.stage = Stage::Asking {
+        quorum.broadcast(&round.scope, &prepare);
+        round.stage = Stage::Preparing {
             since,
-            agreed: Vec::new(),
-            refused: Vec::new(),
+            granted: Vec::new(),
+            denied: Vec::new(),
         };
-        agreement.rounds.insert(number, round);
+        quorum.rounds.insert(number, round);
     }
 
-    /// Takes note that another region has answered, and finds out whether enough of them have agreed.
-    pub(super) fn note_agreed(&mut self, now: Time, from: &Rc<str>, number: RoundNumber, is_taken: bool) {
-        let own = Rc::clone(&self.origin.region);
-        let agreement = &mut self.global.agreement;
-        let Some(round) = agreement.rounds.get_mut(&number) else {
+    /// Counts a vote. The round is ready once each of its tables has a quorum, and fails if all peers have voted without one.
+    pub(super) fn count_vote(&mut self, from: &Rc<str>, number: RoundNumber, is_granted: bool) {
+        let Quorum { rounds, locks, .. } = &mut self.global.quorum;
+        let Some(round) = rounds.get_mut(&number) else { return };
+        let Stage::Preparing { since, granted, denied } = &mut round.stage else {
             return;
         };
-        let Stage::Asking { since, agreed, refused } = &mut round.stage else {
-            return;
-        };
-        let answers = if is_taken { &mut *refused } else { &mut *agreed };
-        answers.push(Rc::clone(from));
-        let has_agreed = |peers: &Vec<Rc<str>>| peers.iter().any(|peer| agreed.contains(peer));
-        let locks = &mut agreement.locks;
-        let is_free = |row: &_| locks.holder(row, now).is_none_or(|lock| lock.round == number);
+        let votes = if is_granted { &mut *granted } else { &mut *denied };
+        votes.push(Rc::clone(from));
+        let has_quorum = |peers: &Vec<Rc<str>>| peers.iter().any(|peer| granted.contains(peer));
+        let is_free = |row: &_| locks.holder(row, self.now).is_none_or(|lock| lock.round == number);
         let Scope { tables, writes, .. } = &round.scope;
-        if tables.values().all(has_agreed) && writes.iter().all(is_free) {
-            locks.lock(writes.iter(), &own, number, None);
+        if tables.values().all(has_quorum) && writes.iter().all(is_free) {
+            locks.lock(writes.iter(), region_name(self.executor), number, None);
             let (since, tables) = (*since, round.scope.table_names());
-            let count = |table: &TableName| self.arrivals(table).map_or(0, |arrivals| arrivals.count());
-            let arrived = tables.into_iter().map(|table| (table.clone(), count(&table))).collect();
-            if let Some(round) = self.global.agreement.rounds.get_mut(&number) {
+            let count = |table: &TableName| self.tracked(table).map_or(0, |table| table.arrivals().count());
+            let arrived = tables.iter().map(|table| (table.clone(), count(table))).collect();
+            if let Some(round) = self.global.quorum.rounds.get_mut(&number) {
                 round.stage = Stage::Ready { since, arrived };
             }
-        } else if agreed.len() + refused.len() >= round.scope.peers().len() {
-            self.end_round(now, number, Some(Error::ReplicatedWriteConflictException));
+        } else if granted.len() + denied.len() >= round.scope.peers().len() {
+            self.end_round(number, Some(Error::ReplicatedWriteConflictException));
         }
     }
 
-    /// Takes note that another region has what a round has written.
-    pub(super) fn note_confirmed(&mut self, now: Time, number: RoundNumber) {
-        let round = self.global.agreement.rounds.get(&number);
-        let Some(round) = round else { return };
-        let Stage::Confirming(revisions) = &round.stage else {
-            return;
-        };
-        let (revisions, writes, until) = (revisions.clone(), round.scope.writes.clone(), round.until);
-        for (table, revision) in revisions {
-            if let Some(followed) = self.followed_mut(&table) {
-                followed.confirm(revision);
-                let rows = writes.iter().filter(|row| row.0 == table);
-                rows.for_each(|row| followed.resolve_doubt(row.1.as_bytes(), until));
-            }
-        }
-        self.end_round(now, number, None);
-    }
-
-    /// Carries out what others have agreed to, once all is written here that it has to see.
-    pub(super) fn run_ready(&mut self, now: Time) {
+    /// Runs the rounds that have a quorum, once the rows that they must see are applied.
+    pub(super) fn run_ready(&mut self, mut execute: impl Execute) {
         let is_ready = |round: &Round| matches!(round.stage, Stage::Ready { .. });
-        if !self.global.agreement.rounds.values().any(is_ready) {
+        if !self.global.quorum.rounds.values().any(is_ready) {
             return;
         }
-        self.settle_rows(now);
-        let rounds = self.global.agreement.rounds.iter();
-        let ready: Vec<RoundNumber> = rounds
-            .filter(|(_, round)| self.can_run(round))
-            .map(|(number, _)| *number)
-            .collect();
-        for number in ready {
-            self.run(now, number);
+        self.global.apply_arrivals(self.executor, self.now);
+        for number in self.global.quorum.select(|round| self.can_run(round)) {
+            self.run(number, &mut execute);
         }
-    }
-
-    /// What has arrived for a table of this region.
-    fn arrivals(&self, table: &TableName) -> Option<&Arrivals> {
-        Some(self.followed(table)?.arrivals())
     }
 
     fn can_run(&self, round: &Round) -> bool {
         let Stage::Ready { arrived, .. } = &round.stage else {
             return false;
         };
-        let awaits = |(table, by): &(TableName, u64)| {
-            let arrivals = self.arrivals(table);
-            arrivals.is_some_and(|arrivals| round.scope.awaits(table, arrivals, *by)) || !self.has_stored_epoch(table)
+        let is_blocked = |(table, by): &(TableName, u64)| {
+            let tracked = self.tracked(table);
+            tracked.is_some_and(|tracked| round.scope.awaits(table, tracked.arrivals(), *by))
+                || !self.has_stored_epoch(table)
         };
-        // Nobody knows what becomes of a write that is late.
-        let is_late = |other: &Round| matches!(other.stage, Stage::Late) && round.scope.may_show(&other.scope);
-        !arrived.iter().any(awaits) && !self.global.agreement.rounds.values().any(is_late)
+        // The outcome of a late write is unknown.
+        let is_late = |other: &Round| matches!(other.stage, Stage::Late) && round.scope.may_see(&other.scope);
+        !arrived.iter().any(is_blocked) && !self.global.quorum.rounds.values().any(is_late)
     }
 
-    fn run(&mut self, now: Time, number: RoundNumber) {
-        let round = self.global.agreement.rounds.get(&number);
+    fn run(&mut self, number: RoundNumber, execute: &mut impl Execute) {
+        let round = self.global.quorum.rounds.get(&number);
         let Some(&Stage::Ready { since, .. }) = round.map(|round| &round.stage) else {
             return;
         };
-        if since < self.global.agreement.doubted {
-            // The others may lack a write that nobody has confirmed.
-            return self.ask(now, number);
+        if since < self.global.quorum.last_doubt {
+            // The peers may lack a write that came into doubt after they voted.
+            return self.prepare(number);
         }
-        if self.begin_repair(now, number) {
+        if self.begin_repair(number) {
             return;
         }
-        let (begun, _) = self.global.clock.stamp(now);
-        self.propose_again(now, number);
-        let Some(round) = self.global.agreement.rounds.get_mut(&number) else {
+        let (started, _) = self.global.clock.stamp(self.now);
+        self.repropose(number);
+        let Some(round) = self.global.quorum.rounds.get_mut(&number) else {
             return;
         };
         round.stage = Stage::Running { since };
-        round.begun = Some(begun);
-        let requests = round.requests.iter();
-        let requests = requests.map(|asked| {
-            (
-                asked.ticket,
-                asked.caller.clone(),
-                asked.operation,
-                Rc::clone(&asked.tree),
-            )
-        });
-        for (at, (ticket, caller, operation, tree)) in requests.collect::<Vec<_>>().into_iter().enumerate() {
-            let caller = caller.as_ref();
-            let planned = self.plan(caller, operation, &tree);
-            let (execution, result) = match self.answer(now, caller, operation, &tree, planned) {
-                Answer::Done(tree) => (None, Some(Ok(tree))),
-                Answer::Failed(error) => (None, Some(Err(error))),
-                Answer::Pending(pending) => (Some(pending), None),
+        round.started = Some(started);
+        // The round itself stays in place, because it decides the versions of the writes.
+        let mut requests = std::mem::take(&mut round.requests);
+        for entry in &mut requests {
+            let call = execute(self.global, self.executor, entry.request.as_request());
+            let (ticket, is_write) = (entry.ticket, call.is_write);
+            (entry.execution, entry.response) = match call.response.finished() {
+                Ok(result) => (
+                    None,
+                    Some(Completed {
+                        ticket,
+                        result,
+                        is_write,
+                    }),
+                ),
+                Err(execution) => (Some(execution), None),
             };
-            let round = self.global.agreement.rounds.get_mut(&number);
-            if let Some(asked) = round.and_then(|round| round.requests.get_mut(at)) {
-                asked.execution = execution;
-                asked.answered = result.map(|result| Answered {
-                    ticket,
-                    result,
-                    is_write: self.is_write,
-                });
-            }
         }
-        self.take_results(now);
+        if let Some(round) = self.global.quorum.rounds.get_mut(&number) {
+            round.requests = requests;
+        }
+        self.collect_results();
     }
 
-    /// Takes back the answers that the region's own replicas have given since.
-    pub(super) fn take_results(&mut self, now: Time) {
-        let agreement = &mut self.global.agreement;
-        let is_running = |round: &Round| matches!(round.stage, Stage::Running { .. } | Stage::Late);
-        if !agreement.rounds.values().any(is_running) {
+    /// Takes the responses of running rounds out of the executor's queue, and requests confirmation for the rounds that are done.
+    pub(super) fn collect_results(&mut self) {
+        let (quorum, completed) = (&mut self.global.quorum, &mut self.executor.pending.completed);
+        if !quorum.rounds.values().any(Round::is_running) {
             return;
         }
-        for answered in std::mem::take(&mut self.completed) {
-            let running = agreement.rounds.iter_mut().filter(|(_, round)| is_running(round));
+        for response in std::mem::take(completed) {
+            let running = quorum.rounds.iter_mut().filter(|(_, round)| round.is_running());
             let mut requests = running.flat_map(|(_, round)| &mut round.requests);
-            match requests.find(|asked| asked.execution == Some(answered.ticket)) {
-                Some(asked) => {
-                    let ticket = asked.ticket;
-                    asked.answered = Some(Answered { ticket, ..answered });
+            match requests.find(|entry| entry.execution == Some(response.ticket)) {
+                Some(entry) => {
+                    let ticket = entry.ticket;
+                    entry.response = Some(Completed { ticket, ..response });
                 }
-                None => self.completed.push_back(answered),
+                None => completed.push_back(response),
             }
         }
-        let is_done = |round: &Round| round.requests.iter().all(|asked| asked.answered.is_some());
-        let rounds = agreement.rounds.iter();
-        let done = rounds.filter(|(_, round)| is_running(round) && is_done(round));
-        for number in done.map(|(number, _)| *number).collect::<Vec<_>>() {
-            self.confirm(now, number);
+        let is_done = |round: &Round| round.requests.iter().all(|entry| entry.response.is_some());
+        for number in quorum.select(|round| round.is_running() && is_done(round)) {
+            self.request_confirmation(number);
         }
     }
 
-    /// Has another region confirm that it has what a round has written. A read needs that only if it may have shown what no other has.
-    fn confirm(&mut self, now: Time, number: RoundNumber) {
-        self.follow_global();
-        let doubt = self.global.clock.tick();
-        let Some(mut round) = self.global.agreement.rounds.remove(&number) else {
+    /// Sends a round's `Confirm`. A read needs none if another region has everything that it may have returned.
+    fn request_confirmation(&mut self, number: RoundNumber) {
+        self.global.track_changes(self.executor);
+        let count = self.global.clock.tick();
+        let Some(mut round) = self.global.quorum.rounds.remove(&number) else {
             return;
         };
-        let unconfirmed = |table: &TableName| Some((table.clone(), self.followed(table)?.unconfirmed()?));
+        let unconfirmed = |table: &TableName| Some((table.clone(), self.tracked(table)?.unconfirmed()?));
         let revisions: Vec<_> = round.scope.tables.keys().filter_map(unconfirmed).collect();
-        // A row that was received may be stored in no other region yet.
-        let is_durable = !self.has_storage() || revisions.is_empty();
-        let agreement = &mut self.global.agreement;
-        let others = agreement.rounds.values();
-        let open = others.filter(|other| other.is_open() && round.scope.may_show(&other.scope));
-        let open = open.map(|other| other.until).min();
-        let mut is_shown = false;
-        match round.stage {
-            Stage::Late => agreement.doubted = doubt,
-            Stage::Running { since } if round.is_read() && since < agreement.doubted => {
-                // It may have shown a write that was given up meanwhile.
-                round.requests.iter_mut().for_each(|asked| asked.answered = None);
-                agreement.rounds.insert(number, round);
-                return self.ask(now, number);
+        // A received row may not be stored in any other region yet.
+        let is_durable = !self.executor.has_journal() || revisions.is_empty();
+        let quorum = &mut self.global.quorum;
+        let others = quorum.rounds.values();
+        let visible = others.filter(|other| other.has_unconfirmed_writes() && round.scope.may_see(&other.scope));
+        let visible_until = visible.map(|other| other.until).min();
+        let is_over = match round.stage {
+            Stage::Late => {
+                quorum.last_doubt = count;
+                true
+            }
+            Stage::Running { since } if round.is_read() && since < quorum.last_doubt => {
+                // It may have read a write that has timed out since.
+                round.requests.iter_mut().for_each(|entry| entry.response = None);
+                quorum.rounds.insert(number, round);
+                return self.prepare(number);
             }
             _ => {
-                // A read that can have shown only what others have, too, is answered at once.
-                is_shown = round.is_read() && open.is_none() && is_durable;
+                let is_safe_read = round.is_read() && visible_until.is_none() && is_durable;
                 if round.is_read() {
-                    round.until = open.unwrap_or(round.until);
+                    round.until = visible_until.unwrap_or(round.until);
                 }
-                let confirm = Word::Confirm {
-                    round: number,
-                    tables: round.scope.table_names(),
-                    until: round.until,
-                };
-                if !is_shown {
-                    agreement.tell_all(&round.scope.peers(), &confirm);
+                if !is_safe_read {
+                    let confirm = Message::Confirm {
+                        round: number,
+                        tables: round.scope.table_names(),
+                        until: round.until,
+                    };
+                    quorum.broadcast(&round.scope, &confirm);
                 }
                 round.stage = Stage::Confirming(revisions);
+                is_safe_read
             }
-        }
-        let is_over = is_shown || matches!(round.stage, Stage::Late);
-        agreement.rounds.insert(number, round);
+        };
+        quorum.rounds.insert(number, round);
         if is_over {
-            self.end_round(now, number, None);
+            self.end_round(number, None);
         }
     }
 
-    /// Gives up the requests that have waited too long.
-    pub(super) fn give_up_late(&mut self, now: Time) {
-        let rounds = self.global.agreement.rounds.iter();
-        let late = rounds.filter(|(_, round)| round.has_end() && round.until <= now);
-        for number in late.map(|(number, _)| *number).collect::<Vec<_>>() {
-            let doubt = self.global.clock.tick();
-            let agreement = &mut self.global.agreement;
-            let Some(round) = agreement.rounds.get_mut(&number) else {
+    /// Ends a round whose writes another region has confirmed.
+    pub(super) fn commit(&mut self, number: RoundNumber) {
+        let Some(round) = self.global.quorum.rounds.get(&number) else {
+            return;
+        };
+        let Stage::Confirming(revisions) = &round.stage else {
+            return;
+        };
+        let (revisions, writes, until) = (revisions.clone(), round.scope.writes.clone(), round.until);
+        for (table, revision) in revisions {
+            if let Some(tracked) = self.tracked_mut(&table) {
+                tracked.confirm(revision);
+                let rows = writes.iter().filter(|row| row.0 == table);
+                rows.for_each(|row| tracked.resolve_doubt(row.1.as_bytes(), until));
+            }
+        }
+        self.end_round(number, None);
+    }
+
+    /// Fails the rounds that have timed out.
+    pub(super) fn expire_rounds(&mut self) {
+        let now = self.now;
+        for number in self
+            .global
+            .quorum
+            .select(|round| round.can_time_out() && round.until <= now)
+        {
+            let count = self.global.clock.tick();
+            let quorum = &mut self.global.quorum;
+            let Some(round) = quorum.rounds.get(&number) else {
                 continue;
             };
             let error = match &round.stage {
-                Stage::Asking { refused, .. } if !refused.is_empty() => Error::ReplicatedWriteConflictException,
+                Stage::Preparing { denied, .. } if !denied.is_empty() => Error::ReplicatedWriteConflictException,
                 Stage::Confirming(_) => {
-                    agreement.doubted = doubt;
+                    quorum.last_doubt = count;
                     Error::InternalServerError
                 }
                 _ => Error::InternalServerError,
             };
-            // Those that wait for its rows would fare no better.
-            let behind = match agreement.rounds.get(&number) {
-                Some(round) if !matches!(round.stage, Stage::Waiting) => agreement.behind(&round.scope),
-                _ => Vec::new(),
-            };
-            for number in behind {
-                self.end_round(now, number, Some(error.clone()));
+            // The rounds that queue behind it would fail the same way.
+            if !round.is_queued() {
+                for other in quorum.queued_for(&round.scope) {
+                    self.end_round(other, Some(error.clone()));
+                }
             }
-            self.end_round(now, number, Some(error));
+            self.end_round(number, Some(error));
         }
     }
 
-    /// Answers the requests of a round: with an error, or with what another region has confirmed.
-    pub(super) fn end_round(&mut self, now: Time, number: RoundNumber, error: Option<Error>) {
-        let agreement = &mut self.global.agreement;
-        let Some(mut round) = agreement.rounds.remove(&number) else {
+    /// Responds to a round's requests: with an error, or with their confirmed results.
+    pub(super) fn end_round(&mut self, number: RoundNumber, error: Option<Error>) {
+        let quorum = &mut self.global.quorum;
+        let Some(mut round) = quorum.rounds.remove(&number) else {
             return;
         };
-        if matches!(round.stage, Stage::Asking { .. } | Stage::Ready { .. }) {
-            // It gives back the rows that others have locked for it.
-            let (tables, until) = (Vec::new(), now);
-            let confirm = Word::Confirm {
+        if matches!(round.stage, Stage::Preparing { .. } | Stage::Ready { .. }) {
+            // An expired `Confirm` only releases the locks at the peers.
+            let release = Message::Confirm {
                 round: number,
-                tables,
-                until,
+                tables: Vec::new(),
+                until: self.now,
             };
-            agreement.tell_all(&round.scope.peers(), &confirm);
+            quorum.broadcast(&round.scope, &release);
         }
         if !matches!(round.stage, Stage::Late) {
             // A failed write that may have taken effect must not be retried as a rejected one is.
-            let is_write = round.is_open();
-            for asked in &mut round.requests {
+            let is_write = round.has_unconfirmed_writes();
+            for entry in &mut round.requests {
                 let Some(error) = &error else {
-                    self.completed.extend(asked.answered.take());
+                    self.executor.pending.completed.extend(entry.response.take());
                     continue;
                 };
-                self.cluster.count_error(&asked.measured, now, error);
-                self.completed.push_back(Answered {
-                    ticket: asked.ticket,
+                self.executor.cluster.count_error(&entry.measured, self.now, error);
+                self.executor.pending.completed.push_back(Completed {
+                    ticket: entry.ticket,
                     result: Err(error.clone()),
                     is_write,
                 });
             }
         }
-        let agreement = &mut self.global.agreement;
         if matches!(round.stage, Stage::Running { .. }) {
-            // Its rows stay locked until it is known what has become of them.
+            // Its rows stay locked until the outcome is known.
             round.stage = Stage::Late;
-            agreement.rounds.insert(number, round);
+            quorum.rounds.insert(number, round);
             return;
         }
-        agreement.locks.release(number);
-        for number in agreement.behind(&round.scope) {
-            self.ask(now, number);
+        quorum.locks.release(number);
+        for number in quorum.queued_for(&round.scope) {
+            self.prepare(number);
         }
     }
 }

@@ -1,15 +1,15 @@
-//! What a request is about, as far as regions agree on it.
+//! The read and write sets of a request in STRONG tables.
 
 use super::RowName;
+use crate::global::arrivals::Arrivals;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::region::global::arrivals::Arrivals;
 use crate::request::plan::{Get, Walk, Work, Write};
 use crate::table::{Table, TableName};
 use std::rc::Rc;
 
-/// Whether work is to be agreed on by several regions.
+/// Whether work writes to a STRONG table, or reads one with strong consistency.
 #[inline]
-pub(in crate::region) fn is_strong(work: &Work) -> bool {
+pub fn needs_quorum(work: &Work) -> bool {
     let is_walk = |walk: &Walk| walk.consistent && walk.table.is_strong();
     match work {
         Work::Write(write) => write.table.is_strong(),
@@ -27,10 +27,10 @@ pub(in crate::region) fn is_strong(work: &Work) -> bool {
     }
 }
 
-/// What a request touches in tables that are strong everywhere.
+/// The STRONG tables and rows that a request accesses.
 #[derive(Debug, Default)]
 pub struct Scope {
-    /// The tables, each with the other regions that take part.
+    /// The tables, each with its peer regions.
     pub tables: OrderedMap<TableName, Vec<Rc<str>>>,
     /// The rows that it writes.
     pub writes: OrderedSet<RowName>,
@@ -41,7 +41,6 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// What work touches.
     pub fn of(work: &Work) -> Scope {
         let mut scope = Scope::default();
         match work {
@@ -56,8 +55,8 @@ impl Scope {
         scope
     }
 
-    /// Takes a table in. Returns false if regions do not agree on it.
-    fn takes(&mut self, table: &Table) -> bool {
+    /// Adds a table. Returns false if it needs no quorum.
+    fn add_table(&mut self, table: &Table) -> bool {
         let Some(peers) = table.peers() else {
             return false;
         };
@@ -66,24 +65,24 @@ impl Scope {
     }
 
     fn write(&mut self, write: &Write) {
-        if self.takes(&write.table) {
+        if self.add_table(&write.table) {
             self.writes.insert((write.table.name.clone(), write.key.bytes.clone()));
         }
     }
 
     fn read(&mut self, get: &Get) {
-        if self.takes(&get.table) {
+        if self.add_table(&get.table) {
             self.reads.insert((get.table.name.clone(), get.key.bytes.clone()));
         }
     }
 
     fn walk(&mut self, walk: &Walk) {
-        if self.takes(&walk.table) {
+        if self.add_table(&walk.table) {
             self.walks.push(walk.table.name.clone());
         }
     }
 
-    /// All regions that take part beside this one.
+    /// The peer regions of all its tables.
     pub fn peers(&self) -> Vec<Rc<str>> {
         let mut peers: Vec<Rc<str>> = self.tables.values().flatten().cloned().collect();
         crate::sort::by(&mut peers, |one, other| one.cmp(other));
@@ -96,23 +95,23 @@ impl Scope {
     }
 
     /// Whether it writes a row that another request writes, too.
-    pub fn meets(&self, other: &Scope) -> bool {
+    pub fn conflicts_with(&self, other: &Scope) -> bool {
         self.writes.iter().any(|row| other.writes.contains(row))
     }
 
-    /// Whether it writes nothing that another request does not write.
+    /// Whether its write set is a subset of another request's.
     pub fn is_within(&self, other: &Scope) -> bool {
         self.writes.iter().all(|row| other.writes.contains(row))
     }
 
-    /// Whether it may show what another request writes.
-    pub fn may_show(&self, other: &Scope) -> bool {
-        let shows = |row: &RowName| self.walks.contains(&row.0) || self.reads.contains(row);
-        self.meets(other) || other.writes.iter().any(shows)
+    /// Whether it may read what another request writes.
+    pub fn may_see(&self, other: &Scope) -> bool {
+        let reads = |row: &RowName| self.walks.contains(&row.0) || self.reads.contains(row);
+        self.conflicts_with(other) || other.writes.iter().any(reads)
     }
 
-    /// Whether something is yet to be written here that it has to see: whatever other regions have told by its number of arrivals. A row that it
-    /// writes is locked, so nothing more can come for that.
+    /// Whether a received row that it must see is not applied yet: for reads, one of the first `by` arrivals. A row that it writes is
+    /// locked, so nothing more can arrive for it.
     pub fn awaits(&self, table: &TableName, arrivals: &Arrivals, by: u64) -> bool {
         let is_missing = |rows: &OrderedSet<RowName>, by: u64| {
             let mut rows = rows.iter().filter(|row| row.0 == *table);

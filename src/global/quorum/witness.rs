@@ -1,26 +1,26 @@
-//! The latest writes of tables that this region does not have: it is their witness. They are stored like a replica's, because the witness is
-//! part of quorums.
+//! The witness role: keeps the latest writes of tables that have no replica in this region. They are stored like a replica's, because the
+//! witness is part of quorums.
 
-use super::WrittenRow;
 use crate::btree::Tree;
+use crate::global::batch::SentRow;
+use crate::global::clock::VersionClock;
+use crate::global::durability::Durability;
+use crate::global::table::TrackedTable;
+use crate::global::{StorageMark, VersionedRow};
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::region::global::clock::VersionClock;
-use crate::region::global::durability::Durability;
-use crate::region::global::rows::Followed;
-use crate::region::global::{Sent, StorageMark, take_rows};
 use crate::store::records::RecordWriter;
 use crate::store::witness::{WitnessedRow, WitnessedTable};
 use crate::table::{Ancestors, TableName};
 use std::rc::Rc;
 
-/// A table that is elsewhere.
+/// The witness state of one table.
 #[derive(Debug, Default)]
-struct Elsewhere {
-    rows: Followed,
+struct TableState {
+    rows: TrackedTable,
     replicas: Vec<Rc<str>>,
-    /// Those that have sent what they have. Until all have, this region may lack what two regions have agreed on: earlier releases stored
+    /// The replicas that have sent their rows. Until all have, this region may lack committed writes: earlier releases stored
     /// nothing in a witness.
-    heard: OrderedSet<Rc<str>>,
+    synced: OrderedSet<Rc<str>>,
     epoch: u32,
     /// The mark with which the epoch is stored; `None` until there is one.
     epoch_mark: Option<StorageMark>,
@@ -28,28 +28,28 @@ struct Elsewhere {
     incarnation: u64,
 }
 
-impl Elsewhere {
-    fn is_whole(&self) -> bool {
-        self.replicas.iter().all(|replica| self.heard.contains(replica))
+impl TableState {
+    fn is_synced(&self) -> bool {
+        self.replicas.iter().all(|replica| self.synced.contains(replica))
     }
 }
 
 /// The tables for which this region is a witness.
 #[derive(Debug, Default)]
-pub struct Witnessed {
-    tables: OrderedMap<TableName, Elsewhere>,
-    /// True if something other than rows has changed since [`Witnessed::take_unrecorded`].
+pub struct Witness {
+    tables: OrderedMap<TableName, TableState>,
+    /// True if something other than rows has changed since [`Witness::take_unrecorded`].
     has_changed: bool,
 }
 
-impl Witnessed {
-    /// Takes note that a region begins to send what it has of a table.
-    pub fn meet(&mut self, table: &TableName, replicas: &[Rc<str>], clock: &VersionClock) {
-        let known = self.tables.get_or_insert_with(table.clone(), || Elsewhere {
+impl Witness {
+    /// Adds or updates a table whose rows a replica starts sending.
+    pub fn add_table(&mut self, table: &TableName, replicas: &[Rc<str>], clock: &VersionClock) {
+        let known = self.tables.get_or_insert_with(table.clone(), || TableState {
             incarnation: clock.tick(),
-            ..Elsewhere::default()
+            ..TableState::default()
         });
-        known.rows.meet(replicas, 0);
+        known.rows.set_recipients(replicas, 0);
         known.replicas = replicas.to_vec();
         if std::mem::replace(&mut known.epoch, clock.epoch()) != clock.epoch() {
             known.epoch_mark = None;
@@ -57,10 +57,10 @@ impl Witnessed {
         }
     }
 
-    /// Takes note that it has all that a region had of a table.
-    pub fn note_heard(&mut self, table: &TableName, from: &Rc<str>) {
+    /// Records that a replica's rows of a table have arrived.
+    pub fn mark_synced(&mut self, table: &TableName, from: &Rc<str>) {
         if let Some(known) = self.tables.get_mut(table) {
-            self.has_changed |= known.heard.insert(Rc::clone(from));
+            self.has_changed |= known.synced.insert(Rc::clone(from));
         }
     }
 
@@ -68,9 +68,9 @@ impl Witnessed {
         self.tables.contains_key(table)
     }
 
-    /// Whether nothing is missing that it once had of a table, or it was never asked to have anything.
-    pub fn is_whole(&self, table: &TableName) -> bool {
-        self.tables.get(table).is_none_or(Elsewhere::is_whole)
+    /// Whether all replicas of a table have sent their rows. True for a table that is not witnessed here.
+    pub fn is_synced(&self, table: &TableName) -> bool {
+        self.tables.get(table).is_none_or(TableState::is_synced)
     }
 
     /// Whether the epochs of all tables are stored.
@@ -79,44 +79,44 @@ impl Witnessed {
         marks.all(|mark| mark.is_some_and(|mark| durability.is_stored(mark)))
     }
 
-    pub fn knows(&self, table: &TableName, row: &WrittenRow) -> bool {
+    pub fn knows(&self, table: &TableName, row: &VersionedRow) -> bool {
         self.tables.get(table).is_some_and(|known| known.rows.knows(row))
     }
 
-    /// Keeps a write that another region has sent, for the third one.
-    pub fn keep(&mut self, Sent { table, row, doubt }: Sent, from: &str) {
+    /// Keeps a replica's write, and forwards it to the other replica.
+    pub fn receive(&mut self, SentRow { table, row, doubt }: SentRow, from: &str) {
         if let Some(known) = self.tables.get_mut(&table) {
-            known.rows.keep(row, doubt, from);
+            known.rows.receive_as_witness(row, doubt, from);
         }
     }
 
-    /// What a region has yet to be sent.
-    pub fn take(&mut self, to: &str, oldest: &mut u64) -> Vec<Sent> {
+    /// As [`TrackedTable::drain_outbox`], for all tables.
+    pub fn drain_outboxes(&mut self, to: &str, oldest: &mut u64) -> Vec<SentRow> {
         let mut sent = Vec::new();
         for (table, known) in self.tables.iter_mut() {
-            take_rows(table, &mut known.rows, to, &mut sent, oldest);
+            known.rows.drain_outbox(table, to, &mut sent, oldest);
         }
         sent
     }
 
-    /// As [`Followed::take_unrecorded`]. Other changes count as versions with the `present` count.
-    pub fn take_unrecorded(&mut self, present: u64) -> Option<u64> {
+    /// As [`TrackedTable::take_unrecorded`]. Other changes count as versions with the `current` count.
+    pub fn take_unrecorded(&mut self, current: u64) -> Option<u64> {
         let rows = self
             .tables
             .iter_mut()
             .filter_map(|(_, known)| known.rows.take_unrecorded());
-        rows.chain(std::mem::take(&mut self.has_changed).then_some(present))
+        rows.chain(std::mem::take(&mut self.has_changed).then_some(current))
             .min()
     }
 
     /// Everything so far is stored with this mark.
-    pub fn note_recorded(&mut self, mark: StorageMark) {
+    pub fn mark_recorded(&mut self, mark: StorageMark) {
         for (_, known) in self.tables.iter_mut() {
             known.epoch_mark.get_or_insert(mark);
         }
     }
 
-    /// As [`Followed::backlog`].
+    /// As [`TrackedTable::backlog`].
     pub fn backlog(&self, is_open: impl Fn(&str) -> bool) -> Option<u64> {
         self.tables
             .values()
@@ -124,7 +124,7 @@ impl Witnessed {
             .min()
     }
 
-    /// As [`Followed::forget`].
+    /// As [`TrackedTable::forget`].
     pub fn forget(&mut self, before: u64, is_open: impl Fn(&str) -> bool) {
         for (_, known) in self.tables.iter_mut() {
             known.rows.forget(before, &is_open);
@@ -139,13 +139,13 @@ impl Witnessed {
         self.has_changed |= self.tables.len() != before;
     }
 
-    /// What is to be stored.
+    /// The state to store.
     pub fn image(&self) -> WitnessImage {
         let tables = self.tables.iter().map(|(name, known)| {
             let table = WitnessedTable {
                 name: name.clone(),
                 epoch: known.epoch,
-                is_whole: known.is_whole(),
+                is_whole: known.is_synced(),
                 replicas: known.replicas.clone(),
             };
             (
@@ -162,15 +162,15 @@ impl Witnessed {
             self.tables.remove(&table.name);
             return;
         }
-        let known = self.tables.get_or_insert_with(table.name, Elsewhere::default);
-        known.heard = table.replicas.iter().filter(|_| table.is_whole).cloned().collect();
+        let known = self.tables.get_or_insert_with(table.name, TableState::default);
+        known.synced = table.replicas.iter().filter(|_| table.is_whole).cloned().collect();
         (known.replicas, known.epoch) = (table.replicas, table.epoch);
         known.epoch_mark = Some(StorageMark::default());
     }
 
     /// Replays a stored row. Returns false if its table is not there.
     pub fn restore_row(&mut self, row: WitnessedRow) -> bool {
-        let written = WrittenRow {
+        let written = VersionedRow {
             bytes: row.bytes,
             key: row.key,
             item: row.item,
@@ -182,21 +182,21 @@ impl Witnessed {
         known.map(|known| known.rows.restore(written, true)).is_some()
     }
 
-    /// Moves the clock past everything that was replayed, and has it all sent to the replicas again.
+    /// Moves the clock past everything that was replayed, and resends it to the replicas.
     pub fn resume(&mut self, clock: &VersionClock) {
         for (_, known) in self.tables.iter_mut() {
             clock.observe(Default::default(), 0, known.epoch);
-            for WrittenRow { version, .. } in known.rows.versions().iter() {
+            for VersionedRow { version, .. } in known.rows.versions().iter() {
                 clock.observe(version.at, version.count, version.epoch);
             }
-            known.rows.meet(&known.replicas, 0);
+            known.rows.set_recipients(&known.replicas, 0);
         }
     }
 }
 
-/// What a witness has at one moment, by table and incarnation.
+/// A snapshot of a witness, by table and incarnation.
 #[derive(Debug, Default)]
-pub struct WitnessImage(OrderedMap<(TableName, u64), (WitnessedTable, Tree<WrittenRow>)>);
+pub struct WitnessImage(OrderedMap<(TableName, u64), (WitnessedTable, Tree<VersionedRow>)>);
 
 impl WitnessImage {
     /// Writes how it differs from an earlier one.

@@ -1,98 +1,88 @@
-//! Requests that come late: others overtake them on their way.
+//! Delays requests in transit, so that later ones overtake them.
 //!
-//! How late is told by a request, not by a time. One that waits for a request that never comes goes on when nobody asks for anything
-//! any more, because the clock moves then, or when many others have overtaken it.
+//! A delay lasts until another request has been executed, not for a time. If that request never comes, the delay ends when the clock
+//! advances, which it does once the application is idle, or after [`OVERTAKERS_MAX`] requests.
 
-use super::{Call, Shaken};
+use super::{Call, Explorer, Target};
 use crate::cluster::Ticket;
-use crate::region::{Answer, Answered, Caller, Region};
-use crate::request::Operation;
+use crate::executor::{Completed, Executor, OwnedRequest};
 use crate::time::{Span, Time};
 
-/// How long the clock stands before a late request goes on.
-const LATE: Span = Span::from_ms(1);
+/// The virtual time after which a delay ends.
+const TIMEOUT: Span = Span::from_ms(1);
 
-/// By so many requests one is overtaken at most. Whoever asks again and again until a write is there may rely on its coming.
+/// Bounds a delay, so that an application that polls for a write eventually sees it.
 const OVERTAKERS_MAX: u32 = 100;
 
-/// A request that is on its way.
+/// A request in transit.
 #[derive(Debug)]
-pub struct Late {
+pub struct Delayed {
     number: u32,
-    /// It is carried out after that request.
+    /// It is executed after the request with this number.
     after: u32,
-    at: Time,
+    deadline: Time,
     ticket: Ticket,
-    caller: Option<Caller>,
-    operation: Operation,
-    tree: Vec<u8>,
+    request: OwnedRequest,
 }
 
-impl Shaken {
-    /// Keeps a request back.
-    pub(super) fn delay(&mut self, region: &mut Region, call: Call<'_>, number: u32, after: u32) -> Answer {
-        let ticket = region.new_ticket(call.now);
-        for late in &self.late {
-            if let Some(asked) = self.asked.get_mut(late.number as usize - 1) {
-                asked.has_company = true;
+impl Explorer {
+    /// Holds a request back, and returns its caller's ticket.
+    pub(super) fn delay(&mut self, executor: &mut Executor, call: Call<'_>, after: u32) -> Ticket {
+        let ticket = executor.new_ticket(call.now);
+        for other in &self.delayed {
+            if let Some(logged) = self.log.get_mut(other.number as usize - 1) {
+                logged.is_concurrent = true;
             }
         }
-        self.late.push(Late {
-            number,
+        self.delayed.push(Delayed {
+            number: call.number,
             after,
-            at: call.now + LATE,
+            deadline: call.now + TIMEOUT,
             ticket,
-            caller: call.caller.cloned(),
-            operation: call.operation,
-            tree: call.tree.to_vec(),
+            request: OwnedRequest::new(call.request),
         });
-        Answer::Pending(ticket)
+        ticket
     }
 
-    /// When the next late request goes on.
+    /// When the next delay times out.
     pub fn next_deadline(&self) -> Option<Time> {
-        self.late.iter().map(|late| late.at).min()
+        self.delayed.iter().map(|delayed| delayed.deadline).min()
     }
 
-    /// Carries out what has waited until `now`.
-    pub(in crate::region) fn step(&mut self, region: &mut Region, now: Time) {
-        while let Some(place) = self.late.iter().position(|late| late.at <= now) {
-            self.go_on(region, now, place);
+    /// Executes the requests whose delays have timed out.
+    pub fn step(&mut self, target: &mut impl Target, now: Time) {
+        while let Some(index) = self.delayed.iter().position(|delayed| delayed.deadline <= now) {
+            self.resume(target, now, index);
         }
     }
 
-    /// Notes that a request has been carried out, and carries out what has waited for it.
-    pub(super) fn overtake(&mut self, region: &mut Region, now: Time, number: u32) {
-        for late in self.late.iter().filter(|late| late.number < number) {
-            if let Some(asked) = self.asked.get_mut(late.number as usize - 1) {
-                asked.overtaken_by.push(number);
+    /// Logs that a request was executed, and executes those that waited for it.
+    pub(super) fn overtake(&mut self, target: &mut impl Target, now: Time, number: u32) {
+        for delayed in self.delayed.iter().filter(|delayed| delayed.number < number) {
+            if let Some(logged) = self.log.get_mut(delayed.number as usize - 1) {
+                logged.overtaken_by.push(number);
             }
         }
-        let is_due = |late: &Late| late.after == number || number.saturating_sub(late.number) >= OVERTAKERS_MAX;
-        while let Some(place) = self.late.iter().position(is_due) {
-            self.go_on(region, now, place);
+        let is_due = |other: &Delayed| other.after == number || number.saturating_sub(other.number) >= OVERTAKERS_MAX;
+        while let Some(index) = self.delayed.iter().position(is_due) {
+            self.resume(target, now, index);
         }
     }
 
-    fn go_on(&mut self, region: &mut Region, now: Time, place: usize) {
-        let late = self.late.remove(place);
-        let call = Call {
-            now,
-            caller: late.caller.as_ref(),
-            operation: late.operation,
-            tree: &late.tree,
-        };
-        let result = match self.carry_out(region, call, late.number) {
-            Answer::Done(tree) => Ok(tree),
-            Answer::Failed(error) => Err(error),
-            // Only a fault leaves requests pending where the network has no latency: one of the cluster, or one that holds answers back.
-            Answer::Pending(pending) => return region.answer_as(pending, late.ticket),
-        };
-        region.completed.push_back(Answered {
-            ticket: late.ticket,
-            result,
-            is_write: region.is_write,
-        });
-        self.overtake(region, now, late.number);
+    fn resume(&mut self, target: &mut impl Target, now: Time, index: usize) {
+        let delayed = self.delayed.remove(index);
+        let (number, ticket, request) = (delayed.number, delayed.ticket, delayed.request.as_request());
+        let call = self.execute(target, Call { number, now, request });
+        let (pending, is_write) = (&mut target.parts().0.pending, call.is_write);
+        match call.response.finished() {
+            Ok(result) => pending.completed.push_back(Completed {
+                ticket,
+                result,
+                is_write,
+            }),
+            // Without latency, only a cluster fault or a delayed response leaves a request pending.
+            Err(execution) => return pending.redirect(execution, ticket),
+        }
+        self.overtake(target, now, number);
     }
 }

@@ -1,53 +1,54 @@
-//! What a request is about, as far as it matters to what may happen to it.
+//! The tables and items that a request accesses, which decide the events that can happen to it.
 
-use crate::region::{Answer, Region};
+use crate::executor::Executor;
 use crate::request::plan::{Get, Outcome, Plan, Source, Walk, Work, Write};
 use crate::table::{Table, TableId};
 use crate::value::Item;
 use std::rc::Rc;
 
-/// What work touches.
+/// The data that a request accesses.
 #[derive(Debug, Default)]
-pub struct Touched {
-    /// Its tables, each once.
+pub struct Footprint {
+    /// Its tables, without duplicates.
     pub tables: Vec<TableId>,
-    name: Option<Rc<Table>>,
+    /// The name of the first of them.
+    pub first_table: Option<String>,
     /// The index that it reads.
     pub index: Option<String>,
     /// Whether it may change items.
     pub is_write: bool,
-    /// Whether any replica may answer it.
+    /// Whether it is an eventually consistent read.
     pub may_be_stale: bool,
     /// A single item that it writes.
     row: Option<Get>,
 }
 
-impl Touched {
-    /// What a plan touches; nothing if there is none.
-    pub fn by(plan: Option<&Plan>) -> Self {
-        let mut touched = Touched::default();
+impl Footprint {
+    /// Empty for a request without a plan.
+    pub fn of(plan: Option<&Plan>) -> Self {
+        let mut footprint = Footprint::default();
         let Some(Plan { work, .. }) = plan else {
-            return touched;
+            return footprint;
         };
         match work {
-            Work::Get(get) => touched.gets(std::slice::from_ref(&**get)),
-            Work::BatchGet(gets) => touched.gets(gets),
-            Work::TransactGet(gets) => touched.tables(gets.iter().flatten().map(|get| &get.table)),
-            Work::Walk(walk) => touched.walk(walk),
-            Work::Walks(walks) => walks.iter().for_each(|walk| touched.walk(walk)),
+            Work::Get(get) => footprint.gets(std::slice::from_ref(&**get)),
+            Work::BatchGet(gets) => footprint.gets(gets),
+            Work::TransactGet(gets) => footprint.tables(gets.iter().flatten().map(|get| &get.table)),
+            Work::Walk(walk) => footprint.walk(walk),
+            Work::Walks(walks) => walks.iter().for_each(|walk| footprint.walk(walk)),
             Work::Write(write) => {
-                touched.writes(std::iter::once(&**write));
-                touched.row = Some(Get {
+                footprint.writes(std::iter::once(&**write));
+                footprint.row = Some(Get {
                     table: Rc::clone(&write.table),
                     key: write.key.clone(),
                     consistent: true,
                 });
             }
-            Work::BatchWrite(writes) => touched.writes(writes.iter()),
-            Work::TransactWrite(transaction) => touched.writes(transaction.actions.iter().flatten()),
+            Work::BatchWrite(writes) => footprint.writes(writes.iter()),
+            Work::TransactWrite(transaction) => footprint.writes(transaction.actions.iter().flatten()),
             Work::Shard(_) | Work::Control(_) | Work::Answer => {}
         }
-        touched
+        footprint
     }
 
     fn gets(&mut self, gets: &[Get]) {
@@ -71,20 +72,15 @@ impl Touched {
             if !self.tables.contains(&table.id) {
                 self.tables.push(table.id);
             }
-            self.name.get_or_insert_with(|| Rc::clone(table));
+            self.first_table.get_or_insert_with(|| table.name.to_string());
         }
     }
 
-    /// The name of the first table.
-    pub fn table_name(&self) -> Option<String> {
-        Some(self.name.as_ref()?.name.as_str().to_owned())
-    }
-
-    /// The single item that it writes, as a region has it.
-    pub fn row(&self, region: &mut Region) -> Option<Item> {
-        let now = region.now();
-        region.cluster.submit(now, Work::Get(Box::new(self.row.clone()?)));
-        match region.cluster.next_completion()?.result {
+    /// Reads the single item that the request writes.
+    pub fn item(&self, executor: &mut Executor) -> Option<Item> {
+        let now = executor.now();
+        executor.cluster.submit(now, Work::Get(Box::new(self.row.clone()?)));
+        match executor.cluster.next_completion()?.result {
             Ok(Outcome::Got(item)) => item,
             _ => None,
         }
@@ -94,20 +90,10 @@ impl Touched {
 fn index_name(table: &Table, source: Source) -> Option<String> {
     match source {
         Source::Table => None,
-        Source::Local(place) => Some(table.local_indexes.get(place)?.name.as_str().to_owned()),
+        Source::Local(position) => Some(table.local_indexes.get(position)?.name.as_str().to_owned()),
         Source::Global(id) | Source::Vector(id) => {
             let mut indexes = table.fed_indexes();
             Some(indexes.find(|index| index.id == id)?.name.as_str().to_owned())
         }
-    }
-}
-
-/// Whether a caller can tell two answers apart.
-pub fn differs(one: &Answer, other: &Answer) -> bool {
-    match (one, other) {
-        (Answer::Done(one), Answer::Done(other)) => one != other,
-        (Answer::Failed(one), Answer::Failed(other)) => one != other,
-        (Answer::Pending(_), Answer::Pending(_)) => false,
-        _ => true,
     }
 }

@@ -1,86 +1,78 @@
-//! What a region was before each recent write. Copies share everything that has not changed since, so that one costs microseconds.
+//! Serves stale reads from forks taken before recent writes. Forks are copy-on-write, so each costs microseconds.
 
-use super::touched::{Touched, differs};
+use super::footprint::Footprint;
 use super::{Call, Event};
-use crate::region::{Answer, Region};
+use crate::executor::{Executor, Request};
 use crate::table::TableId;
 use crate::time::{Span, Time};
 use std::collections::VecDeque;
 
-/// How far replicas and indexes may be behind. AWS names no figure; it is "usually one second or less".
-const BEHIND_MAX: Span = Span::from_ms(1_000);
-/// How many writes they may be behind.
-const MOMENTS_MAX: usize = 64;
+/// The longest lag of a replica or an index. AWS gives no bound, only "usually one second or less".
+const LAG_MAX: Span = Span::from_ms(1_000);
+/// The same in writes.
+const SNAPSHOTS_MAX: usize = 64;
 
-/// The region before a write.
+/// The state before a write.
 #[derive(Debug)]
-struct Moment {
-    /// The number of the write.
-    request: u32,
+struct Snapshot {
+    /// The write's request number.
+    write: u32,
     at: Time,
-    /// What it wrote to.
+    /// The tables that it wrote to.
     tables: Vec<TableId>,
-    region: Region,
+    executor: Executor,
 }
 
-/// The recent moments, the oldest first.
+/// The recent snapshots, oldest first.
 #[derive(Debug, Default)]
-pub struct Past {
-    moments: VecDeque<Moment>,
-}
+pub struct History(VecDeque<Snapshot>);
 
-impl Past {
-    /// Keeps a region as it is before a request.
-    pub fn keep(&mut self, region: Region, at: Time, request: u32, tables: Vec<TableId>) {
-        if self.moments.len() == MOMENTS_MAX {
-            self.moments.pop_front();
+impl History {
+    /// Adds a fork that was taken before a write.
+    pub fn push(&mut self, executor: Executor, write: Call<'_>, tables: Vec<TableId>) {
+        if self.0.len() == SNAPSHOTS_MAX {
+            self.0.pop_front();
         }
-        self.moments.push_back(Moment {
-            request,
-            at,
+        self.0.push_back(Snapshot {
+            write: write.number,
+            at: write.now,
             tables,
-            region,
+            executor,
         });
     }
 
-    /// The moments that a read may show now.
-    fn recent(&mut self, now: Time) -> impl DoubleEndedIterator<Item = &mut Moment> {
-        while self.moments.front().is_some_and(|moment| moment.at + BEHIND_MAX <= now) {
-            self.moments.pop_front();
-        }
-        self.moments.iter_mut()
+    /// The snapshots that a read at `now` may see.
+    fn recent(&mut self, now: Time) -> impl DoubleEndedIterator<Item = &mut Snapshot> {
+        while self.0.pop_front_if(|snapshot| snapshot.at + LAG_MAX <= now).is_some() {}
+        self.0.iter_mut()
     }
 
-    /// The answer as of before a request; none if that is too long ago.
-    pub fn answer(&mut self, call: Call<'_>, request: u32) -> Option<Answer> {
-        let moment = self.recent(call.now).find(|moment| moment.request == request)?;
-        match moment.answer(call) {
-            answer @ Answer::Done(_) => Some(answer),
-            Answer::Failed(_) | Answer::Pending(_) => None,
-        }
+    /// The response to a read as of before a write; `None` if that is too long ago, or the read fails there.
+    pub fn read_before(&mut self, write: u32, call: Call<'_>) -> Option<Vec<u8>> {
+        let snapshot = self.recent(call.now).find(|snapshot| snapshot.write == write)?;
+        snapshot.read(call.request)
     }
 
-    /// The moments whose answers are no other's, nor the present one. Of moments with the same answer the latest counts.
-    pub fn differing(&mut self, call: Call<'_>, touched: &Touched, present: &[u8]) -> Vec<Event> {
-        let mut seen = vec![Answer::Done(present.to_vec())];
+    /// One event for each distinct response other than the current one, naming the latest snapshot that gives it.
+    pub fn stale_reads(&mut self, call: Call<'_>, footprint: &Footprint, current: &[u8]) -> Vec<Event> {
+        let mut seen = vec![current.to_vec()];
         let mut events = Vec::new();
-        for moment in self.recent(call.now).rev() {
-            if !moment.tables.iter().any(|table| touched.tables.contains(table)) {
-                continue;
-            }
-            let answer = moment.answer(call);
-            if matches!(answer, Answer::Done(_)) && seen.iter().all(|other| differs(other, &answer)) {
-                events.push(Event::OlderThan(moment.request));
-                seen.push(answer);
+        for snapshot in self.recent(call.now).rev() {
+            if snapshot.tables.iter().any(|table| footprint.tables.contains(table))
+                && let Some(response) = snapshot.read(call.request)
+                && !seen.contains(&response)
+            {
+                events.push(Event::OlderThan(snapshot.write));
+                seen.push(response);
             }
         }
         events
     }
 }
 
-impl Moment {
-    fn answer(&mut self, call: Call<'_>) -> Answer {
-        // No time passes there.
-        Call { now: self.at, ..call }.on(&mut self.region)
+impl Snapshot {
+    fn read(&mut self, request: Request<'_>) -> Option<Vec<u8>> {
+        // Time does not advance in a snapshot.
+        self.executor.call(self.at, request).response.finished().ok()?.ok()
     }
 }

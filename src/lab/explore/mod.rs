@@ -1,45 +1,45 @@
-//! A region that is shaken: what AWS may do to a request, and hardly ever does while somebody looks.
+//! Exploration for `shake`: exposes requests to behaviour that DynamoDB permits but rarely shows.
 //!
-//! It numbers the requests in the order of their arrival, and carries out a plan: a list of [`Event`]s, each of one request. A plan
-//! names no times, so any part of it can be left out and the rest means the same. Only what makes a difference to the answer or to
-//! the data is an event; the region finds out on copies of itself.
+//! Requests are numbered in arrival order. A schedule assigns an [`Event`] to some of them. It contains no times, so any subset of a
+//! schedule is a valid schedule. An event is a candidate only if it changes the response or the data, which the explorer tests on forks
+//! of the executor.
 
-#[path = "delayed.rs"]
-mod late;
-#[path = "history.rs"]
-mod past;
-#[path = "footprint.rs"]
-mod touched;
+mod delayed;
+mod footprint;
+mod history;
 
-use super::{Among, Answer, Blow, Caller, Exception, Fault, Region};
+use super::inject::{Effect, Exception, Fault, FaultInjector, Selector};
 use crate::cluster::{Purpose, Random, Ticket};
+use crate::executor::{CallResult, Executor, Request, Response};
 use crate::ordered::OrderedMap;
-use crate::request::Operation;
 use crate::request::plan::Work;
 use crate::time::{Span, Time};
-use late::Late;
-use past::Past;
+use delayed::Delayed;
+use footprint::Footprint;
+use history::History;
 use serde::Serialize;
-use touched::{Touched, differs};
 
-/// What may happen to a request.
+/// How often requests with the same operation and table are cancelled or partly processed. An application may limit its retries.
+const REPEATS_MAX: usize = 2;
+
+/// Something that can happen to a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Event {
-    /// A read that is not strongly consistent is answered by replicas that do not have that request yet, nor those after it.
+    /// An eventually consistent read sees the state before the request with this number.
     OlderThan(u32),
-    /// The answer to a write is lost, and the client sends the write again.
+    /// The response to a write is lost, and the client retries it.
     SentTwice,
-    /// A transaction meets another one at one of its items, and is cancelled.
+    /// A transaction is cancelled by a conflict on one of its items.
     Conflict,
-    /// A batch is done in part; the rest comes back unprocessed.
+    /// A batch returns unprocessed items.
     Unprocessed,
-    /// A request takes so long on its way that it is carried out after that other one, which was made later.
+    /// A request is delayed in transit, and executed after the later request with this number.
     After(u32),
 }
 
 impl Event {
-    /// The kinds of events, each with a bit of its own.
+    /// The bit that identifies its kind.
     pub fn kind(self) -> u32 {
         match self {
             Event::OlderThan(_) => 1,
@@ -50,7 +50,7 @@ impl Event {
         }
     }
 
-    /// The event of a kind; `request` is the other request that it is about.
+    /// The event of a kind; `request` is the other request that it refers to, if any.
     pub fn of(kind: u32, request: u32) -> Option<Event> {
         let events = [
             Event::OlderThan(request),
@@ -63,274 +63,270 @@ impl Event {
     }
 }
 
-/// How a region is shaken.
+/// The settings of an [`Explorer`].
 #[derive(Clone, Copy, Debug)]
-pub struct Shaking {
-    /// What is drawn follows from it.
+pub struct ExplorerOptions {
+    /// Seeds the random events.
     pub seed: u64,
-    /// The [kinds](Event::kind) of events that may happen.
+    /// The bits of the enabled [kinds](Event::kind).
     pub kinds: u32,
-    /// True if it is found out what could have happened to each request.
-    pub looks: bool,
-    /// How often something that could happen does, in millionths. Beside that, what is planned happens.
+    /// Whether to compute each request's candidate events.
+    pub finds_candidates: bool,
+    /// The probability of an unscheduled event, in millionths.
     pub chance: u32,
-    /// Requests after so many are never answered.
+    /// Requests beyond this number stay pending forever.
     pub requests_max: u32,
 }
 
-/// A request that was made.
+/// The log entry of one request.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Asked {
-    /// The operation.
+pub struct LoggedRequest {
+    /// The operation's name.
     pub operation: &'static str,
-    /// The first table that it is about.
+    /// The first table that it accesses.
     pub table: Option<String>,
     /// The index that it reads.
     pub index: Option<String>,
-    /// Whether it may change something.
+    /// Whether it may change items.
     pub is_write: bool,
-    /// What could have happened to it.
-    pub possible: Vec<Event>,
-    /// What did.
-    pub met: Option<Event>,
-    /// The requests that were carried out while this one was on its way.
+    /// The events that could have happened to it.
+    #[serde(rename = "possible")]
+    pub candidates: Vec<Event>,
+    /// The event that did.
+    #[serde(rename = "met")]
+    pub event: Option<Event>,
+    /// The requests that were executed while it was delayed.
     pub overtaken_by: Vec<u32>,
-    /// Whether others were on their way at the same time.
-    pub has_company: bool,
+    /// Whether other requests were in transit at the same time.
+    #[serde(rename = "hasCompany")]
+    pub is_concurrent: bool,
 }
 
-/// How often requests of one kind are cancelled, or done in part.
-const AGAIN_MAX: usize = 2;
+/// The rest of the request path, below the explorer.
+pub trait Target {
+    /// The executor, and the injector through which conflicts and unprocessed items are caused.
+    fn parts(&mut self) -> (&mut Executor, &mut FaultInjector);
+    /// Runs a request without exploration.
+    fn run(&mut self, now: Time, request: Request<'_>) -> CallResult;
+}
 
-/// One call, to be made again.
+/// A request with its number and execution time.
 #[derive(Clone, Copy)]
 struct Call<'a> {
+    number: u32,
     now: Time,
-    caller: Option<&'a Caller>,
-    operation: Operation,
-    tree: &'a [u8],
+    request: Request<'a>,
 }
 
 impl Call<'_> {
-    fn on(self, region: &mut Region) -> Answer {
-        region.call_as(self.now, self.caller, self.operation, self.tree)
-    }
-}
-
-/// What shakes a region.
-#[derive(Debug)]
-pub struct Shaken {
-    shaking: Shaking,
-    random: Random,
-    /// By the request's number.
-    plan: OrderedMap<u32, Event>,
-    past: Past,
-    asked: Vec<Asked>,
-    /// In the order of their arrival.
-    late: Vec<Late>,
-}
-
-impl Shaken {
-    /// Nothing has been asked, and nothing is planned.
-    pub fn new(shaking: Shaking) -> Self {
-        Shaken {
-            shaking,
-            random: Random::new(shaking.seed, Purpose::Workload),
-            plan: OrderedMap::new(),
-            past: Past::default(),
-            asked: Vec::new(),
-            late: Vec::new(),
-        }
+    fn run(self, target: &mut impl Target) -> CallResult {
+        target.run(self.now, self.request)
     }
 
-    /// Plans an event.
-    pub fn plan(&mut self, request: u32, event: Event) {
-        self.plan.insert(request, event);
-    }
-
-    /// The requests so far, the first one first.
-    pub fn asked(&self) -> &[Asked] {
-        &self.asked
-    }
-
-    /// Makes a call to a region, which does not shake meanwhile.
-    #[inline(never)]
-    pub(super) fn call(
-        &mut self,
-        region: &mut Region,
-        now: Time,
-        caller: Option<&Caller>,
-        operation: Operation,
-        tree: &[u8],
-    ) -> Answer {
-        let number = self.asked.len() as u32 + 1;
-        if number > self.shaking.requests_max {
-            return Answer::Pending(Ticket(u32::MAX));
-        }
-        let call = Call {
-            now,
-            caller,
-            operation,
-            tree,
-        };
-        let touched = Touched::by(region.plan(caller, operation, tree).ok().as_ref());
-        self.asked.push(Asked {
-            operation: operation.name(),
-            table: touched.table_name(),
-            index: touched.index.clone(),
-            is_write: touched.is_write,
-            possible: Vec::new(),
-            met: None,
-            overtaken_by: Vec::new(),
-            has_company: !self.late.is_empty(),
+    fn run_with_fault(self, target: &mut impl Target, effect: Effect) -> CallResult {
+        let fault = target.parts().1.add(Fault {
+            selector: Selector::All,
+            after: 0,
+            times: Some(1),
+            effect,
+            delay: Span::ZERO,
         });
-        // Where a caller's own fault may hold an answer back, nobody would wait for that of a late request.
-        if !region.faults.are_set()
-            && let Some(Event::After(other)) = self.lateness(number)
+        let result = self.run(target);
+        target.parts().1.remove(fault);
+        result
+    }
+}
+
+/// Applies scheduled and random events to the requests of a region, and logs them.
+#[derive(Debug)]
+pub struct Explorer {
+    options: ExplorerOptions,
+    random: Random,
+    /// By request number.
+    schedule: OrderedMap<u32, Event>,
+    history: History,
+    log: Vec<LoggedRequest>,
+    /// In arrival order.
+    delayed: Vec<Delayed>,
+}
+
+impl Explorer {
+    /// An explorer with an empty schedule.
+    pub fn new(options: ExplorerOptions) -> Self {
+        Explorer {
+            options,
+            random: Random::new(options.seed, Purpose::Workload),
+            schedule: OrderedMap::new(),
+            history: History::default(),
+            log: Vec::new(),
+            delayed: Vec::new(),
+        }
+    }
+
+    /// Schedules an event for the request with this number, counted from 1.
+    pub fn schedule(&mut self, request: u32, event: Event) {
+        self.schedule.insert(request, event);
+    }
+
+    /// The requests so far, in arrival order.
+    pub fn log(&self) -> &[LoggedRequest] {
+        &self.log
+    }
+
+    /// Logs a new request, and delays or executes it.
+    #[inline(never)]
+    pub fn call(&mut self, target: &mut impl Target, now: Time, request: Request<'_>) -> CallResult {
+        let number = self.log.len() as u32 + 1;
+        if number > self.options.requests_max {
+            return CallResult::pending(Ticket(u32::MAX), false);
+        }
+        let call = Call { number, now, request };
+        let (executor, faults) = target.parts();
+        let footprint = Footprint::of(executor.plan(request).ok().as_ref());
+        self.log.push(LoggedRequest {
+            operation: request.operation.name(),
+            table: footprint.first_table,
+            index: footprint.index,
+            is_write: footprint.is_write,
+            candidates: Vec::new(),
+            event: None,
+            overtaken_by: Vec::new(),
+            is_concurrent: !self.delayed.is_empty(),
+        });
+        // Requests are not delayed while the application's own faults may delay responses: no caller would await such a response.
+        if !faults.is_active()
+            && let Some(Event::After(other)) = self.choose_delay(number)
         {
-            return self.delay(region, call, number, other);
+            return CallResult::pending(self.delay(executor, call, other), footprint.is_write);
         }
-        let answer = self.carry_out(region, call, number);
-        self.overtake(region, now, number);
-        answer
+        let result = self.execute(target, call);
+        self.overtake(target, now, number);
+        result
     }
 
-    /// Carries out a request with what happens to it.
-    fn carry_out(&mut self, region: &mut Region, call: Call<'_>, number: u32) -> Answer {
-        let plan = region.plan(call.caller, call.operation, call.tree).ok();
-        let touched = Touched::by(plan.as_ref());
-        self.remember(region, call.now, number, &touched);
+    /// Executes a request with its event, if it gets one.
+    fn execute(&mut self, target: &mut impl Target, call: Call<'_>) -> CallResult {
+        let (executor, _) = target.parts();
+        let plan = executor.plan(call.request).ok();
+        let footprint = Footprint::of(plan.as_ref());
+        let stale = Event::OlderThan(call.number);
+        if footprint.is_write && (self.finds(stale) || self.schedule.values().any(|event| *event == stale)) {
+            self.history.push(executor.fork(), call, footprint.tables.clone());
+        }
         match plan.map(|plan| plan.work) {
-            Some(Work::Write(_)) => self.write(region, call, number, &touched),
-            Some(Work::TransactWrite(_) | Work::TransactGet(_)) => self.meet(region, call, number, Event::Conflict),
-            Some(Work::BatchWrite(writes)) if writes.len() > 1 => self.meet(region, call, number, Event::Unprocessed),
-            Some(Work::BatchGet(gets)) => self.read(region, call, number, &touched, gets.len() > 1),
-            _ => self.read(region, call, number, &touched, false),
+            Some(Work::Write(_)) => self.write(target, call, &footprint),
+            Some(Work::TransactWrite(_) | Work::TransactGet(_)) => {
+                let cancel = Effect::Reject(Exception::TransactionCanceledException);
+                self.inject(target, call, Event::Conflict, cancel)
+            }
+            Some(Work::BatchWrite(writes)) if writes.len() > 1 => {
+                self.inject(target, call, Event::Unprocessed, Effect::Throttle)
+            }
+            Some(Work::BatchGet(gets)) => self.read(target, call, &footprint, gets.len() > 1),
+            _ => self.read(target, call, &footprint, false),
         }
     }
 
-    /// Whether a request that has just arrived comes late.
-    fn lateness(&mut self, number: u32) -> Option<Event> {
-        let any = Event::After(u32::MAX);
-        let planned = self
-            .plan
-            .get(&number)
-            .copied()
-            .filter(|event| event.kind() == any.kind());
-        let is_drawn = self.shaking.kinds & any.kind() != 0 && self.random.happens(self.shaking.chance);
-        let event = planned.or(is_drawn.then_some(any));
-        if let Some(asked) = self.asked.last_mut() {
-            asked.met = event;
+    /// A read may be stale, and a batch may return unprocessed keys.
+    fn read(&mut self, target: &mut impl Target, call: Call<'_>, footprint: &Footprint, is_batch: bool) -> CallResult {
+        let current = call.run(target);
+        let Response::Done(tree) = &current.response else {
+            return current;
+        };
+        let mut candidates = Vec::new();
+        if footprint.may_be_stale && self.finds(Event::OlderThan(0)) {
+            candidates = self.history.stale_reads(call, footprint, tree);
         }
+        let is_batch = is_batch && !self.is_exhausted(call.number, Event::Unprocessed);
+        if is_batch && self.finds(Event::Unprocessed) {
+            candidates.push(Event::Unprocessed);
+        }
+        let applies = |event| match event {
+            Event::OlderThan(_) => footprint.may_be_stale,
+            _ => is_batch && event == Event::Unprocessed,
+        };
+        match self.choose(call.number, candidates, applies) {
+            Some(Event::OlderThan(write)) => CallResult {
+                response: self
+                    .history
+                    .read_before(write, call)
+                    .map_or(current.response, Response::Done),
+                ..current
+            },
+            Some(Event::Unprocessed) => call.run_with_fault(target, Effect::Throttle),
+            _ => current,
+        }
+    }
+
+    /// A single write may be retried.
+    fn write(&mut self, target: &mut impl Target, call: Call<'_>, footprint: &Footprint) -> CallResult {
+        let first = call.run(target);
+        let matters = self.finds(Event::SentTwice) && retry_matters(target.parts().0, call, footprint, &first.response);
+        let candidates = matters.then_some(Event::SentTwice).into_iter().collect();
+        match self.choose(call.number, candidates, |event| event == Event::SentTwice) {
+            Some(Event::SentTwice) => call.run(target),
+            _ => first,
+        }
+    }
+
+    /// Executes a request whose only possible event is caused by a fault.
+    fn inject(&mut self, target: &mut impl Target, call: Call<'_>, event: Event, effect: Effect) -> CallResult {
+        let is_allowed = !self.is_exhausted(call.number, event);
+        let candidates = (self.finds(event) && is_allowed).then_some(event).into_iter().collect();
+        if self.choose(call.number, candidates, |other| other == event && is_allowed) == Some(event) {
+            call.run_with_fault(target, effect)
+        } else {
+            call.run(target)
+        }
+    }
+
+    /// Whether requests like this one have had an event [`REPEATS_MAX`] times.
+    fn is_exhausted(&self, number: u32, event: Event) -> bool {
+        let Some(own) = self.log.get(number as usize - 1) else {
+            return false;
+        };
+        let is_alike = |other: &&LoggedRequest| (other.operation, &other.table) == (own.operation, &own.table);
+        let affected = self.log.iter().filter(|other| other.event == Some(event));
+        affected.filter(is_alike).count() >= REPEATS_MAX
+    }
+
+    /// Whether candidates of this event's kind are computed.
+    fn finds(&self, event: Event) -> bool {
+        self.options.finds_candidates && self.options.kinds & event.kind() != 0
+    }
+
+    /// Decides whether the request that has just arrived is delayed.
+    fn choose_delay(&mut self, number: u32) -> Option<Event> {
+        let any = Event::After(u32::MAX);
+        let scheduled = self.schedule.get(&number).filter(|event| event.kind() == any.kind());
+        let is_drawn = self.options.kinds & any.kind() != 0 && self.random.happens(self.options.chance);
+        let event = scheduled.copied().or(is_drawn.then_some(any));
+        self.log.last_mut()?.event = event;
         event
     }
 
-    /// A read, of which any replica may be asked. Of a batch, a part may be left out.
-    fn read(&mut self, region: &mut Region, call: Call<'_>, number: u32, touched: &Touched, is_batch: bool) -> Answer {
-        let present = call.on(region);
-        let Answer::Done(tree) = &present else {
-            return present;
-        };
-        let mut possible = Vec::new();
-        if touched.may_be_stale && self.looks_for(Event::OlderThan(0)) {
-            possible = self.past.differing(call, touched, tree);
+    /// Chooses a request's event: the scheduled one if it applies, otherwise perhaps a random candidate. A delayed request gets no
+    /// second event.
+    fn choose(&mut self, number: u32, candidates: Vec<Event>, applies: impl Fn(Event) -> bool) -> Option<Event> {
+        let logged = self.log.get_mut(number as usize - 1)?;
+        if logged.event.is_none() {
+            logged.event = self.schedule.get(&number).copied().filter(|event| applies(*event));
         }
-        let is_batch = is_batch && !self.is_enough(number, Event::Unprocessed);
-        if is_batch && self.looks_for(Event::Unprocessed) {
-            possible.push(Event::Unprocessed);
+        if logged.event.is_none() && !candidates.is_empty() && self.random.happens(self.options.chance) {
+            let index = self.random.below(candidates.len() as u64);
+            logged.event = candidates.get(index as usize).copied();
         }
-        let fits = |event| match event {
-            Event::OlderThan(_) => touched.may_be_stale,
-            _ => is_batch && event == Event::Unprocessed,
-        };
-        match self.happens(number, possible, fits) {
-            Some(Event::OlderThan(request)) => self.past.answer(call, request).unwrap_or(present),
-            Some(Event::Unprocessed) => struck(region, call, Blow::Throttled),
-            _ => present,
-        }
-    }
-
-    fn write(&mut self, region: &mut Region, call: Call<'_>, number: u32, touched: &Touched) -> Answer {
-        let answer = call.on(region);
-        let matters = self.looks_for(Event::SentTwice) && matters_twice(region, call, touched, &answer);
-        let possible = matters.then_some(Event::SentTwice).into_iter().collect();
-        match self.happens(number, possible, |planned| planned == Event::SentTwice) {
-            Some(Event::SentTwice) => call.on(region),
-            _ => answer,
-        }
-    }
-
-    /// A request to which one thing may happen before it is carried out.
-    fn meet(&mut self, region: &mut Region, call: Call<'_>, number: u32, event: Event) -> Answer {
-        let is_enough = self.is_enough(number, event);
-        let possible = (self.looks_for(event) && !is_enough).then_some(event);
-        match self.happens(number, possible.into_iter().collect(), |planned| {
-            planned == event && !is_enough
-        }) {
-            Some(Event::Conflict) => struck(region, call, Blow::Refused(Exception::TransactionCanceledException)),
-            Some(Event::Unprocessed) => struck(region, call, Blow::Throttled),
-            _ => call.on(region),
-        }
-    }
-
-    /// Whether requests of the same kind have met an event so often that another would be bad luck: an application may give up after some
-    /// attempts.
-    fn is_enough(&self, number: u32, event: Event) -> bool {
-        let Some(own) = self.asked.get(number as usize - 1) else {
-            return false;
-        };
-        let is_same = |known: &&Asked| (known.operation, &known.table) == (own.operation, &own.table);
-        let met = self.asked.iter().filter(|known| known.met == Some(event));
-        met.filter(is_same).count() >= AGAIN_MAX
-    }
-
-    fn looks_for(&self, event: Event) -> bool {
-        self.shaking.looks && self.shaking.kinds & event.kind() != 0
-    }
-
-    /// Keeps the region as it is before a write, if a read may be older than that.
-    fn remember(&mut self, region: &Region, now: Time, number: u32, touched: &Touched) {
-        let is_planned = || self.plan.values().any(|event| *event == Event::OlderThan(number));
-        if touched.is_write && (self.looks_for(Event::OlderThan(0)) || is_planned()) {
-            self.past.keep(region.fork(), now, number, touched.tables.clone());
-        }
-    }
-
-    /// What happens to a request: what is planned, if that fits, or perhaps one of what is possible. One that comes late has met enough.
-    fn happens(&mut self, number: u32, possible: Vec<Event>, fits: impl Fn(Event) -> bool) -> Option<Event> {
-        let asked = self.asked.get_mut(number as usize - 1)?;
-        if asked.met.is_none() {
-            asked.met = self.plan.get(&number).copied().filter(|event| fits(*event));
-        }
-        if asked.met.is_none() && !possible.is_empty() && self.random.happens(self.shaking.chance) {
-            let place = self.random.below(possible.len() as u64);
-            asked.met = possible.get(place as usize).copied();
-        }
-        asked.possible = possible;
-        asked.met
+        logged.candidates = candidates;
+        logged.event
     }
 }
 
-/// Makes a call that a fault strikes.
-fn struck(region: &mut Region, call: Call<'_>, blow: Blow) -> Answer {
-    let fault = region.set_fault(Fault {
-        among: Among::Arrivals,
-        after: 0,
-        times: Some(1),
-        blow,
-        delay: Span::ZERO,
-    });
-    let answer = call.on(region);
-    region.clear_fault(fault);
-    answer
-}
-
-/// Whether a write that was just carried out makes a difference when it is carried out again: to its answer, or to its item.
-fn matters_twice(region: &Region, call: Call<'_>, touched: &Touched, answer: &Answer) -> bool {
-    if !matches!(answer, Answer::Done(_)) {
-        return false;
-    }
-    let (mut once, mut twice) = (region.fork(), region.fork());
-    differs(&call.on(&mut twice), answer) || touched.row(&mut twice) != touched.row(&mut once)
+/// Whether repeating a write that has just succeeded changes its response or its item.
+fn retry_matters(executor: &Executor, call: Call<'_>, footprint: &Footprint, first: &Response) -> bool {
+    let Response::Done(first) = first else { return false };
+    let (mut once, mut twice) = (executor.fork(), executor.fork());
+    let second = twice.call(call.now, call.request).response;
+    !matches!(second, Response::Done(second) if second == *first)
+        || footprint.item(&mut twice) != footprint.item(&mut once)
 }

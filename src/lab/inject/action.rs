@@ -1,4 +1,4 @@
-//! The actions of a request, as faults see them: what each reads or writes.
+//! Lists the item reads and writes of a request, for faults to match against.
 
 use crate::error::throttling::{Access, Limit};
 use crate::error::{Error, ThrottlingReason};
@@ -6,7 +6,7 @@ use crate::request::plan::{Control, Get, Source, Walk, Work, Write};
 use crate::request::table_named;
 use crate::table::{BillingMode, Table};
 
-/// One action of a request.
+/// One read or write of a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Action<'a> {
     pub(super) table: &'a Table,
@@ -43,11 +43,11 @@ impl<'a> Action<'a> {
         self.table.name.as_str() == table
     }
 
-    /// Why it is throttled, if this limit is exceeded.
+    /// The throttling reason for exceeding `limit`.
     pub(super) fn reason(&self, limit: Limit, provisioned: bool) -> ThrottlingReason {
         let index = match self.source {
             Source::Global(id) | Source::Vector(id) => self.table.fed_indexes().find(|index| index.id == id),
-            // A local index has the capacity of its table.
+            // An LSI shares its table's capacity.
             Source::Table | Source::Local(_) => None,
         };
         ThrottlingReason {
@@ -60,7 +60,7 @@ impl<'a> Action<'a> {
         }
     }
 
-    /// What a table out of capacity answers, as it is billed.
+    /// The throttling error for the table's billing mode.
     pub(super) fn throttled(&self) -> Error {
         Error::throttled(vec![match self.table.billing {
             BillingMode::Provisioned => self.reason(Limit::Provisioned, true),
@@ -69,7 +69,7 @@ impl<'a> Action<'a> {
     }
 }
 
-/// The actions on items that work is made of, in its order; `None` for a transaction that is cancelled anyway, as a part of it is invalid.
+/// The actions of `work`, in order; `None` for a transaction with an invalid action, which is cancelled anyway.
 pub(super) fn actions(work: &Work) -> Option<Vec<Action<'_>>> {
     Some(match work {
         Work::Get(get) => vec![Action::get(get)],
@@ -88,14 +88,14 @@ pub(super) fn actions(work: &Work) -> Option<Vec<Action<'_>>> {
                 .collect::<Option<_>>()?
         }
         Work::Walk(walk) => vec![Action::walk(walk)],
-        // They go over one table or index, and make one page.
+        // They all read one table or index, and produce one page.
         Work::Walks(walks) => walks.first().map(Action::walk).into_iter().collect(),
         Work::Shard(_) | Work::Control(_) | Work::Answer => Vec::new(),
     })
 }
 
-/// Whether a request without actions on items is about a table.
-pub(super) fn is_about(tree: &[u8], work: &Work, table: &str) -> bool {
+/// Whether a request without item actions names a table.
+pub(super) fn names_table(tree: &[u8], work: &Work, table: &str) -> bool {
     match work {
         Work::Control(Control::Create(spec)) => spec.name.as_str() == table,
         Work::Control(Control::Of(of, _)) => of.name.as_str() == table,

@@ -1,7 +1,7 @@
-//! The exceptions that a fault can answer with: which operations AWS gives them to, and what they say of a request.
+//! The exceptions that a fault can return, and the requests for which AWS returns them.
 //!
-//! The errors are those of the region itself, with their members. An exception that cannot come of a request, such as a failed
-//! condition where there is none, is no answer to it.
+//! Injected errors have the same fields as real ones. An exception is never injected into a request that cannot cause it, such as a
+//! failed condition into an unconditional write.
 
 use super::action::Action;
 use crate::error::throttling::Limit;
@@ -10,7 +10,7 @@ use crate::limits;
 use crate::request::Operation;
 use crate::request::plan::{OnFailure, Work};
 
-/// An exception that a fault can answer with. Variants carry AWS's names.
+/// An exception that a fault can return. Variants have AWS's names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "named as in the API")]
 pub enum Exception {
@@ -46,8 +46,8 @@ impl Exception {
         self.error(&[]).name()
     }
 
-    /// Whether the API's model gives it to an operation. Every operation may meet the two faults of the service.
-    pub fn is_of(self, operation: Operation) -> bool {
+    /// Whether the API model lists it for an operation. Any operation can return the two server errors.
+    pub fn applies_to(self, operation: Operation) -> bool {
         use Operation::{
             BatchExecuteStatement, BatchGetItem, BatchWriteItem, CreateTable, DeleteItem, DeleteTable,
             ExecuteStatement, ExecuteTransaction, GetItem, PutItem, Query, Scan, SearchVectors, TransactGetItems,
@@ -70,14 +70,14 @@ impl Exception {
         }
     }
 
-    /// Whether a request that it answers may have been carried out: AWS says so of the faults of the service only.
+    /// Whether the request may have been executed despite the error. AWS documents that for server errors only.
     pub fn may_hide_success(self) -> bool {
         matches!(self, Exception::InternalServerError | Exception::ServiceUnavailable)
     }
 
-    /// The answer to a request, whose actions are given with whether the fault is about them; `None` if it is not one of its answers.
-    pub(super) fn answer(self, operation: Operation, work: &Work, actions: &[(Action<'_>, bool)]) -> Option<Error> {
-        let fits = match self {
+    /// The error for a request, given each action and whether the fault targets it; `None` if the request cannot cause it.
+    pub(super) fn error_for(self, operation: Operation, work: &Work, actions: &[(Action<'_>, bool)]) -> Option<Error> {
+        let is_possible = match self {
             Exception::ConditionalCheckFailedException => {
                 matches!(work, Work::Write(write) if write.condition.is_some() && write.on_failure != OnFailure::Duplicate)
             }
@@ -91,13 +91,14 @@ impl Exception {
             | Exception::ThrottlingException
             | Exception::TransactionCanceledException => true,
         };
-        (fits && self.is_of(operation)).then(|| self.error(actions))
+        (is_possible && self.applies_to(operation)).then(|| self.error(actions))
     }
 
     fn error(self, actions: &[(Action<'_>, bool)]) -> Error {
         let reasons = |provisioned: bool, limit: Limit| {
-            let hit = actions.iter().find(|(_, is_hit)| *is_hit);
-            hit.map(|(action, _)| action.reason(limit, provisioned))
+            let target = actions.iter().find(|(_, is_target)| *is_target);
+            target
+                .map(|(action, _)| action.reason(limit, provisioned))
                 .into_iter()
                 .collect()
         };
@@ -117,9 +118,9 @@ impl Exception {
             Exception::ThrottlingException => Error::ThrottlingException {
                 reasons: reasons(false, Limit::KeyRange),
             },
-            // Another transaction holds the first item that the fault is about.
+            // Another transaction holds the first item that the fault targets.
             Exception::TransactionCanceledException => {
-                let held = actions.iter().position(|(_, is_hit)| *is_hit);
+                let held = actions.iter().position(|(_, is_target)| *is_target);
                 let reasons = (0..actions.len()).map(|at| match Some(at) == held {
                     true => CancellationReason::TransactionConflict,
                     false => CancellationReason::None,

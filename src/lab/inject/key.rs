@@ -1,7 +1,7 @@
-//! Keys of the Key Management Service that a caller has taken from tables.
+//! Simulates an unusable KMS key.
 //!
-//! Whatever reads or writes items of a table that is encrypted with such a key is refused, and the table is inaccessible, until the key
-//! is given back. No table can get the key meanwhile, neither a new one nor one that exists.
+//! Until the fault is removed, tables that are encrypted with the key are inaccessible and reject item reads and writes. No new or
+//! existing table can be given the key.
 
 use super::action::actions;
 use crate::error::key::{KeyFault, KeyTrouble};
@@ -12,31 +12,32 @@ use crate::table::{Annotation, Encryption, Origin, Table, Uuid};
 use crate::time::Time;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A key that cannot be used.
+/// An unusable KMS key.
 #[derive(Clone, Debug)]
 pub struct LostKey {
-    /// An identifier, an alias or an ARN.
+    /// A key id, an alias or an ARN.
     pub key: String,
-    /// What is wrong with it.
+    /// Why it is unusable.
     pub trouble: KeyTrouble,
-    /// Since when.
+    /// When it became unusable.
     pub since: Time,
 }
 
 impl LostKey {
-    /// Refuses a plan that needs the key. A table that is encrypted with it can still be described, as inaccessible.
-    pub(super) fn keep_from(&self, plan: &mut Plan, origin: &Origin, now: Time) -> Result<(), Error> {
-        if let Some(encryption) = asked(&plan.work).filter(|encryption| self.is_of(encryption, origin)) {
+    /// Rejects a plan that needs the key. DescribeTable still succeeds, and reports the table as inaccessible.
+    pub(super) fn check(&self, plan: &mut Plan, origin: &Origin, now: Time) -> Result<(), Error> {
+        if let Some(encryption) = requested_encryption(&plan.work).filter(|encryption| self.matches(encryption, origin))
+        {
             let name = encryption.key.as_deref().filter(|name| name.starts_with("alias/"));
-            return Err(self.refusal(name, origin, now));
+            return Err(self.error(name, origin, now));
         }
         let is_lost = |table: &Table| {
             let encryption = table.encryption.as_ref();
-            encryption.is_some_and(|encryption| self.is_of(encryption, origin))
+            encryption.is_some_and(|encryption| self.matches(encryption, origin))
         };
         let actions = actions(&plan.work).unwrap_or_default();
         if actions.iter().any(|action| is_lost(action.table)) {
-            return Err(self.refusal(None, origin, now));
+            return Err(self.error(None, origin, now));
         }
         let Work::Control(Control::Of(table, ask)) = &plan.work else {
             return Ok(());
@@ -57,7 +58,7 @@ impl LostKey {
             | TableAsk::Export(_) => false,
         };
         if needs_key {
-            return Err(self.refusal(None, origin, now));
+            return Err(self.error(None, origin, now));
         }
         if let Reply::Table(_, shown @ Shown::Whole, _) = &mut plan.reply {
             *shown = Shown::Inaccessible {
@@ -67,13 +68,12 @@ impl LostKey {
         Ok(())
     }
 
-    fn is_of(&self, encryption: &Encryption, origin: &Origin) -> bool {
+    fn matches(&self, encryption: &Encryption, origin: &Origin) -> bool {
         origin.encryption_key(encryption.key.as_deref()) == origin.encryption_key(Some(&self.key))
     }
 
-    /// What is answered. It names the key by its ARN. Only if the key is deleted, it names the alias that was asked for, because nothing is
-    /// behind that any more.
-    fn refusal(&self, alias: Option<&str>, origin: &Origin, now: Time) -> Error {
+    /// The error names the key by its ARN, except that the alias of a deleted key no longer resolves.
+    fn error(&self, alias: Option<&str>, origin: &Origin, now: Time) -> Error {
         let arn = match (alias, self.trouble) {
             (Some(alias), KeyTrouble::Deleted) => {
                 format!("arn:aws:kms:{}:{}:{alias}", origin.region, origin.account)
@@ -93,8 +93,8 @@ impl LostKey {
     }
 }
 
-/// The encryption that a table is to have.
-fn asked(work: &Work) -> Option<&Encryption> {
+/// The encryption settings in a CreateTable or UpdateTable request.
+fn requested_encryption(work: &Work) -> Option<&Encryption> {
     match work {
         Work::Control(Control::Create(spec)) => spec.encryption.as_ref(),
         Work::Control(Control::Of(_, TableAsk::Update(change))) => change.encryption.as_ref()?.as_ref(),

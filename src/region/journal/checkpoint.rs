@@ -63,7 +63,7 @@ impl Journal {
     /// None that data can cause.
     pub fn checkpoint(&self, region: &Region, term: u64, next_page: u64) -> Result<Checkpoint, Corrupt> {
         let now = region.now();
-        let mut seen = region.committed().streams;
+        let mut seen = region.executor.committed().streams;
         let mut catalogue = RecordWriter::new();
         if let Some(region) = &self.region {
             catalogue.region(region)?;
@@ -260,7 +260,7 @@ impl Checkpoint {
 
 impl TableWork {
     fn new(stored: &StoredTable, region: &Region) -> Self {
-        let past = region.cluster.past(stored.table.id);
+        let past = region.executor.cluster.past(stored.table.id);
         let seconds = past.into_iter().flat_map(|past| {
             // The second that has not ended is written once more when it has.
             let pending = past.pending(&stored.table, &stored.rows);

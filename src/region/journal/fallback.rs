@@ -6,8 +6,9 @@
 use super::Journal;
 use super::stored_state::StoredState;
 use crate::error::{Error, Unavailable};
-use crate::region::{Answer, Caller, LiveId, LiveNews, Region, global};
-use crate::request::Operation;
+use crate::executor::{CallResult, Request, Response};
+use crate::global;
+use crate::region::{LiveId, LiveNews, Region};
 use crate::request::plan::Work;
 use crate::time::Time;
 use std::collections::VecDeque;
@@ -58,14 +59,14 @@ impl Fallback {
 
     /// Begins an outage because the storage fails, or ends it if there is no `reason`.
     pub fn set_failure(&mut self, region: &mut Region, reason: Option<String>) {
-        region.refuse_writes(reason.clone());
+        region.executor.reject_writes(reason.clone());
         let reason = reason.filter(|_| !self.states.is_empty());
         self.switch(region, reason.map(|reason| Outage::Failing { reason, view: None }));
     }
 
     /// Rejects every request from now on.
     pub fn set_taken(&mut self, region: &mut Region, reason: String) {
-        region.refuse_writes(Some(reason.clone()));
+        region.executor.reject_writes(Some(reason.clone()));
         self.switch(region, Some(Outage::Taken { reason }));
     }
 
@@ -102,7 +103,7 @@ impl Fallback {
                 Some(view) => Ok(view),
                 None => {
                     let mut built = stored.region(region)?;
-                    built.refuse_writes(Some(reason.clone()));
+                    built.executor.reject_writes(Some(reason.clone()));
                     built.live = region.live.sibling();
                     Ok(view.insert(Box::new(built)))
                 }
@@ -121,41 +122,36 @@ impl Fallback {
     /// Runs a request during an outage. It changes nothing, and is never pending.
     #[cold]
     #[inline(never)]
-    pub fn call(
-        &mut self,
-        region: &mut Region,
-        now: Time,
-        caller: Option<&Caller>,
-        request: (Operation, &[u8]),
-    ) -> Answer {
-        let (operation, tree) = request;
+    pub fn call(&mut self, region: &mut Region, now: Time, request: Request<'_>) -> CallResult {
         let has_peers = region.catalog().regions().next().is_some();
-        let (answer, may_be_stale, measured) = match self.readable(region) {
-            Err(error) => (Answer::Failed(error), true, None),
+        let (response, may_be_stale, measured) = match self.readable(region) {
+            Err(error) => (Response::Failed(error), true, None),
             Ok(view) => {
-                let plan = view.plan(caller, operation, tree).ok();
+                let plan = view.executor.plan(request).ok();
                 let measured = plan
                     .as_ref()
-                    .map(|plan| view.cluster.measure(now, operation, &plan.work));
-                match view.store_fault.clone() {
+                    .map(|plan| view.executor.cluster.measure(now, request.operation, &plan.work));
+                match view.executor.write_rejection().map(str::to_owned) {
                     // Other regions may have acknowledged later writes.
                     Some(reason) if has_peers && plan.is_some_and(|plan| is_strong_read(&plan.work)) => {
                         let error = Error::ServiceUnavailable(Unavailable::Stale { reason });
-                        (Answer::Failed(error), true, measured)
+                        (Response::Failed(error), true, measured)
                     }
-                    _ => (view.call_as(now, caller, operation, tree), view.may_be_stale, measured),
+                    _ => {
+                        let call = view.handle(now, request);
+                        (call.response, call.may_be_stale, measured)
+                    }
                 }
             }
         };
-        region.is_write = false;
-        region.may_be_stale = may_be_stale;
-        if let (Answer::Failed(error @ Error::ServiceUnavailable(_)), Some(measured)) = (&answer, measured) {
-            region.cluster.count_error(&measured, now, error);
+        if let (Response::Failed(error @ Error::ServiceUnavailable(_)), Some(measured)) = (&response, measured) {
+            region.executor.cluster.count_error(&measured, now, error);
         }
-        match answer {
+        CallResult {
             // The view has no latency and no faults, and nobody would collect its ticket.
-            Answer::Pending(_) => Answer::Failed(Error::InternalServerError),
-            answer @ (Answer::Done(_) | Answer::Failed(_)) => answer,
+            response: response.finished().unwrap_or(Err(Error::InternalServerError)).into(),
+            is_write: false,
+            may_be_stale,
         }
     }
 
@@ -178,22 +174,5 @@ impl Fallback {
 }
 
 fn is_strong_read(work: &Work) -> bool {
-    global::is_strong(work) && matches!(work, Work::Get(_) | Work::BatchGet(_) | Work::Walk(_) | Work::Walks(_))
-}
-
-/// Whether work is an eventually consistent read.
-pub(in crate::region) fn is_eventual(work: &Work) -> bool {
-    match work {
-        Work::Get(get) => !get.consistent,
-        Work::BatchGet(gets) => gets.iter().all(|get| !get.consistent),
-        Work::Walk(walk) => !walk.consistent,
-        Work::Walks(walks) => walks.iter().all(|walk| !walk.consistent),
-        Work::Shard(_) => true,
-        Work::Write(_)
-        | Work::BatchWrite(_)
-        | Work::TransactWrite(_)
-        | Work::TransactGet(_)
-        | Work::Control(_)
-        | Work::Answer => false,
-    }
+    global::needs_quorum(work) && matches!(work, Work::Get(_) | Work::BatchGet(_) | Work::Walk(_) | Work::Walks(_))
 }

@@ -16,13 +16,12 @@ mod subscriptions;
 pub use answers::KeptAnswers;
 pub use checkpoint::Checkpoint;
 pub use fallback::Fallback;
-pub(super) use fallback::is_eventual;
 pub use replay::{Groups, Order, Replay};
 pub use subscriptions::{SubscriptionKey, Subscriptions};
 
 use super::Region;
-use super::global::StoredVersions;
 use crate::cluster::{Committed, Seen, even_shares, token_of};
+use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
 use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
@@ -96,7 +95,7 @@ impl Journal {
     /// # Errors
     /// None that data can cause.
     pub fn take(&mut self, region: &Region, out: &mut RecordWriter) -> Result<bool, Corrupt> {
-        let committed = region.committed();
+        let committed = region.executor.committed();
         let before = out.len();
         if let Some(time) = self.set_back.take() {
             out.set_back(time);
@@ -112,7 +111,7 @@ impl Journal {
         for (table, rows) in committed.tables {
             self.write_table(region, table, rows, out)?;
         }
-        self.versions.write_changes(region, out);
+        self.versions.write_changes(&region.global, out);
         for (stream, seen) in committed.streams {
             self.write_stream(stream, seen, out)?;
         }
@@ -140,32 +139,33 @@ impl Journal {
     /// Takes everything that the region has for stored, in a checkpoint that is to begin before anything changes: a region that comes from
     /// elsewhere would be one group as large as itself.
     pub fn adopt(&mut self, region: &Region) {
-        let committed = region.committed();
+        let committed = region.executor.committed();
         self.region = Some(committed.region);
         self.catalog = Some(committed.catalog);
         self.ledger = committed.ledger;
         self.tables = OrderedMap::new();
         for (table, rows) in committed.tables {
-            let recovery = region.cluster.recoveries().get(&table.id).copied();
+            let recovery = region.executor.cluster.recoveries().get(&table.id).copied();
             let mut stored = StoredTable::new(table);
             stored.rows = rows;
             stored.recovery = recovery;
             stored.past = region
+                .executor
                 .cluster
                 .past(stored.table.id)
                 .map(StoredPast::of)
                 .unwrap_or_default();
             self.tables.insert(stored.table.id, stored);
         }
-        for (backup, rows) in region.cluster.backups() {
+        for (backup, rows) in region.executor.cluster.backups() {
             let mut stored = StoredTable::new(Rc::new(backup.rows_table()));
             stored.backup = Some(Rc::clone(backup));
             stored.rows = rows.clone();
             self.tables.insert(backup.rows, stored);
         }
-        self.transfers = region.cluster.transfers().to_vec();
+        self.transfers = region.executor.cluster.transfers().to_vec();
         self.subscriptions.adopt();
-        self.versions = StoredVersions::of(region);
+        self.versions = StoredVersions::of(&region.global);
         self.set_back = None;
         self.streams = OrderedMap::new();
         for (stream, seen) in committed.streams {
@@ -177,7 +177,7 @@ impl Journal {
 
     /// Those that are too old by now are left out by the next checkpoint.
     fn write_transfers(&mut self, region: &Region, out: &mut RecordWriter) -> Result<(), Corrupt> {
-        let now = region.cluster.transfers();
+        let now = region.executor.cluster.transfers();
         for transfer in now {
             let known = self.transfers.binary_search_by_key(&transfer.id, |known| known.id);
             let known = known.ok().and_then(|at| self.transfers.get(at));
@@ -205,7 +205,7 @@ impl Journal {
     }
 
     fn write_backups(&mut self, region: &Region, out: &mut RecordWriter) -> Result<(), Corrupt> {
-        for (backup, rows) in region.cluster.backups() {
+        for (backup, rows) in region.executor.cluster.backups() {
             if self.tables.contains_key(&backup.rows) {
                 continue;
             }
@@ -237,7 +237,7 @@ impl Journal {
         self.tables.retain(|id, stored| {
             let stays = match &stored.backup {
                 None => committed.tables.iter().any(|(table, _)| table.id == *id),
-                Some(_) => region.cluster.backups().any(|(backup, _)| backup.rows == *id),
+                Some(_) => region.executor.cluster.backups().any(|(backup, _)| backup.rows == *id),
             };
             if !stays {
                 out.dropped(*id);
@@ -273,11 +273,12 @@ impl Journal {
         }
         stored.table = table;
         let history = region
+            .executor
             .cluster
             .recoveries()
             .get(&id)
             .copied()
-            .zip(region.cluster.past(id));
+            .zip(region.executor.cluster.past(id));
         stored.write_history(rows, history, region.now(), out);
         Ok(())
     }

@@ -4,8 +4,8 @@
 use super::pages::{Pages, RowPage};
 use super::{Journal, KeptAnswers, StoredPast, StoredStream, StoredTable, Subscriptions, without_records};
 use crate::cluster::{Past, Replaced, Restored, restore_tokens};
+use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
-use crate::region::global::{RecoveredVersions, StoredVersions};
 use crate::region::{Region, RegionOptions, Restore};
 use crate::replica::Row;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
@@ -254,10 +254,10 @@ impl Replay {
             journal.streams.insert(id, stored);
         }
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
-        self.versions.restore(&mut region, stored_time);
-        journal.versions = StoredVersions::of(&region);
-        restore_tokens(&mut region.cluster, self.tokens);
-        journal.ledger = region.committed().ledger;
+        self.versions.restore(&mut region.global, &region.executor, stored_time);
+        journal.versions = StoredVersions::of(&region.global);
+        restore_tokens(&mut region.executor.cluster, self.tokens);
+        journal.ledger = region.executor.committed().ledger;
         Ok((region, journal))
     }
 
@@ -355,7 +355,7 @@ impl Replay {
             }
             None => {
                 let id = table.id;
-                let replayed = ReplayedTable::new(self.empty.cluster.begin_restore(table));
+                let replayed = ReplayedTable::new(self.empty.executor.cluster.begin_restore(table));
                 self.tables.insert(id, replayed);
             }
         }
@@ -365,7 +365,7 @@ impl Replay {
     fn backup(&mut self, backup: Backup, copied: Option<TableId>) -> Result<(), Corrupt> {
         let table = backup.rows_table();
         let mut replayed = match copied {
-            None => ReplayedTable::new(self.empty.cluster.begin_restore(table)),
+            None => ReplayedTable::new(self.empty.executor.cluster.begin_restore(table)),
             Some(id) => {
                 let origin = self.tables.get(&id).ok_or(Corrupt::Undecodable)?;
                 let mut copy = ReplayedTable::new(origin.restored.copied(table));

@@ -2,8 +2,9 @@
 
 use super::Journal;
 use crate::cluster::Past;
-use crate::error::{Error, Unavailable};
-use crate::region::{Need, Region, RegionOptions};
+use crate::error::Error;
+use crate::executor::MemoryEstimate;
+use crate::region::{Region, RegionOptions};
 use crate::rows::TableSnapshot;
 use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
 use crate::time::Time;
@@ -63,22 +64,19 @@ impl StoredState {
     pub fn region(&self, live: &Region) -> Result<Region, Error> {
         let bytes = self.memory_bytes(live);
         let need = if bytes < RESERVED_BYTES {
-            Need::Read
+            MemoryEstimate::Read
         } else {
-            Need::Grow(bytes)
+            MemoryEstimate::Grow(bytes)
         };
-        if !live.room.has(need) {
-            let limit_bytes = live.room.limit_bytes();
-            return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
-        }
-        let committed = live.committed();
+        live.executor.memory().check(need)?;
+        let committed = live.executor.committed();
         let mut region = Region::new(RegionOptions {
-            origin: live.origin.clone(),
-            seed: live.seed,
-            room: Rc::clone(&live.room),
+            origin: live.executor.origin().clone(),
+            seed: live.executor.seed(),
+            memory: Rc::clone(live.executor.memory()),
             ..RegionOptions::default()
         });
-        let cluster = &mut region.cluster;
+        let cluster = &mut region.executor.cluster;
         cluster.resume(&committed.region, live.now());
         cluster.freeze();
         for state in &self.tables {
@@ -101,7 +99,7 @@ impl StoredState {
             let histories = histories.iter().map(|stored| with_records(stored, &present));
             cluster.restore_stream(ChangeStream::clone(stream), histories.collect());
         }
-        region.note_journalled();
+        region.executor.mark_persisted();
         Ok(region)
     }
 
@@ -111,6 +109,7 @@ impl StoredState {
             indexes.saturating_mul(rows.count())
         });
         let records = live
+            .executor
             .cluster
             .shard_chains()
             .map(|shard_chain| shard_chain.history().records.len());
@@ -124,7 +123,11 @@ impl TableState {
     fn history(&self, live: &Region, time: Time) -> Option<(Recovery, Past)> {
         let recovery = self.recovery?;
         let (epoch, second) = self.history;
-        let past = live.cluster.past(self.table.id).filter(|past| past.epoch() == epoch);
+        let past = live
+            .executor
+            .cluster
+            .past(self.table.id)
+            .filter(|past| past.epoch() == epoch);
         Some(match past {
             Some(past) => (recovery, past.before(second, &self.table)),
             None => {

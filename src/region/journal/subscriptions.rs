@@ -85,6 +85,7 @@ impl Subscriptions {
             // Only a new shard adds an entry, so this keeps their number at that of the shards.
             let shards = || {
                 region
+                    .executor
                     .cluster
                     .shard_chains()
                     .flat_map(|shard_chain| &shard_chain.history().shards)

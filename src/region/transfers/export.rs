@@ -2,7 +2,7 @@
 
 use super::ion;
 use crate::cluster::{Changed, ExportRows};
-use crate::region::reading::Reading;
+use crate::executor::Reading;
 use crate::replica::Row;
 use crate::request::inputs::{ExportFormat, ExportTableToPointInTime, ExportViewType};
 use crate::request::respond::manifest;

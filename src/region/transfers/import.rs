@@ -3,8 +3,8 @@
 use super::ion;
 use crate::cluster::Restored;
 use crate::error::{Error, Unavailable};
+use crate::executor::{HostMemory, MemoryEstimate};
 use crate::expression::ExpressionCache;
-use crate::region::{Need, Room};
 use crate::request::inputs::{ImportTable, InputFormat};
 use crate::request::plan::{Action, Work};
 use crate::request::{Context, Operation, dispatch, tree, wire};
@@ -28,7 +28,7 @@ pub struct ImportLines {
     catalog: Catalog,
     expressions: ExpressionCache,
     origin: Origin,
-    room: Rc<dyn Room>,
+    room: Rc<dyn HostMemory>,
     /// Where callers see the counts while the import goes on.
     moved: Rc<Cell<TransferCounts>>,
     /// The beginning of a line whose end has not come.
@@ -53,7 +53,7 @@ fn said(error: &Error) -> String {
 }
 
 impl ImportLines {
-    pub(super) fn new(transfer: &Transfer, restored: Restored, room: Rc<dyn Room>) -> Self {
+    pub(super) fn new(transfer: &Transfer, restored: Restored, room: Rc<dyn HostMemory>) -> Self {
         let asked = tree::decode::<ImportTable<'_>>(&transfer.request);
         let mut catalog = Catalog::new();
         catalog.insert(Rc::new(settled(restored.table())));
@@ -98,7 +98,10 @@ impl ImportLines {
     pub fn feed(&mut self, piece: &[u8]) -> Result<bool, Error> {
         let gathered = self.bytes().saturating_mul(GROWTH_MAX);
         let growth = piece.len().saturating_mul(GROWTH_MAX);
-        if !self.room.has(Need::GrowAndGather { growth, gathered }) {
+        if !self.room.has_free(MemoryEstimate::GrowWithBuffer {
+            growth,
+            buffer: gathered,
+        }) {
             return Err(Error::ServiceUnavailable(Unavailable::Memory {
                 limit_bytes: self.room.limit_bytes(),
             }));

@@ -9,10 +9,11 @@ mod ion;
 pub use export::ExportLines;
 pub use import::ImportLines;
 
-use super::reading::Reading;
-use super::{Answer, Need, Region};
+use super::Region;
 use crate::error::Error;
 use crate::error::SerializationFault;
+use crate::executor::Reading;
+use crate::executor::{CallResult, MemoryEstimate, Request, Response};
 use crate::expression::ExpressionCache;
 use crate::request::plan::export_query;
 use crate::request::{Context, Operation, dispatch};
@@ -23,18 +24,18 @@ use std::rc::Rc;
 impl Region {
     /// Whether a job waits for the host.
     pub fn has_waiting_transfer(&self) -> bool {
-        self.cluster.has_waiting_transfer()
+        self.executor.cluster.has_waiting_transfer()
     }
 
     /// The next job for the host, which is under way from now on.
     pub fn take_transfer(&mut self) -> Option<Rc<Transfer>> {
-        self.cluster.take_transfer()
+        self.executor.cluster.take_transfer()
     }
 
     /// The content of an export. It is given out once.
     pub fn export_lines(&mut self, id: TransferId) -> Option<ExportLines> {
-        let transfer = Rc::clone(self.cluster.catalog().transfer(id)?);
-        let (table, rows) = self.cluster.take_export(id)?;
+        let transfer = Rc::clone(self.executor.cluster.catalog().transfer(id)?);
+        let (table, rows) = self.executor.cluster.take_export(id)?;
         let filter = Self::export_filter(&transfer, &table);
         Some(ExportLines::new(&transfer, table, rows, filter))
     }
@@ -55,23 +56,26 @@ impl Region {
 
     /// Begins to take in the content of an import.
     pub fn import_lines(&mut self, id: TransferId) -> Option<ImportLines> {
-        let transfer = Rc::clone(self.cluster.catalog().transfer(id)?);
-        let restored = self.cluster.begin_import(id)?;
-        Some(ImportLines::new(&transfer, restored, Rc::clone(&self.room)))
+        let transfer = Rc::clone(self.executor.cluster.catalog().transfer(id)?);
+        let restored = self.executor.cluster.begin_import(id)?;
+        Some(ImportLines::new(&transfer, restored, Rc::clone(self.executor.memory())))
     }
 
     /// Puts the item of a line into the table of a bulk operation, as PutItem does. A line that cannot be read is a SerializationException.
-    pub fn put_line(&mut self, now: Time, id: TransferId, line: &[u8]) -> Answer {
-        let transfer = self.cluster.catalog().transfer(id).cloned();
+    pub fn put_line(&mut self, now: Time, id: TransferId, line: &[u8]) -> CallResult {
+        let transfer = self.executor.cluster.catalog().transfer(id).cloned();
         let answer = match transfer.as_ref().and_then(|transfer| bulk::request(transfer, line)) {
-            Some(request) => self.call(now, Operation::PutItem, &request),
-            None => Answer::Failed(Error::SerializationException(SerializationFault::NotJson)),
+            Some(request) => self.handle(now, Request::new(Operation::PutItem, &request)),
+            None => CallResult::rejected(Error::SerializationException(SerializationFault::NotJson)),
         };
         if let Some(transfer) = transfer {
             let mut moved = transfer.moved.get();
             moved.read += 1;
             moved.bytes += line.len() as u64 + 1;
-            moved.errors += u64::from(matches!(answer, Answer::Failed(Error::ValidationException(_))));
+            moved.errors += u64::from(matches!(
+                answer.response,
+                Response::Failed(Error::ValidationException(_))
+            ));
             transfer.moved.set(moved);
         }
         answer
@@ -79,7 +83,12 @@ impl Region {
 
     /// Whether a caller has asked to end a job.
     pub fn is_cancelled(&self, id: TransferId) -> bool {
-        let transfer = self.cluster.transfers().iter().find(|transfer| transfer.id == id);
+        let transfer = self
+            .executor
+            .cluster
+            .transfers()
+            .iter()
+            .find(|transfer| transfer.id == id);
         transfer.is_none_or(|transfer| transfer.progress == Progress::Cancelling)
     }
 
@@ -87,15 +96,16 @@ impl Region {
     pub fn end_transfer(&mut self, now: Time, id: TransferId, ending: Ending) {
         self.step(now);
         let at_ms = now.whole_ms();
-        self.cluster.end_transfer(id, Ending { at_ms, ..ending });
+        self.executor.cluster.end_transfer(id, Ending { at_ms, ..ending });
     }
 
     /// Ends an import at `now`: its table appears with all items that could be read.
     pub fn end_import(&mut self, now: Time, id: TransferId, lines: ImportLines, ending: Ending) {
         self.step(now);
-        self.note_unstored(Need::Grow(lines.bytes()));
+        self.executor.add_unpersisted(MemoryEstimate::Grow(lines.bytes()));
         let at_ms = now.whole_ms();
-        self.cluster
+        self.executor
+            .cluster
             .end_import(id, lines.into_table(), Ending { at_ms, ..ending });
     }
 }

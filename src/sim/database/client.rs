@@ -3,7 +3,8 @@
 use super::report::{Checked, ensure, finding};
 use crate::cluster::{Network, Ticket};
 use crate::error::Error;
-use crate::region::{Answer, Region};
+use crate::executor;
+use crate::region::Region;
 use crate::request::{Operation, tree, wire};
 use crate::time::{Span, Time};
 use serde_json::{Value, json};
@@ -22,10 +23,10 @@ pub(super) fn send(region: &mut Region, now: Time, operation: Operation, body: &
         Some(_) => tree::encode(body).map_err(|_| Error::InternalFailure),
         None => wire::read_body(operation, body.to_string().as_bytes()),
     };
-    match tree.map_or_else(Answer::Failed, |tree| region.call(now, operation, &tree)) {
-        Answer::Done(tree) => Sent::Done(decode(Ok(tree))),
-        Answer::Failed(error) => Sent::Done(Err(error)),
-        Answer::Pending(ticket) => Sent::Pending(ticket),
+    match tree.map_or_else(executor::Response::Failed, |tree| region.call(now, operation, &tree)) {
+        executor::Response::Done(tree) => Sent::Done(decode(Ok(tree))),
+        executor::Response::Failed(error) => Sent::Done(Err(error)),
+        executor::Response::Pending(ticket) => Sent::Pending(ticket),
     }
 }
 

@@ -67,7 +67,7 @@ impl Node {
     }
 
     fn begin_term(&mut self, last_group: u64) {
-        self.region.note_journalled();
+        self.region.executor.mark_persisted();
         self.writer = Writer {
             term: self.writer.term + 1,
             last_group,
@@ -94,13 +94,13 @@ impl Node {
         }
         let version = self.region.image_version();
         if std::mem::replace(&mut writer.taken, version) != version {
-            let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.unstored_bytes());
+            let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
             if !writer.has_taken_group {
                 records.opened(writer.last_group);
             }
-            self.region.follow_global();
+            self.region.global.track_changes(&mut self.region.executor);
             let has_changed = self.journal.take(&self.region, &mut records).map_err(corrupt)?;
-            self.region.note_journalled();
+            self.region.executor.mark_persisted();
             if has_changed {
                 writer.has_taken_group = true;
                 writer.last_group += 1;
@@ -126,13 +126,13 @@ impl Node {
     pub fn finish_commit(&mut self, dice: &mut Dice, coverage: &mut Coverage) {
         if self.is_failing && self.writer.in_flight.is_some() {
             self.interrupt_write(dice, coverage);
-            self.region.refuse_writes(Some("the storage fails".to_owned()));
+            self.region.executor.reject_writes(Some("the storage fails".to_owned()));
             coverage.hit("failed storage write");
         } else if let Some(group) = self.writer.in_flight.take() {
             let key = (self.writer.term, self.writer.last_group);
             self.storage.put_group(key, &group.value);
             self.stored = group.tick;
-            self.region.refuse_writes(None);
+            self.region.executor.reject_writes(None);
         }
     }
 

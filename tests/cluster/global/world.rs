@@ -5,7 +5,9 @@ use crate::journal::Owner;
 use serde_json::Value;
 use snowglobe::cluster::{Network, Ticket};
 use snowglobe::error::Error;
-use snowglobe::region::{Answer, Batch, ClockStart, Region, RegionOptions, coordinate};
+use snowglobe::executor::Response;
+use snowglobe::global::Batch;
+use snowglobe::region::{ClockStart, Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::table::Origin;
 use snowglobe::time::{Span, Time};
@@ -120,10 +122,10 @@ impl World {
     fn join(&mut self) {
         let open = self.open();
         for site in &open {
-            self.region(*site).note_journalled();
+            self.region(*site).executor.mark_persisted();
             if *site != open[0] {
                 let [region, first] = self.pair(*site, open[0]);
-                region.join(first);
+                region.global.join(&first.global);
             }
         }
         self.run();
@@ -146,11 +148,14 @@ impl World {
     pub fn run(&mut self) {
         while self.coordinate() | self.store() | self.deliver() {}
         if self.sites.iter().all(|site| site.is_open) {
-            let backlogs = [A, B, C].map(|site| self.region(site).backlog());
+            let backlogs = [A, B, C].map(|site| {
+                let region = self.region(site);
+                region.global.backlog(&mut region.executor)
+            });
             let in_flight = self.in_flight.iter().map(|(.., batch)| batch.oldest());
             let horizon = in_flight.chain(backlogs).min().unwrap();
             for site in [A, B, C] {
-                self.region(site).forget_versions(horizon);
+                self.region(site).global.forget_versions(horizon);
             }
         }
     }
@@ -161,20 +166,24 @@ impl World {
             self.region(*site).settle_global(now);
             for other in open.iter().filter(|other| *other != site) {
                 let [local, remote] = self.pair(*site, *other);
-                coordinate(now, local, remote);
+                local.coordinate(now, remote);
             }
         }
-        let due = open.iter().filter(|site| self.region(**site).needs_coordination());
+        let due = open.iter().filter(|site| {
+            let region = self.region(**site);
+            region.global.needs_coordination(&region.executor)
+        });
         due.count() > 0
     }
 
     fn store(&mut self) -> bool {
         let mut has_stored = false;
         for site in self.sites.iter_mut().filter(|site| site.is_open && site.stores) {
-            let mark = site.owner.door.region.storage_mark();
+            let region = &mut site.owner.door.region;
+            let mark = region.global.storage_mark(&mut region.executor);
             site.owner.save();
             if let Some(mark) = mark {
-                site.owner.door.region.note_stored(mark);
+                site.owner.door.region.global.mark_stored(mark);
                 has_stored = true;
             }
         }
@@ -185,7 +194,8 @@ impl World {
         let (now, open) = (self.now, self.open());
         for from in &open {
             for to in open.iter().filter(|to| *to != from) {
-                if let Some(batch) = self.region(*from).take_batch(NAMES[*to]) {
+                let sender = self.region(*from);
+                if let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[*to]) {
                     self.in_flight.push_back((*from, *to, now + self.latency, batch));
                 }
             }
@@ -218,18 +228,18 @@ impl World {
     }
 
     /// Sends a request, and does not wait for its response.
-    pub fn begin(&mut self, site: usize, operation: Operation, body: &str) -> Answer {
+    pub fn begin(&mut self, site: usize, operation: Operation, body: &str) -> Response {
         let door = &mut self.sites[site].owner.door;
         door.now = self.now;
         door.begin(operation, body)
     }
 
-    pub fn finish(&mut self, site: usize, answer: Answer) -> Result<Value, Error> {
+    pub fn finish(&mut self, site: usize, answer: Response) -> Result<Value, Error> {
         self.run();
         let ticket = match answer {
-            Answer::Done(tree) => return Ok(json(&tree)),
-            Answer::Failed(error) => return Err(error),
-            Answer::Pending(ticket) => ticket,
+            Response::Done(tree) => return Ok(json(&tree)),
+            Response::Failed(error) => return Err(error),
+            Response::Pending(ticket) => ticket,
         };
         for _ in 0..2_000 {
             let Site { owner, responses, .. } = &mut self.sites[site];

@@ -4,7 +4,7 @@ use super::super::dice::Dice;
 use super::super::node::Node;
 use super::super::report::{Checked, Coverage, ensure};
 use super::super::timeline::Timeline;
-use crate::region::{Batch, StorageMark, coordinate};
+use crate::global::{Batch, StorageMark};
 use crate::time::{Span, Time};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -44,7 +44,7 @@ impl Member {
     fn drive_storage(&mut self, timeline: &mut Timeline, dice: &mut Dice, coverage: &mut Coverage) -> Checked<bool> {
         let (node, now) = (&mut self.node, timeline.now());
         if !node.is_writing() {
-            self.mark = node.region.storage_mark();
+            self.mark = node.region.global.storage_mark(&mut node.region.executor);
             node.begin_commit(timeline.tick())?;
             let latency = Span::from_micros(dice.below(self.storage_latency_us));
             self.write_due = node.is_writing().then_some(now + latency);
@@ -60,7 +60,7 @@ impl Member {
         }
         let mark = self.mark.take();
         if let Some(mark) = mark {
-            node.region.note_stored(mark);
+            node.region.global.mark_stored(mark);
         }
         Ok(is_due || mark.is_some())
     }
@@ -78,7 +78,7 @@ pub(super) struct Host {
     /// The longest that a batch takes, in microseconds.
     pub latency_us: u64,
     links: BTreeMap<(usize, usize), Link>,
-    /// When the regions have asked for another call of [`coordinate`], and of `settle_global`.
+    /// When the regions have asked for another call of `coordinate`, and of `settle_global`.
     coordinate_at: Option<Time>,
     wake_at: Option<Time>,
 }
@@ -114,7 +114,7 @@ impl Host {
         }
         let mut open = self.members.iter_mut().filter(|member| member.is_open);
         if let Some(first) = open.next() {
-            open.for_each(|member| member.node.region.join(&first.node.region));
+            open.for_each(|member| member.node.region.global.join(&first.node.region.global));
         }
     }
 
@@ -173,7 +173,11 @@ impl Host {
         }
         let mut is_due = self.coordinate_at.take_if(|at| *at <= now).is_some();
         for member in self.members.iter_mut().filter(|member| member.is_open) {
-            is_due |= member.node.region.needs_coordination();
+            is_due |= member
+                .node
+                .region
+                .global
+                .needs_coordination(&member.node.region.executor);
         }
         for (from, to) in self.pairs() {
             let Ok([sender, receiver]) = self.members.get_disjoint_mut([from, to]) else {
@@ -181,12 +185,12 @@ impl Host {
             };
             let (sender, receiver) = (&mut sender.node.region, &mut receiver.node.region);
             if is_due {
-                let retry_at = coordinate(now, sender, receiver);
+                let retry_at = sender.coordinate(now, receiver);
                 self.coordinate_at = self.coordinate_at.into_iter().chain(retry_at).min();
                 has_progressed = true;
             }
             let link = self.links.entry((from, to)).or_default();
-            if let Some(batch) = sender.take_batch(NAMES[to]) {
+            if let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[to]) {
                 let due = now + Span::from_micros(dice.below(self.latency_us));
                 link.batches.push_back((due, batch));
             }
@@ -204,9 +208,12 @@ impl Host {
         let batches = self.links.values().flat_map(|link| &link.batches);
         let in_flight = batches.map(|(_, batch)| batch.oldest());
         let open = self.members.iter_mut().filter(|member| member.is_open);
-        let horizon = open.map(|member| member.node.region.backlog()).chain(in_flight).min();
+        let horizon = open
+            .map(|member| member.node.region.global.backlog(&mut member.node.region.executor))
+            .chain(in_flight)
+            .min();
         for member in self.members.iter_mut().filter(|member| member.is_open) {
-            member.node.region.forget_versions(horizon.unwrap_or(0));
+            member.node.region.global.forget_versions(horizon.unwrap_or(0));
         }
     }
 }

@@ -1,0 +1,380 @@
+//! The request path: plans a request, executes the plan on the cluster, and builds the response.
+//!
+//! The caller passes the time with each call. With the default network, every request completes synchronously. With latency, a request is
+//! [`Response::Pending`] and completes in a later [`Executor::step`].
+//!
+//! The executor knows no feature. Each feature owns its state and borrows the executor; `region` calls them in order.
+
+mod memory;
+mod pending;
+mod planner;
+mod reading;
+mod request;
+
+pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
+pub use pending::{Override, Pending};
+pub use reading::Reading;
+pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
+
+use crate::cluster::{Cluster, Committed, Completion, Ticket};
+use crate::error::{Error, Unavailable};
+use crate::request::plan::{Plan, Work};
+use crate::request::respond::respond;
+use crate::table::{Catalog, IndexName, Origin, TableName};
+use crate::time::{Span, Time};
+use pending::InFlight;
+use planner::Planner;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// Executes requests on a cluster.
+#[derive(Debug)]
+pub struct Executor {
+    /// The cluster. If a change to it completes requests, the next [`Executor::collect`] builds their responses.
+    pub cluster: Cluster,
+    /// The requests whose responses the host has yet to take.
+    pub pending: Pending,
+    origin: Origin,
+    seed: u64,
+    memory: Rc<dyn HostMemory>,
+    planner: Planner,
+    /// See [`Executor::next_report`].
+    reports: VecDeque<Completion>,
+    write_rejection: Option<String>,
+    /// The estimated size of the journal's next commit batch; `None` without a journal.
+    unpersisted_bytes: Option<usize>,
+}
+
+impl Executor {
+    /// An executor without pending requests.
+    pub fn new(cluster: Cluster, origin: Origin, seed: u64, memory: Rc<dyn HostMemory>) -> Self {
+        Executor {
+            cluster,
+            pending: Pending::default(),
+            origin,
+            seed,
+            memory,
+            planner: Planner::default(),
+            reports: VecDeque::new(),
+            write_rejection: None,
+            unpersisted_bytes: None,
+        }
+    }
+
+    /// An independent, copy-on-write copy with a healthy cluster. Requests in flight take effect in both; only this one responds.
+    pub fn fork(&self) -> Executor {
+        let mut cluster = self.cluster.healed_copy();
+        // The host runs transfers and replication for the original only.
+        cluster.settle_transfers();
+        cluster.forget_regions();
+        Executor {
+            planner: self.planner.clone(),
+            ..Executor::new(cluster, self.origin.clone(), self.seed, Rc::clone(&self.memory))
+        }
+    }
+
+    /// The region and account in ARNs, unless a caller has its own.
+    pub fn origin(&self) -> &Origin {
+        &self.origin
+    }
+
+    /// The region and account in the ARNs of a request's response.
+    #[inline]
+    pub fn origin_of<'a>(&'a self, request: Request<'a>) -> &'a Origin {
+        request.caller.map_or(&self.origin, |caller| &caller.origin)
+    }
+
+    /// The seed that is stored with the data.
+    pub fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    /// Adopts the seed of a stored database.
+    pub fn restore_seed(&mut self, seed: u64) {
+        self.seed = seed;
+    }
+
+    /// The host's memory.
+    pub fn memory(&self) -> &Rc<dyn HostMemory> {
+        &self.memory
+    }
+
+    /// The current virtual time.
+    pub fn now(&self) -> Time {
+        self.cluster.now()
+    }
+
+    /// The tables that requests are planned against.
+    pub fn catalog(&self) -> &Rc<Catalog> {
+        self.cluster.catalog()
+    }
+
+    /// The committed state, sharing its rows with the cluster.
+    pub fn committed(&self) -> Committed {
+        self.cluster.committed(self.seed)
+    }
+
+    /// Plans and executes a request, without any feature.
+    pub fn call(&mut self, now: Time, request: Request<'_>) -> CallResult {
+        self.catch_up(now);
+        let planned = self.plan(request);
+        self.execute(now, request, planned)
+    }
+
+    /// Processes the events that are due before a request at `now`. Returns whether there were any.
+    #[inline]
+    pub fn catch_up(&mut self, now: Time) -> bool {
+        let is_due = self.cluster.next_deadline().is_some_and(|next| next <= now);
+        if is_due {
+            self.cluster.catch_up(now);
+            self.collect();
+        }
+        is_due
+    }
+
+    /// Validates, plans and authorizes a request.
+    ///
+    /// # Errors
+    /// The service's error for an invalid or unauthorized request.
+    #[inline]
+    pub fn plan(&mut self, request: Request<'_>) -> Result<Plan, Error> {
+        let origin = request.caller.map_or(&self.origin, |caller| &caller.origin);
+        self.planner.plan(request, self.cluster.catalog(), origin)
+    }
+
+    /// Executes a plan, or records the error of a request that has none.
+    #[inline]
+    pub fn execute(&mut self, now: Time, request: Request<'_>, planned: Result<Plan, Error>) -> CallResult {
+        self.execute_watched(now, request, planned, None)
+    }
+
+    /// As [`Executor::execute`]. If the work is submitted, `watch` receives its ticket, and [`Executor::next_report`] will return its
+    /// completion.
+    pub fn execute_watched(
+        &mut self,
+        now: Time,
+        request: Request<'_>,
+        planned: Result<Plan, Error>,
+        watch: Option<&mut Option<Ticket>>,
+    ) -> CallResult {
+        let Plan { work, reply } = match planned {
+            Ok(plan) => plan,
+            Err(error) => {
+                self.cluster.count_refused(now, &error);
+                return CallResult::rejected(error);
+            }
+        };
+        let estimate = MemoryEstimate::of(&work, &self.cluster);
+        let is_write = estimate != MemoryEstimate::Read;
+        let measured = self.cluster.measure(now, request.operation, &work);
+        if let Err(error) = self.admit(estimate.with_journal(self.unpersisted_bytes)) {
+            self.cluster.count_error(&measured, now, &error);
+            return CallResult {
+                response: Response::Failed(error),
+                is_write,
+                may_be_stale: true,
+            };
+        }
+        self.add_unpersisted(estimate);
+        let may_be_stale = self.has_journal() && is_eventual_read(&work);
+
+        let ticket = self.cluster.submit(now, work);
+        let is_watched = watch.map(|watch| *watch = Some(ticket)).is_some();
+        let response = loop {
+            match self.cluster.next_completion() {
+                Some(completion) if completion.ticket == ticket => {
+                    self.cluster.count(&measured, completion.at, &completion.result);
+                    if is_watched {
+                        self.report(&completion);
+                    }
+                    self.collect();
+                    break match completion.result.and_then(|outcome| respond(reply, outcome)) {
+                        Ok(tree) => Response::Done(tree),
+                        Err(error) => Response::Failed(with_arns(error, self.origin_of(request))),
+                    };
+                }
+                Some(completion) => self.complete(completion),
+                None => {
+                    self.keep_in_flight(InFlight {
+                        ticket,
+                        reply,
+                        origin: self.origin_of(request).clone(),
+                        measured,
+                        is_write,
+                        is_watched,
+                        change: None,
+                    });
+                    break Response::Pending(ticket);
+                }
+            }
+        };
+        CallResult {
+            response,
+            is_write,
+            may_be_stale,
+        }
+    }
+
+    #[inline(never)]
+    fn keep_in_flight(&mut self, request: InFlight) {
+        self.pending.in_flight.insert(request.ticket, request);
+    }
+
+    /// Advances the cluster to `now`.
+    pub fn step(&mut self, now: Time) {
+        self.cluster.step(now);
+        self.collect();
+    }
+
+    /// Builds the responses to the requests that the cluster has completed.
+    #[inline]
+    pub fn collect(&mut self) {
+        while let Some(completion) = self.cluster.next_completion() {
+            self.complete(completion);
+        }
+    }
+
+    #[inline(never)]
+    fn complete(&mut self, completion: Completion) {
+        let Some(request) = self.pending.in_flight.remove(&completion.ticket) else {
+            return self.reports.push_back(completion);
+        };
+        self.cluster.count(&request.measured, completion.at, &completion.result);
+        if request.is_watched {
+            self.report(&completion);
+        }
+        let result = completion.result.and_then(|outcome| respond(request.reply, outcome));
+        let response = Completed {
+            ticket: request.ticket,
+            result: result.map_err(|error| with_arns(error, &request.origin)),
+            is_write: request.is_write,
+        };
+        match request.change {
+            None => self.pending.completed.push_back(response),
+            Some(change) => self.pending.complete_with(self.now(), response, *change),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn report(&mut self, completion: &Completion) {
+        self.reports.push_back(completion.clone());
+    }
+
+    /// The next completion of a watched request, or of work without a caller: work that a feature has submitted to the cluster, or that
+    /// a fork has inherited.
+    #[inline]
+    pub fn next_report(&mut self) -> Option<Completion> {
+        self.reports.pop_front()
+    }
+
+    /// Issues a ticket for a request that a feature completes itself.
+    pub fn new_ticket(&mut self, now: Time) -> Ticket {
+        let ticket = self.cluster.submit(now, Work::Answer);
+        self.collect();
+        ticket
+    }
+
+    /// Replaces or delays the response of a call, finished or pending.
+    pub fn override_response(&mut self, now: Time, call: CallResult, change: Override) -> CallResult {
+        let response = match call.response.finished() {
+            Err(ticket) => {
+                if let Some(request) = self.pending.in_flight.get_mut(&ticket) {
+                    request.change = Some(Box::new(change));
+                }
+                Response::Pending(ticket)
+            }
+            Ok(result) if change.delay > Span::ZERO => {
+                let (ticket, is_write) = (self.new_ticket(now), call.is_write);
+                let response = Completed {
+                    ticket,
+                    result,
+                    is_write,
+                };
+                self.pending.complete_with(self.now(), response, change);
+                Response::Pending(ticket)
+            }
+            Ok(result) => change.error.map_or(result, Err).into(),
+        };
+        CallResult { response, ..call }
+    }
+
+    /// Checks that there is memory for work, and that a write can be stored.
+    ///
+    /// # Errors
+    /// ServiceUnavailable.
+    #[inline]
+    pub fn admit(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+        match &self.write_rejection {
+            Some(reason) if estimate != MemoryEstimate::Read => {
+                let reason = reason.clone();
+                Err(Error::ServiceUnavailable(Unavailable::Storage { reason }))
+            }
+            _ => self.memory.check(estimate),
+        }
+    }
+
+    /// Rejects writes because they cannot be stored, or accepts them again if `reason` is `None`.
+    pub fn reject_writes(&mut self, reason: Option<String>) {
+        self.write_rejection = reason;
+    }
+
+    /// Why writes are rejected.
+    pub fn write_rejection(&self) -> Option<&str> {
+        self.write_rejection.as_deref()
+    }
+
+    /// Marks the current state as taken by a journal. The next commit batch is built in one allocation, so from now on writes are
+    /// rejected before it outgrows the free memory.
+    pub fn mark_persisted(&mut self) {
+        self.unpersisted_bytes = Some(0);
+    }
+
+    /// Whether a journal stores the data.
+    #[inline]
+    pub fn has_journal(&self) -> bool {
+        self.unpersisted_bytes.is_some()
+    }
+
+    /// The estimated size of the journal's next commit batch.
+    pub fn unpersisted_bytes(&self) -> usize {
+        self.unpersisted_bytes.unwrap_or(0)
+    }
+
+    /// Adds a write to that estimate.
+    #[inline]
+    pub fn add_unpersisted(&mut self, estimate: MemoryEstimate) {
+        if let (MemoryEstimate::Grow(growth), Some(bytes)) = (estimate, &mut self.unpersisted_bytes) {
+            *bytes = bytes.saturating_add(growth);
+        }
+    }
+}
+
+fn is_eventual_read(work: &Work) -> bool {
+    match work {
+        Work::Get(get) => !get.consistent,
+        Work::BatchGet(gets) => gets.iter().all(|get| !get.consistent),
+        Work::Walk(walk) => !walk.consistent,
+        Work::Walks(walks) => walks.iter().all(|walk| !walk.consistent),
+        Work::Shard(_) => true,
+        Work::Write(_)
+        | Work::BatchWrite(_)
+        | Work::TransactWrite(_)
+        | Work::TransactGet(_)
+        | Work::Control(_)
+        | Work::Answer => false,
+    }
+}
+
+/// Fills in the ARNs of the throttled resources that an error names.
+#[inline(never)]
+pub fn with_arns(mut error: Error, origin: &Origin) -> Error {
+    for reason in error.throttling_reasons_mut() {
+        let table = TableName::new(&reason.table);
+        reason.resource = match &reason.index {
+            Some(index) => origin.index(&table, &IndexName::new(index)),
+            None => origin.table(&table),
+        };
+    }
+    error
+}
