@@ -1,4 +1,4 @@
-// `db.cluster`: describes the cluster inside a database, controls its network and its time, and causes faults in it.
+// `db.cluster`: inspects the simulated cluster, controls its network and its time, and injects faults.
 // biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
 import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
@@ -16,14 +16,18 @@ import { type ClusterViewHandler, ClusterWatch, type WatchOptions } from './watc
 
 /** Options of {@link Cluster.cut}. */
 export interface CutOptions {
-  /** Cuts the way from the first replicas to the others only: the others still reach them. */
+  /** Drops only the messages from the first group to the second. */
   oneWay?: boolean;
 }
 
-/** Longest delay of a message: a day. */
+/** One day. */
 const SLOW_MS_MAX = 86_400_000;
 
-/** `db.cluster`: the partitions and replicas inside a database, their events, network, time and faults. */
+/**
+ * `db.cluster`: the partitions and replicas of a database, with their events, network, time and faults.
+ *
+ * If another tab or thread owns the database, every method but `describe`, `trace`, `on` and `watch` runs there and returns a promise.
+ */
 export class Cluster {
   private readonly events: ClusterEvents;
   private readonly views: ClusterWatch;
@@ -36,19 +40,19 @@ export class Cluster {
     this.views = new ClusterWatch(backend);
   }
 
-  /** Describes all partitions and replicas as they are now. */
+  /** Describes the current partitions and replicas. */
   describe(): ClusterDescription {
     return this.backend.describe();
   }
 
   /**
-   * Returns the keys of a table, or of one of its global indexes, that were asked for most and throttled most. Counting begins when
-   * UpdateContributorInsights enables it. Before that, all lists are empty.
+   * Returns the most accessed and most throttled keys of a table or a GSI. The lists are empty until UpdateContributorInsights enables
+   * counting.
    *
    * @throws TypeError if there is no such table or index
    */
   contributors(table: string, index?: string): Contributors {
-    // The module's generated code would take any value for a text, and read past it.
+    // The module's generated code does not check that a value is a string, and would read out of bounds.
     if (typeof table !== 'string' || (index !== undefined && typeof index !== 'string')) {
       throw new TypeError('cluster.contributors() takes the name of a table, and that of an index');
     }
@@ -60,26 +64,26 @@ export class Cluster {
   }
 
   /**
-   * Moves a virtual clock forward by `ms` milliseconds. Everything that is due in that time happens, in order.
+   * Advances a virtual clock by `ms` milliseconds. Events that are due in that time happen in order.
    *
-   * @throws Error on a database whose clock is not virtual
+   * @throws Error if the clock is not virtual
    */
   advance(ms: number): void {
     if (!(ms >= 0) || !Number.isFinite(ms)) throw new TypeError(`cluster.advance() takes milliseconds, not ${shown(ms)}`);
     return this.control('advance', [ms], (session) => session.advanceTo(session.clock.now() + ms));
   }
 
-  /** Returns the last 1,024 events, the oldest first. */
+  /** Returns the last 1,024 events, oldest first. */
   trace(): ClusterEvent[] {
     this.backend.check();
     return this.backend.eventLog(0).notes as ClusterEvent[];
   }
 
   /**
-   * Calls `handler` soon after each such event. The returned function ends that.
+   * Calls `handler` asynchronously after each event of that name. Returns a function that unsubscribes.
    *
-   * `staleRead`: a replica has answered a read from older data than its leader's, whether or not the item itself had changed. This needs a
-   * network with latency. `throttled`: a request was throttled, once for each reason. This needs `cluster: { throttling: true }`.
+   * `staleRead`: a replica served a read from older data than its leader has, whether or not the item itself had changed. It requires
+   * network latency. `throttled`: a request was throttled, once per reason. It requires `cluster: { throttling: true }`.
    *
    * @throws TypeError for an unknown event
    */
@@ -89,26 +93,26 @@ export class Cluster {
   }
 
   /**
-   * Calls `handler` with the cluster as it is, and then with what is new: at most once in `everyMs` milliseconds, by default 100. The returned
-   * function ends that. Messages and requests are noted only while somebody watches.
+   * Calls `handler` with the current state of the cluster, and then with its changes, at most once every `everyMs` milliseconds (default
+   * 100). Returns a function that unsubscribes. Messages and requests are recorded only while there is a watcher.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   watch(handler: ClusterViewHandler, options?: WatchOptions): () => void {
     this.backend.check();
     return this.views.watch(handler, options);
   }
 
-  /** Delivers the last events, when the database is closed. */
+  /** Delivers the remaining events. `db.close()` calls it. */
   close(): void {
     this.events.close();
     this.views.close();
   }
 
   /**
-   * Changes the simulated network. Options that are left out have their defaults: no latency, no loss.
+   * Configures the simulated network. Omitted options are reset to their defaults: no latency and no loss.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   setNetwork(options: NetworkOptions): void {
     checkNetwork(options);
@@ -126,8 +130,8 @@ export class Cluster {
   }
 
   /**
-   * Ends the process of a replica, or of all replicas in a zone. What it has stored stays. `'coordinator'` is the transaction coordinator:
-   * another one takes over at once.
+   * Crashes a replica, or all replicas in a zone. Their stored data remains. `'coordinator'` is the transaction coordinator, which fails
+   * over immediately.
    *
    * @throws TypeError if there is no such target
    */
@@ -136,7 +140,7 @@ export class Cluster {
   }
 
   /**
-   * Loses a whole zone: all its replicas are killed, and no new ones are made there until `restart(zone)`.
+   * Takes an availability zone down: its replicas are killed, and no new ones are placed there until `restart(zone)`.
    *
    * @throws TypeError if there is no such zone
    */
@@ -146,7 +150,7 @@ export class Cluster {
   }
 
   /**
-   * Damages the disk of a replica. That is noticed when the replica starts again, or after ten seconds. Then another one takes its place.
+   * Corrupts a replica's disk. That is detected when the replica restarts, or after ten seconds, and the replica is then replaced.
    *
    * @throws TypeError if there is no such replica
    */
@@ -156,7 +160,7 @@ export class Cluster {
   }
 
   /**
-   * Starts replicas again that were killed, by default all.
+   * Restarts killed replicas, by default all.
    *
    * @throws TypeError if there is no such target
    */
@@ -165,7 +169,7 @@ export class Cluster {
   }
 
   /**
-   * Stops replicas, as a long garbage collection does. Messages wait for them.
+   * Pauses replicas, as a long garbage collection does. Their messages are queued.
    *
    * @throws TypeError if there is no such target
    */
@@ -174,7 +178,7 @@ export class Cluster {
   }
 
   /**
-   * Lets paused replicas go on, by default all.
+   * Resumes paused replicas, by default all.
    *
    * @throws TypeError if there is no such target
    */
@@ -183,7 +187,7 @@ export class Cluster {
   }
 
   /**
-   * Loses all messages between two groups of replicas. Callers still reach all of them.
+   * Creates a network partition between two groups of replicas. Clients still reach all of them.
    *
    * @throws TypeError if there is no such target
    */
@@ -199,7 +203,7 @@ export class Cluster {
   }
 
   /**
-   * Ends what `cut`, `slow` and `skewClock` have done. With two lists of targets, it only ends the cuts between them, in both directions.
+   * Undoes `cut`, `slow` and `skewClock`. With two lists of targets, it only heals the cuts between them, in both directions.
    *
    * @throws TypeError if there is no such target
    */
@@ -214,7 +218,7 @@ export class Cluster {
   }
 
   /**
-   * Lets every message from or to a replica take `ms` milliseconds longer.
+   * Adds `ms` milliseconds of latency to every message from or to a target.
    *
    * @throws TypeError if there is no such target
    */
@@ -225,8 +229,8 @@ export class Cluster {
   }
 
   /**
-   * Sets the clock of a replica `ms` milliseconds ahead of the others', or behind them if `ms` is negative: by a sixth of `heartbeatMs`
-   * at most, which is 250 ms by default.
+   * Sets a replica's clock `ms` milliseconds ahead of the others, or behind them if `ms` is negative. The maximum skew is a sixth of
+   * `heartbeatMs`: 250 ms by default.
    *
    * @throws TypeError if there is no such target
    */
@@ -241,7 +245,7 @@ export class Cluster {
   }
 
   /**
-   * Lets a replica lead its partition. The present leader hands over to it, so nobody has to wait for an election.
+   * Makes a replica the leader of its partition. The current leader hands over, so requests do not wait for an election.
    *
    * @throws TypeError if there is no such replica
    */
@@ -251,12 +255,12 @@ export class Cluster {
   }
 
   /**
-   * Splits a partition into two with about as many items each. Items with the same partition key stay together.
+   * Splits a partition into two with about equal item counts. Items with the same partition key stay together.
    *
    * @throws TypeError if there is no such partition, or if all its items have the same partition key
    */
   split(partition: number): void {
-    // The engine takes 32 bits of it.
+    // The engine would truncate it to 32 bits.
     const isId = Number.isInteger(partition) && partition >>> 0 === partition;
     expect(isId, 'The argument of cluster.split()', partition, 'the id of a partition');
     return this.control('split', [partition], (session) => {
@@ -267,8 +271,8 @@ export class Cluster {
   }
 
   /**
-   * Returns the id of the replica that leads the partition with a key: of a table, or of one of its global or vector indexes. Without a key,
-   * it is the first partition. While nobody leads, it is the last leader. Values may be plain or in DynamoDB JSON.
+   * Returns the id of the leader of the partition that holds a key, in a table, a GSI or a vector index. Without a key, it is the first
+   * partition. During an election, it is the previous leader. Values may be plain or in DynamoDB JSON.
    *
    * @throws TypeError if there is no such table or index, or if the key has no partition key
    */
@@ -284,19 +288,19 @@ export class Cluster {
   }
 
   /**
-   * Resolves when every partition has a leader and three replicas that are up and have its data. A virtual clock moves as far as that needs.
-   * Rejects after two minutes of the database's time, or after 80 heartbeats if they take longer.
+   * Resolves when every partition has a leader and three replicas that are up and have its data. A virtual clock advances as needed.
+   * Rejects after two minutes of the database's time, or after 80 heartbeats if that is longer.
    */
   async recovered(): Promise<void> {
     return this.control('recovered', [], (session) => whenRecovered(session, this.heartbeatMs));
   }
 
   /**
-   * Causes faults for ten seconds: replicas that die or stand still, links that are cut or slow, a coordinator that is lost. The same seed
-   * draws the same faults. Without a seed, one is drawn. Requests wait, and do not fail; but transactions under way do when their coordinator is lost. Resolves when all is
-   * mended and has recovered, with the seed.
+   * Injects random faults for ten seconds: crashed and paused replicas, cut and slow links, and a lost coordinator. The same seed gives
+   * the same faults; by default it is random. Requests wait instead of failing, except transactions in flight when their coordinator is
+   * lost. Resolves with the seed once all faults are healed and the cluster has recovered.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   async shake(options?: ShakeClusterOptions): Promise<number> {
     const checked = chaosOptions(options);

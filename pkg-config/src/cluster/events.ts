@@ -44,9 +44,9 @@ export interface ClusterEvent {
   event: ClusterEventName;
   /** When it happened, in milliseconds since 1970. */
   at: number;
-  /** The kind of actor to which it happened. */
+  /** The kind of actor that it concerns. */
   actor: 'router' | 'admin' | 'coordinator' | 'replica' | 'propagator' | 'lineage' | 'sweeper' | 'network';
-  /** The number of that actor. */
+  /** The id of that actor. */
   id?: number;
   /** The replica's partition; see `cluster.describe()`. */
   partition?: number;
@@ -63,40 +63,40 @@ export interface ClusterEvent {
    * `zone`. For a split: `asked`, `size`, `reads`, `writes` or `warmThroughput`.
    */
   reason?: string;
-  /** The kind of the message that was lost, that is sent to another leader, or that arrived for an actor that is gone. */
+  /** The kind of message that was lost, was retried with another leader, or arrived for an actor that no longer exists. */
   message?: string;
   /** The zone of the replica. */
   zone?: string;
-  /** The number of a leadership. Each election in a partition has a greater one. */
+  /** The leader's term. It increases with each election in a partition. */
   ballot?: number;
-  /** For an election: the replica that leads now. For a stale read: the one that would have answered with newer data. */
+  /** For an election: the new leader. For a stale read: the leader, which has newer data. */
   leader?: number;
-  /** For an election: the replica that led before. */
+  /** For an election: the previous leader. */
   former?: number;
-  /** For an election: the milliseconds since the former leader was last heard. */
+  /** For an election: the milliseconds since the previous leader's last message. */
   tookMs?: number;
   /** For an election: how many reads and writes waited for it. */
   waited?: number;
-  /** For a split: the two partitions that there are now. */
+  /** For a split: the two new partitions. */
   children?: [number, number];
   /** For a split: the first hash of the second partition, in hexadecimal. */
   from?: string;
   /** How many replicas of the partition are up. */
   up?: number;
-  /** The replica that is not counted any more. */
+  /** The replica that was removed from the replica set. */
   replaced?: number;
-  /** The replica that is counted in its place. */
+  /** Its replacement. */
   by?: number;
-  /** How many log entries the replica lacked when it came back. */
+  /** How many log entries the replica lacked when it returned. */
   missed?: number;
-  /** For links that are cut or whole again: some targets, and others, as they were given. */
+  /** For cut or healed links: the two groups of targets, as they were given. */
   between?: [ClusterTarget[], ClusterTarget[]];
   /** For links that are cut: whether the second targets still reach the first. */
   oneWay?: true;
 }
 
-/** The members that an event always has, beside those of all events. */
-interface Particulars {
+/** The fields that each kind of event always has, besides the common ones. */
+interface RequiredFields {
   tableCreated: 'table';
   tableDeleted: 'table';
   indexFilled: 'table' | 'index';
@@ -122,23 +122,23 @@ interface Particulars {
 }
 
 /** A function that is called with each event of one name. */
-export type ClusterEventHandler<Name extends ClusterEventName = ClusterEventName> = (event: Told<Name>) => void;
+export type ClusterEventHandler<Name extends ClusterEventName = ClusterEventName> = (event: NamedEvent<Name>) => void;
 
-type Told<Name extends ClusterEventName> = Name extends keyof Particulars
-  ? ClusterEvent & { event: Name } & Required<Pick<ClusterEvent, Particulars[Name]>>
+type NamedEvent<Name extends ClusterEventName> = Name extends keyof RequiredFields
+  ? ClusterEvent & { event: Name } & Required<Pick<ClusterEvent, RequiredFields[Name]>>
   : ClusterEvent & { event: Name };
 
-/** A handler once it is registered: it gets events of its name only. */
+/** A registered handler. It receives only the events of its name. */
 type Handler = (event: ClusterEvent) => void;
 
 interface Listener {
   readonly name: ClusterEventName;
   readonly handler: Handler;
-  /** How many events there were before it: it gets none of them. */
+  /** The number of events before it was registered, which it does not receive. */
   readonly after: number;
 }
 
-/** Calls the handlers of events: soon after each event, and never while the engine is at work. */
+/** Calls event handlers soon after each event, and never during an engine call. */
 export class ClusterEvents {
   private readonly listeners = new Set<Listener>();
   private seen = 0;
@@ -189,19 +189,19 @@ export class ClusterEvents {
     for (const [at, note] of notes.entries()) {
       const number = noted - notes.length + at;
       for (const { name, handler, after } of [...this.listeners]) {
-        if (name === note.event && number >= after) void hand(handler, note);
+        if (name === note.event && number >= after) void callHandler(handler, note);
       }
     }
   }
 }
 
 /** If a handler throws, its error is reported as uncaught, and the other handlers still get the event. */
-async function hand(handler: Handler, note: ClusterEvent): Promise<void> {
+async function callHandler(handler: Handler, note: ClusterEvent): Promise<void> {
   try {
     // It may be an async function.
     await handler(note);
   } catch (error) {
-    // The last events are told while the database closes. It takes no more calls then, which is no mistake of the handler.
+    // The last events are delivered while the database closes, when a handler's requests are rejected through no fault of its own.
     if (error instanceof DatabaseClosedError) return;
     hostMicrotask(() => {
       throw error;

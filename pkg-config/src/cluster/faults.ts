@@ -1,5 +1,5 @@
-// `db.faults`: lets chosen requests fail, come late or lose their answer, as they may on AWS. The engine decides which requests those are and
-// what they are answered with.
+// `db.faults`: makes selected requests fail, arrive late or lose their response, as they may on AWS. The engine matches the requests and
+// builds the responses.
 // biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
@@ -8,7 +8,7 @@ import type { Backend } from '../engine/backend.js';
 import { type ControlName, RemoteResult } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
 
-/** The errors that a fault can answer with. */
+/** The errors that a fault can inject. */
 export type FaultError =
   | 'ConditionalCheckFailedException'
   | 'InternalServerError'
@@ -21,49 +21,49 @@ export type FaultError =
   | 'TransactionConflictException'
   | 'TransactionInProgressException';
 
-/** Which requests a fault strikes, and what happens to them: an error, throttling, a delay, or one of the first two with a delay. */
+/** The requests that a fault matches, and its effect: an error or throttling, a delay, or both. */
 export interface FaultOptions {
-  /** The error that the request is answered with. It is not carried out. */
+  /** The error to respond with. The request is not executed. */
   error?: FaultError;
-  /** With `error`: carries the request out all the same, as if only its answer were lost. */
+  /** With `error`: executes the request anyway, as if only its response were lost. */
   carriedOut?: boolean;
-  /** Answers as a table does whose capacity is used up. A batch of several items is done in part. */
+  /** Throttles the request, as a table without remaining capacity does. A batch of several items is partly processed. */
   throttled?: boolean;
-  /** Answers so much later, in milliseconds of the database's time. */
+  /** Delays the response, in milliseconds of the database's time. */
   delayMs?: number;
-  /** The operation, such as `'PutItem'`. By default it may be any. */
+  /** The operation to match, such as `'PutItem'`. Default: any. */
   operation?: OperationName;
-  /** The table. By default it may be any. A request of several tables matches each of them. */
+  /** The table to match. Default: any. A request with several tables matches each of them. */
   table?: string;
-  /** The number of matching requests that are left alone first: 0 by default. */
+  /** The number of matching requests to skip first. Default: 0. */
   after?: number;
-  /** The number of requests that are struck then: 1 by default. `Infinity` strikes all until the fault is cleared. */
+  /** The number of requests to affect. Default: 1. With `Infinity`, all until the fault is cleared. */
   times?: number;
 }
 
-/** A fault that has been set. */
+/** The handle of an injected fault. */
 export interface Fault {
-  /** How many requests it has struck so far. */
+  /** The number of requests that it has affected. */
   readonly strikes: number;
-  /** Takes the fault back. Doing so twice is fine, and so is doing it after the database was closed. */
+  /** Removes the fault. It is idempotent, and may be called after the database was closed. */
   clear(): void;
   [Symbol.dispose](): void;
 }
 
-/** Why a key cannot be used any more. */
+/** Why a KMS key is inaccessible. */
 export type KeyTrouble = 'disabled' | 'pendingDeletion' | 'deleted' | 'denied';
 
 const troubles = ['disabled', 'pendingDeletion', 'deleted', 'denied'];
 const known = ['operation', 'table', 'after', 'times', 'error', 'carriedOut', 'throttled', 'delayMs'];
 
-/** With any other text, such as an ARN, the fault would never strike. */
+/** Any other string, such as an ARN, would never match. */
 const TABLE_NAME = /^[\w.-]{3,255}$/;
-/** Longest delay: a day. */
+/** One day. */
 const DELAY_MS_MAX = 86_400_000;
 /** The engine counts in 32 bits. */
 const COUNT_MAX = 2 ** 32 - 1;
 
-/** `db.faults`: errors, throttling and delays for chosen requests. */
+/** `db.faults`: injects errors, throttling and delays. If another tab or thread owns the database, the methods return promises. */
 export class Faults {
   private readonly controls: FaultControls;
 
@@ -72,26 +72,26 @@ export class Faults {
   }
 
   /**
-   * Lets the next matching request fail or come late, however it reaches the database. `after` and `times` choose others than the next one.
+   * Fails or delays the next matching request, from any client. `after` and `times` select other requests than the next.
    *
-   * @throws TypeError for wrong options, and for an error that DynamoDB does not answer that operation with
+   * @throws TypeError for invalid options, and for an error that DynamoDB never returns for that operation
    */
   next(options: FaultOptions): Fault {
     return this.handle('faults.next', this.controls.next(options));
   }
 
   /**
-   * Takes a key of the Key Management Service from all tables that are encrypted with it, until the fault is cleared. Their items can
-   * neither be read nor written.
+   * Makes a KMS key inaccessible until the fault is cleared. Tables that are encrypted with it can be neither read nor written.
    *
-   * @param key the `KMSMasterKeyId` of the tables: an id, an alias or an ARN. `'alias/aws/dynamodb'` is the key that AWS manages
-   * @throws TypeError for anything else than such a text, and for an unknown trouble
+   * @param key the tables' `KMSMasterKeyId`: an id, an alias or an ARN. `'alias/aws/dynamodb'` is the AWS managed key
+   *
+   * @throws TypeError if `key` is not a non-empty string, or `trouble` is unknown
    */
   loseKey(key: string, trouble: KeyTrouble = 'disabled'): Fault {
     return this.handle('faults.loseKey', this.controls.loseKey(key, trouble));
   }
 
-  /** Takes all faults back. */
+  /** Removes all faults. */
   clear(): void {
     return this.controls.clear();
   }

@@ -3,11 +3,11 @@
 import type { Session } from '../engine/session.js';
 import type { ClusterDescription } from '../types/cluster.js';
 
-/** How long that may take, in the database's time: two minutes, or so many heartbeats if they take longer. */
+/** The timeout, in the database's time, is the longer of these two. */
 const PATIENCE_MS_MIN = 120_000;
 const PATIENCE_HEARTBEATS = 80;
 
-/** Resolves when the cluster has recovered. A virtual clock moves as far as that needs. */
+/** A virtual clock advances as needed. */
 export async function whenRecovered(session: Session, heartbeatMs = 0): Promise<void> {
   const patienceMs = Math.max(PATIENCE_MS_MIN, PATIENCE_HEARTBEATS * heartbeatMs);
   const committed = new Map<number, number>();
@@ -15,19 +15,19 @@ export async function whenRecovered(session: Session, heartbeatMs = 0): Promise<
   const standings = (): Float64Array => session.inspect((engine) => engine.standings());
   while (!haveRecovered(standings(), committed)) {
     const next = session.use((engine) => engine.nextDeadline());
-    // Also on NaN: nothing is to happen any more.
+    // Also true for NaN, which means that no event is scheduled.
     if (!(next - start <= patienceMs)) throw notRecovered(session.describe(), patienceMs);
     await session.sleepUntil(next);
   }
 }
 
-/** Whether partitions have leaders, and members that have all that was committed when they were first seen with one. */
+/** Whether each partition has a leader, and all its members have applied what was committed when it was first seen with one. */
 function haveRecovered(standings: Float64Array, seen: Map<number, number>): boolean {
   let haveAll = true;
   for (let at = 0; at < standings.length; at += 3) {
     const [partition = 0, committed = 0, applied = 0] = standings.subarray(at, at + 3);
     if (!seen.has(partition) && !Number.isNaN(committed)) seen.set(partition, committed);
-    // A comparison with NaN does not hold.
+    // A comparison with NaN is false.
     haveAll &&= !Number.isNaN(committed) && applied >= (seen.get(partition) ?? 0);
   }
   return haveAll;

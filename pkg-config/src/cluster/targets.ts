@@ -1,15 +1,15 @@
-// What faults are about: replicas, zones and keys, as callers name them, and errors that say what there is.
+// Validates the targets of faults (replicas, zones and keys), and converts them for the engine.
 
 import { isRecord, shown } from '../base/checks.js';
 import { binaryBytes } from '../codec/binary.js';
 import type { ClusterDescription } from '../types/cluster.js';
 
-/** What a fault is about: the `id` of a replica, or the name of a zone. See `cluster.describe()`. */
+/** The target of a fault: a replica's `id`, or a zone's name. See `cluster.describe()`. */
 export type ClusterTarget = number | string;
 
 const WANTED = "the id of a replica, or the name of a zone such as 'a'";
 
-/** A target as the engine takes it. @throws TypeError for what can be no target */
+/** @throws TypeError for a malformed target */
 export function targetName(method: string, target: unknown): string {
   const isId = typeof target === 'number' && Number.isInteger(target) && target >= 0;
   const isName = typeof target === 'string' && /^[a-z]+$/.test(target);
@@ -17,13 +17,13 @@ export function targetName(method: string, target: unknown): string {
   throw new TypeError(`cluster.${method}() takes ${WANTED}, not ${shown(target)}`);
 }
 
-/** The same for several, with a space between. */
+/** Joins several targets with spaces. */
 export function targetNames(method: string, targets: unknown): string {
   if (Array.isArray(targets) && targets.length > 0) return targets.map((target) => targetName(method, target)).join(' ');
   throw new TypeError(`cluster.${method}() takes two lists of targets, such as [3] and ['a'], not ${shown(targets)}`);
 }
 
-/** Most ids that a message lists. */
+/** The maximum number of ids in a message. */
 const SHOWN_MAX = 24;
 
 /** The error for a target that the engine does not know. */
@@ -41,7 +41,7 @@ export function unknownTarget(method: string, names: string, { partitions }: Clu
 
 const TYPES = ['S', 'N', 'B'];
 
-/** A key, of plain values or of values as the API shows them, as the engine takes it: `{ year: { N: '2013' } }`. Attributes that can be in no key are left out. */
+/** Converts a key of plain or typed values to DynamoDB JSON. Attributes of types that no key can have are omitted. */
 export function keyValues(key: unknown): Record<string, object> | undefined {
   if (key === undefined) return undefined;
   if (!isRecord(key)) throw new TypeError(`cluster.leaderOf() takes a key such as { year: 2013 }, not ${shown(key)}`);

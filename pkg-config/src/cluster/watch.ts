@@ -1,6 +1,5 @@
-// `db.cluster.watch()`: tells what is new in the cluster, over and over, to whoever draws it.
-//
-// The engine notes what passes only while somebody watches. Nothing is asked of it unless it has been called since.
+// `db.cluster.watch()`: a stream of the cluster's changes, for visualizations. The engine records messages only while there is a watcher,
+// and is polled only after a change.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../base/host-timers.js';
@@ -8,53 +7,53 @@ import type { Backend } from '../engine/backend.js';
 import type { PartitionDescription } from '../types/cluster.js';
 import type { ClusterEvent } from './events.js';
 
-/** What is new in a cluster since the view before. */
+/** The changes in a cluster since the previous view. */
 export interface ClusterView {
   /** The database's time, in milliseconds since 1970. */
   now: number;
-  /** In the first view: whether whoever gets it may call the methods that cause faults. */
+  /** In the first view: whether the receiver may call the methods that inject faults. */
   control?: boolean;
-  /** All partitions, if anything about one of them has changed. The first view has them in any case. */
+  /** All partitions, if any has changed. Always present in the first view. */
   partitions?: PartitionDescription[];
-  /** What the network and its faults are set to, if that has changed. The first view has it in any case. */
+  /** The network's settings and faults, if they have changed. Always present in the first view. */
   network?: ClusterNetwork;
-  /** What happened since the view before. The first view has all that `trace()` returns. */
+  /** The events since the previous view. The first view has all that `trace()` returns. */
   events: ClusterEvent[];
-  /** Messages that were sent since the view before, at most 4,096. */
+  /** The messages since the previous view, at most 4,096. */
   messages: ClusterMessage[];
-  /** Requests since the view before, by second. */
+  /** The requests since the previous view, per second. */
   traffic: ClusterTraffic[];
   /** Whether everything is saved. Absent for a database in memory. */
   storage?: ClusterStorage;
 }
 
-/** What the network of a cluster and its faults are set to. */
+/** The settings and faults of a cluster's network. */
 export interface ClusterNetwork {
-  /** How many milliseconds a message takes, at least and at most. */
+  /** The minimum and maximum latency of a message, in milliseconds. */
   latencyMs: [min: number, max: number];
-  /** The share of messages that is lost. */
+  /** The fraction of messages that is lost. */
   loss: number;
-  /** The share of messages that may overtake others. */
+  /** The fraction of messages that may be reordered. */
   reorder: number;
-  /** Between which replicas nothing arrives, by their ids. */
+  /** The links that drop all messages, by replica id. */
   cuts: { from: number; to: number }[];
-  /** Replicas whose messages take so many milliseconds longer. */
+  /** Replicas with added latency, in milliseconds. */
   slow: { id: number; ms: number }[];
-  /** Replicas whose clocks are so many milliseconds ahead. */
+  /** Replicas with clock skew, in milliseconds ahead. */
   clocks: { id: number; ms: number }[];
-  /** Zones that `loseZone` has taken away. */
+  /** The zones that `loseZone` has taken down. */
   lostZones: string[];
 }
 
-/** A message to a replica, or several on the same way. */
+/** A message to a replica, or several on the same link. */
 export interface ClusterMessage {
-  /** A request that writes, or reads; log entries for a follower; a change for an index; part of an election. */
+  /** A write or read request, log entries for a follower, an index update, or a vote. */
   kind: 'write' | 'read' | 'append' | 'index' | 'vote';
   /** The partition of the receiver. */
   partition: number;
   /** The id of the replica that sent it. A request comes from the router. */
   from: number | 'router';
-  /** The id of the replica that gets it. */
+  /** The id of the receiving replica. */
   to: number;
   /** When it was sent, and when it arrives: the database's time, in milliseconds since 1970. */
   sent: number;
@@ -63,19 +62,19 @@ export interface ClusterMessage {
   sequence?: number;
   /** Whether it never arrives. */
   isLost?: true;
-  /** How many messages it stands for: above 300 a second, those on the same way are counted together. */
+  /** The number of messages that it represents: above 300 a second, those on the same link are aggregated. */
   count: number;
 }
 
-/** The requests of a second, as far as they are new. */
+/** The requests of one second that earlier views have not counted. */
 export interface ClusterTraffic {
   /** When the second began, in milliseconds since 1970. */
   at: number;
   writes: number;
   reads: number;
-  /** Reads that were answered from older data than their leader's. */
+  /** Reads that were served from older data than the leader's. */
   staleReads: number;
-  /** Requests of which something was throttled. */
+  /** Requests that were throttled, entirely or in part. */
   throttled: number;
 }
 
@@ -90,7 +89,7 @@ export interface ClusterStorage {
 
 /** Options of `cluster.watch()`. */
 export interface WatchOptions {
-  /** The least time between two views, in milliseconds. It is 100 by default. */
+  /** The minimum interval between two views, in milliseconds. Default: 100. */
   everyMs?: number;
 }
 
@@ -98,33 +97,32 @@ export interface WatchOptions {
 export type ClusterViewHandler = (view: ClusterView) => void;
 
 const EVERY_MS = 100;
-/** Most messages and events that are kept for somebody who wants few views. */
-const KEPT_MAX = 4_096;
+/** The maximum number of messages and events that are buffered between two views. */
+const BUFFERED_MAX = 4_096;
 
 interface Watcher {
   readonly handler: ClusterViewHandler;
   readonly everyMs: number;
   /** When it got its last view. */
   since: number;
-  /** What it has not been told yet. */
-  news: ClusterView | undefined;
-  /** What ends the wait for its next view. */
+  /** The changes that it has not received. */
+  changes: ClusterView | undefined;
+  /** Cancels the timer for its next view. */
   cancel: (() => void) | undefined;
 }
 
-/** Tells watchers what is new. */
 export class ClusterWatch {
   private readonly watchers = new Set<Watcher>();
   private unwatch: (() => void) | undefined;
-  /** The engine's activity at the last look. */
+  /** The engine's activity count when it was last polled. */
   private seen = Number.NaN;
   private storage: ClusterStorage | undefined;
-  /** When the storage took the last changes: the host's time, and the database's. */
+  /** When changes were last stored, in the host's time and in the database's. */
   private stored = { elapsed: Number.NaN, at: 0 };
 
   constructor(private readonly backend: Backend) {}
 
-  /** @throws TypeError for anything but a function, and for wrong options */
+  /** @throws TypeError for anything but a function, and for invalid options */
   watch(handler: ClusterViewHandler, options: WatchOptions = {}): () => void {
     expect(typeof handler === 'function', 'The first argument of cluster.watch()', handler, 'a function');
     expect(isRecord(options), 'The second argument of cluster.watch()', options, 'an object');
@@ -132,29 +130,28 @@ export class ClusterWatch {
     const { everyMs = EVERY_MS } = options;
     expect(typeof everyMs === 'number' && everyMs >= 0, 'everyMs', everyMs, 'a number of milliseconds');
     this.begin();
-    this.look();
+    this.poll();
     const view = this.take(true);
     const events = this.backend.eventLog(0).notes as ClusterEvent[];
     const first: ClusterView = { ...view, control: true, events, messages: [], traffic: [] };
-    const watcher: Watcher = { handler, everyMs, since: elapsedMs(), news: undefined, cancel: undefined };
+    const watcher: Watcher = { handler, everyMs, since: elapsedMs(), changes: undefined, cancel: undefined };
     this.watchers.add(watcher);
-    hand(watcher, first);
+    deliver(watcher, first);
     return () => this.remove(watcher);
   }
 
-  /** To be called when something may be new that no call has shown. */
+  /** Schedules a view for each watcher. */
   touch(): void {
     for (const watcher of this.watchers) {
-      if (watcher.cancel === undefined) this.tellLater(watcher);
+      if (watcher.cancel === undefined) this.scheduleView(watcher);
     }
   }
 
-  /** Ends all watching. */
   close(): void {
     for (const watcher of [...this.watchers]) this.remove(watcher);
   }
 
-  /** Lets happen what is due, and has the engine note what passes from now on. */
+  /** Processes what is due, and starts recording. */
   private begin(): void {
     this.backend.tick();
     if (this.unwatch === undefined) this.backend.observe(true);
@@ -169,47 +166,47 @@ export class ClusterWatch {
     if (this.backend.isOpen) this.backend.observe(false);
   }
 
-  private tellLater(watcher: Watcher): void {
-    const tell = (): void => {
+  private scheduleView(watcher: Watcher): void {
+    const emit = (): void => {
       if (!this.watchers.has(watcher)) return;
       watcher.cancel = undefined;
-      this.tell(watcher);
+      this.emit(watcher);
     };
     if (watcher.everyMs === 0) {
       watcher.cancel = () => undefined;
-      hostMicrotask(tell);
+      hostMicrotask(emit);
       return;
     }
-    const timer = hostTimeout(tell, Math.max(watcher.since + watcher.everyMs - elapsedMs(), 0));
-    // A picture is no reason for a process to live on.
+    const timer = hostTimeout(emit, Math.max(watcher.since + watcher.everyMs - elapsedMs(), 0));
+    // A watcher must not keep the process alive.
     (timer as { unref?: () => void }).unref?.();
     watcher.cancel = () => clearHostTimeout(timer);
   }
 
-  private tell(watcher: Watcher): void {
+  private emit(watcher: Watcher): void {
     if (!this.backend.isOpen) {
       this.close();
       return;
     }
-    this.look();
-    const { news } = watcher;
-    if (news === undefined) return;
-    watcher.news = undefined;
+    this.poll();
+    const { changes } = watcher;
+    if (changes === undefined) return;
+    watcher.changes = undefined;
     watcher.since = elapsedMs();
-    // The computer may have slept since the news came.
-    hand(watcher, { ...news, now: this.backend.time() });
+    // The computer may have slept since the changes were collected.
+    deliver(watcher, { ...changes, now: this.backend.time() });
   }
 
-  /** Asks the engine what is new, if there may be anything, and keeps it for every watcher. */
-  private look(): void {
+  /** Polls the engine if anything may have changed, and buffers the changes for every watcher. */
+  private poll(): void {
     const [activity, storage] = this.backend.use((engine) => [engine.activity(), this.storageAt(engine.now())] as const);
     const isStorageNew = !isSame(storage, this.storage);
     if (activity === this.seen && !isStorageNew) return;
     this.seen = activity;
     this.storage = storage;
     const view = this.take(false);
-    if (!isStorageNew && !hasNews(view)) return;
-    for (const watcher of this.watchers) watcher.news = joined(watcher.news, view);
+    if (!isStorageNew && !hasChanges(view)) return;
+    for (const watcher of this.watchers) watcher.changes = merged(watcher.changes, view);
   }
 
   private take(isWhole: boolean): ClusterView {
@@ -236,24 +233,23 @@ function isSame(one: ClusterStorage | undefined, other: ClusterStorage | undefin
   return one?.isSaved === other?.isSaved && one?.savedAt === other?.savedAt && one?.fault === other?.fault;
 }
 
-function hasNews({ partitions, network, events, messages, traffic }: ClusterView): boolean {
+function hasChanges({ partitions, network, events, messages, traffic }: ClusterView): boolean {
   const hasState = partitions !== undefined || network !== undefined;
   return hasState || events.length > 0 || messages.length > 0 || traffic.length > 0;
 }
 
-/** What two views tell together. */
-function joined(earlier: ClusterView | undefined, later: ClusterView): ClusterView {
+function merged(earlier: ClusterView | undefined, later: ClusterView): ClusterView {
   if (earlier === undefined) return later;
   return {
     ...earlier,
     ...later,
-    events: [...earlier.events, ...later.events].slice(-KEPT_MAX),
-    messages: [...earlier.messages, ...later.messages].slice(-KEPT_MAX),
+    events: [...earlier.events, ...later.events].slice(-BUFFERED_MAX),
+    messages: [...earlier.messages, ...later.messages].slice(-BUFFERED_MAX),
     traffic: summed([...earlier.traffic, ...later.traffic]),
   };
 }
 
-/** The same requests with one entry for each second. */
+/** Aggregates the entries of each second. */
 function summed(traffic: ClusterTraffic[]): ClusterTraffic[] {
   const seconds = new Map<number, ClusterTraffic>();
   for (const entry of traffic) {
@@ -271,8 +267,8 @@ function summed(traffic: ClusterTraffic[]): ClusterTraffic[] {
   return [...seconds.values()];
 }
 
-/** An error of a handler is its own, and is reported as uncaught. */
-function hand({ handler }: Watcher, view: ClusterView): void {
+/** A handler's error is reported as uncaught. */
+function deliver({ handler }: Watcher, view: ClusterView): void {
   try {
     handler(view);
   } catch (error) {

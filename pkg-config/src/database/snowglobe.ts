@@ -1,4 +1,4 @@
-// The class of a database: open, fork, save, close, and the ways to reach its data.
+// The public class of a database. It composes the features over one backend.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { isVirtual, patientClock } from '../base/clock.js';
@@ -46,7 +46,7 @@ type Item = Record<string, AttributeValue>;
 
 /** The options of {@link Snowglobe.createFrom}. */
 export interface CreateFromOptions {
-  /** Values of what the template leaves open: parameters without a default, imports, names that only AWS knows. */
+  /** Values that the template does not resolve: parameters without a default, imports, and names that only AWS knows. */
   parameters?: Parameters;
 }
 
@@ -64,19 +64,19 @@ export type ConnectedSnowglobe = {
   readonly metrics: Promised<Metrics>;
 } & Snowglobe;
 
-// The operations' methods are made from their names below.
+// The methods of the operations are generated from their names below.
 /** A DynamoDB region in this process. Every operation of the API is a method that takes and returns DynamoDB JSON. */
 export interface Snowglobe extends Operations {}
 
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: see above.
 export class Snowglobe {
-  /** The partitions and replicas inside, their events, their network and their time. */
+  /** The simulated cluster: partitions, replicas, events, network, time and faults. */
   readonly cluster: Cluster;
-  /** Errors, throttling and delays for chosen requests. */
+  /** Fault injection for selected requests: errors, throttling and delays. */
   readonly faults: Faults;
-  /** What was measured in the last three hours, as CloudWatch tells it. */
+  /** The CloudWatch metrics of the last three hours. */
   readonly metrics: Metrics;
-  /** Calls functions with the changes of tables. */
+  /** Subscriptions to DynamoDB Streams and Kinesis destinations. */
   readonly streams: Streams;
   private readonly backend: Backend;
   private readonly endpoint: HttpEndpoint;
@@ -132,9 +132,9 @@ export class Snowglobe {
   }
 
   /**
-   * Opens a database. If its storage holds one of this name, its data is there.
+   * Opens a database, with the data that its storage has under this name.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
     const settings = settingsOf(options);
@@ -142,10 +142,10 @@ export class Snowglobe {
   }
 
   /**
-   * Opens a database for each region, joined by a network: tables can have replicas in all of them. In one storage, each is a database of its
-   * own, such as `shop@eu-west-1`.
+   * Opens one database per region, connected by a simulated network, for global tables. In a shared storage, each has its own name, such
+   * as `shop@eu-west-1`.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
     const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
@@ -157,22 +157,21 @@ export class Snowglobe {
   }
 
   /**
-   * Opens a database with the data of a snapshot: in memory, or in the storage that the options name. The storage must not have a database
-   * of that name.
+   * Restores a snapshot: in memory, or in the storage that the options name. That storage must not have a database of the same name.
    *
-   * @throws TypeError for wrong options; SnapshotError if the bytes are not a complete snapshot
+   * @throws TypeError for invalid options; SnapshotError if the bytes are not a complete snapshot
    */
   static async restore(bytes: Uint8Array, options?: OpenOptions): Promise<Snowglobe> {
     const given = settingsOf(options);
     const settings: Settings = options?.storage === undefined ? { ...given, storage: 'memory' } : given;
-    // Bytes of another realm too, such as those that a test runner's file system gives.
+    // The bytes may come from another realm, such as a test runner's file system.
     const snapshot = typeof bytes === 'object' && bytes !== null ? binaryBytes(bytes) : undefined;
     if (snapshot === undefined) throw new TypeError('Snowglobe.restore() takes the bytes that db.snapshot() returned');
     const { restoreDatabase } = await lazyModule('storing');
     return new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
   }
 
-  /** Returns a document client that is an `instanceof` the given class too, such as `DynamoDBDocument` of lib-dynamodb. */
+  /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
   documentClient<Class extends object>(
     options: DocumentClientOptions & { instanceOf: { readonly prototype: Class } },
   ): DocumentClient & Class;
@@ -187,7 +186,9 @@ export class Snowglobe {
     return { region: async () => region, requestHandler: this.requestHandler() };
   }
 
-  /** Returns a handler for `new DynamoDBClient({ requestHandler })`: the AWS SDK's version 3, unmodified, without a network. */
+  /**
+   * Returns a request handler that connects an unmodified AWS SDK v3 client without a network: `new DynamoDBClient({ requestHandler })`.
+   */
   requestHandler(): SdkRequestHandler {
     return sdkRequestHandler(this.endpoint);
   }
@@ -197,27 +198,27 @@ export class Snowglobe {
     return sdkClientConfig(this.settings, this.requestHandler());
   }
 
-  /** Returns an object that answers HTTP requests, for servers. */
+  /** Returns the handler of HTTP requests, for use in a server. */
   httpEndpoint(): HttpEndpoint {
     return this.endpoint;
   }
 
   /**
-   * Calls `handler` with the item of a key in DynamoDB JSON: now, and whenever it changes. Returns a function that ends this. An error ends it,
-   * too, and goes to `failed`, or is reported as uncaught. `doc.live()` does the same with plain values.
+   * Opens a live query: calls `handler` with an item in DynamoDB JSON, initially and whenever it changes. Returns a function that
+   * unsubscribes. An error ends the query and goes to `failed`, or else is reported as uncaught. `doc.live()` does the same with plain
+   * values.
    */
   live(query: GetItemInput, handler: LiveHandler<LiveItem<Item>>, failed?: LiveErrorHandler): () => void;
-  /** The same with all items of a Query or a Scan. */
+  /** Opens a live query for all items of a Query or a Scan. */
   live(query: QueryInput | ScanInput, handler: LiveHandler<LiveItems<Item>>, failed?: LiveErrorHandler): () => void;
   live(query: unknown, handler: LiveHandler<never>, failed?: LiveErrorHandler): () => void {
     return openLive(this.json, query, handler, failed);
   }
 
   /**
-   * Lets a worker, or the page of this worker, use the database by `Snowglobe.connect(port)`: `port` is a MessagePort, a worker, or the global
-   * scope inside a worker. Returns a function that ends this.
+   * Serves the database to another thread, which calls `Snowglobe.connect(port)`. Returns a function that stops serving.
    *
-   * @throws TypeError for anything else
+   * @throws TypeError unless `port` is a MessagePort, a worker, or the global scope inside a worker
    */
   serve(port: Port): () => void {
     if (!isPort(port)) throw new TypeError('db.serve() takes a MessagePort, a worker, or the global scope inside a worker');
@@ -235,10 +236,10 @@ export class Snowglobe {
   }
 
   /**
-   * Uses a database that another thread has open, and serves by `db.serve(port)`. It has the same methods, and all clients work. What changes
-   * there is seen here at once.
+   * Connects to a database that another thread serves with `db.serve(port)`. It has all methods of a local database, but those of
+   * `cluster`, `faults` and `metrics` that run in the owner return promises.
    *
-   * @throws TypeError for anything but a port; Error if the database is closed there, or if nobody serves one for `timeoutMs`
+   * @throws TypeError if `port` is no port; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
     const { connect } = await lazyModule('storing');
@@ -249,15 +250,15 @@ export class Snowglobe {
     return new Snowglobe(connection, settings) as ConnectedSnowglobe;
   }
 
-  /** Answers a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
+  /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     const isRequest = init === undefined && typeof input === 'object' && !(input instanceof URL);
     return answerFetch(this.endpoint, isRequest ? input : new Request(input, init));
   }
 
   /**
-   * Returns a copy of this database in memory. Later changes to one are not in the other. The copy's clock starts at this one's time. Functions
-   * that get changes or events of this database get none of the copy's. The copy has no faults.
+   * Returns an independent copy of this database in memory. Its clock starts at this database's time. It has no faults, subscriptions or
+   * event handlers.
    */
   async fork(): Promise<Snowglobe> {
     return this.openCopy(await this.backend.control('database.snapshot', [], forkOf));
@@ -272,8 +273,8 @@ export class Snowglobe {
   }
 
   /**
-   * Returns the database as it was at a moment, to read: with all tables of today that can be restored to that second. Writes to it fail.
-   * Tables remember their past if point-in-time recovery is enabled, or the option `history` is given.
+   * Returns a read-only view of the database at a past time. It has the current tables that can be restored to that second: those with
+   * point-in-time recovery (PITR), or all with the option `history`.
    */
   async at(time: Date | number): Promise<Snowglobe> {
     const ms = typeof time === 'number' ? time : time?.getTime?.();
@@ -296,16 +297,17 @@ export class Snowglobe {
     return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }
 
-  /** Returns the whole database as bytes. {@link Snowglobe.restore} opens them. */
+  /** Returns a snapshot of the whole database, for {@link Snowglobe.restore}. */
   async snapshot(): Promise<Uint8Array> {
     return this.backend.control('database.snapshot', [], snapshotOf);
   }
 
   /**
-   * Creates the tables of a template: an object, a text, or the path of a file or of the folder `cdk.out`. It may be a template of
-   * CloudFormation, SAM or the CDK, a plan or a state of Terraform, or saved answers of DescribeTable. Tables that exist are left as they are.
+   * Creates the tables of a template, given as an object, a string, or the path of a file or of a `cdk.out` directory. It accepts
+   * CloudFormation, SAM and CDK templates, Terraform plans and states, and saved DescribeTable responses. Existing tables are left
+   * unchanged.
    *
-   * @throws Error that lists what the template leaves open; TypeError for wrong options
+   * @throws Error that lists the template's unresolved values; TypeError for invalid options
    */
   async createFrom(template: string | URL | object, options: CreateFromOptions = {}): Promise<TemplateTable[]> {
     expect(isRecord(options), 'options', options, 'an object');
@@ -323,10 +325,10 @@ export class Snowglobe {
   }
 
   /**
-   * Has the provisioned capacity of a table or a global index follow its use, as Application Auto Scaling does. Returns what holds from now on.
-   * Without `read` and `write`, it only tells.
+   * Configures auto scaling of a table's or a GSI's provisioned capacity, as Application Auto Scaling does. Returns the resulting
+   * settings. Without `read` and `write`, it changes nothing.
    *
-   * @throws TypeError for wrong options; ResourceNotFoundException if there is no such table or index
+   * @throws TypeError for invalid options; ResourceNotFoundException if there is no such table or index
    */
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
     const answer = await this.run('UpdateTableReplicaAutoScaling', autoscaleRequest(options), []);
@@ -334,18 +336,18 @@ export class Snowglobe {
   }
 
   /**
-   * Calls `handler` when changes cannot be stored any more, and when they can again. Returns a function that ends this. Without a handler, the
-   * host's log says so.
+   * Calls `handler` when the storage fails and when it recovers. Returns a function that unsubscribes. Without a handler, failures are
+   * logged.
    */
   on(event: 'storage', handler: StorageEventHandler): () => void {
     return this.opened.events.on(event, handler);
   }
 
   /**
-   * Changes the key of an encrypted database. Its data are not written again. If this is interrupted, either the former key opens the database
-   * or the new one.
+   * Rotates the key of an encrypted database, without rewriting its data. If this is interrupted, either the old or the new key opens the
+   * database.
    *
-   * @throws TypeError for anything but a key; Error if the database is not encrypted
+   * @throws TypeError for an invalid key; Error if the database is not encrypted
    */
   async changeKey(key: EncryptionKey): Promise<void> {
     const checked = checkedKey(key);
@@ -353,12 +355,12 @@ export class Snowglobe {
     await this.backend.control('database.changeKey', [checked], () => this.opened.changeKey?.(checked));
   }
 
-  /** Resolves when every write answered so far is stored. */
+  /** Resolves when every acknowledged write is stored. */
   flush(): Promise<void> {
     return this.backend.flush();
   }
 
-  /** Answers the requests under way, stores the data and closes the database. Later calls fail. Closing twice is fine. */
+  /** Completes the requests in flight, stores the data and closes the database. Later calls fail. It is idempotent. */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
     return this.closing;
@@ -377,7 +379,7 @@ export class Snowglobe {
     return this.close();
   }
 
-  /** Runs an operation by its name, in DynamoDB JSON. The camelCased methods are this with the name filled in. */
+  /** Runs an operation by name, in DynamoDB JSON. */
   private run(
     name: string,
     input: unknown,

@@ -1,10 +1,10 @@
 // The interface between this package and the wasm module. The module's generated class has it, and so have the fakes in tests.
 import type { StoredEngine, StoredFormat } from './stored-format.js';
 
-/** Where in the register block each word lies. */
+/** The index of each word in the register block. */
 export const Register = { Status: 0, Address: 1, Length: 2, Ticket: 3, Timed: 4, Recorded: 5, Noted: 6, IsWrite: 7 } as const;
 
-/** What a call or a completed request came to. */
+/** The outcome of a call or of a completed request. */
 export const Status = { Done: 0, Failed: 1, Pending: 2 } as const;
 
 /** One database inside the module. Times are epoch milliseconds. */
@@ -12,23 +12,23 @@ export interface Engine {
   /** Address of eight 32-bit words that every call fills in; see {@link Register}. */
   registers(): number;
   /**
-   * Makes sure that the request area holds `capacity` bytes and returns its address; 0 when it cannot, and then there is no area, and the
-   * registers have the error. What was in the area may be lost.
+   * Resizes the request area to at least `capacity` bytes, and returns its address. Its contents may be lost. On failure it returns 0:
+   * there is no area, and the registers describe the error.
    */
   requestBuffer(capacity: number): number;
   /** Runs an operation whose request lies in the request area; returns a {@link Status}. */
   call(operation: number, length: number, now: number): number;
-  /** Runs one HTTP exchange likewise. Requests may be signed by the time of those who call. */
+  /** Runs one HTTP exchange likewise. Signatures may use the callers' time. */
   exchange(length: number, now: number, callersNow: number): number;
-  /** Says that seconds before `untilSeconds` which callers name are of another clock, and that the region's is so far ahead of it. */
+  /** Declares that timestamps before `untilSeconds` use the callers' clock, and that the region's clock is `aheadSeconds` ahead of it. */
   setCallersClock(untilSeconds: number, aheadSeconds: number): void;
   /** The region's time: 0 before anything has happened. */
   now(): number;
-  /** Lets everything up to `now` happen; returns how many requests completed. */
+  /** Processes all events up to `now`; returns how many requests completed. */
   step(now: number): number;
   /** Loads the registers with the next completed request; 0 when there is none. */
   nextCompletion(): number;
-  /** When the next event happens that a request or background work waits for; NaN when nothing does. */
+  /** The time of the next event that a request or background work waits for; NaN if there is none. */
   nextDeadline(): number;
   describe(): unknown;
   contributors(table: string, index?: string): unknown;
@@ -36,34 +36,31 @@ export interface Engine {
   feeds(): unknown;
   /** Runs a command on the stored position of a named subscription: see `streams/positions.ts`. */
   subscriptions(action: string, source: string, name: string, shards: string[], places: string[]): string[];
-  /** What happened after the first `after` things that did: a `Chronicle`. */
+  /** The events after the first `after`: an `EventLog`. */
   trace(after: number): unknown;
   /** A number that changes with the definitions of tables and streams. */
   catalogVersion(): number;
-  /** Notes what {@link view} tells, from now on or no more. */
+  /** Starts or stops recording for {@link view}. */
   observe(isObserved: boolean): void;
-  /** A number that grows whenever a view may have something new. */
+  /** A counter that increases whenever a view may have changes. */
   activity(): number;
-  /** What is new in the cluster since the last view: a `ClusterView`. If it is whole, partitions and network are there in any case. */
+  /** The changes since the last view: a `ClusterView`. With `isWhole`, it always has the partitions and the network. */
   view(isWhole: boolean): unknown;
-  /**
-   * Has {@link nextLive} tell what a GetItem, a Query or a Scan answers, whenever that changes. Its request is written as for a call. Returns a
-   * {@link Status}; the ticket names the query.
-   */
+  /** Opens a live query for the GetItem, Query or Scan in the request area. Returns a {@link Status}; the ticket is the query's id. */
   openLive(operation: number, length: number): number;
-  /** Loads the registers with the next news of a live query, which the ticket names; 0 when there is none. */
+  /** Loads the registers with the next update of a live query, whose id is the ticket; 0 when there is none. */
   nextLive(): number;
   closeLive(id: number): void;
   fork(): Engine;
   at(second: number): Engine | undefined;
-  /** Begins to write the whole database as it is now. */
+  /** Starts a snapshot of the current state. */
   startSnapshot(): SnapshotWriter;
-  /** Whether the next `step` has something to do, whatever time it is. */
+  /** Whether the next `step` has work to do, regardless of the time. */
   hasPostponed(): boolean;
   setNetwork(options: unknown): void;
   /**
-   * Faults of the cluster. A target is a replica's number, a zone's letter, `coordinator`, or an empty text for every replica; in lists,
-   * targets have a space between. They return false if there is no such target.
+   * Faults of the cluster. A target is a replica id, a zone letter, `coordinator`, or an empty string for every replica; lists are
+   * separated by spaces. They return false if there is no such target.
    */
   kill(target: string): boolean;
   loseZone(zone: string): boolean;
@@ -72,11 +69,11 @@ export interface Engine {
   pause(target: string): boolean;
   resume(target: string): boolean;
   cut(from: string, to: string, oneWay: boolean): boolean;
-  /** Ends the cuts between some replicas and others. */
+  /** Heals the cuts between two groups of replicas. */
   mend(some: string, others: string): boolean;
   heal(): void;
   slow(target: string, ms: number): boolean;
-  /** How far a clock may stand from the others', in milliseconds. */
+  /** The maximum clock skew, in milliseconds. */
   skewMaxMs(): number;
   skewClock(target: string, ms: number): boolean;
   promote(target: string): boolean;
@@ -84,48 +81,50 @@ export interface Engine {
   split(partition: number): boolean;
   /** The leader of the partition of a key, or of the first one; undefined if there is no such table or index. @throws TypeError for a wrong key */
   leaderOf(table: string, index: string | undefined, key: unknown): number | undefined;
-  /** Three numbers for each partition: its own, what its leader has committed, what all members have applied. NaN if they are missing. */
+  /**
+   * Three numbers per partition: its id, the leader's commit index, and the index that all members have applied. NaN if they are missing.
+   */
   standings(): Float64Array;
-  /** Has requests meet events from now on: what is planned, and by `chance` what is possible. See `snowglobe/testing`. */
+  /** Starts exploration: requests get the planned events, and other possible ones with probability `chance`. See `snowglobe/testing`. */
   shake(seed: number, kinds: number, looks: boolean, chance: number, requestsMax: number, plan: Uint32Array): void;
   /** The requests since then: a list of `Asked`. */
   asked(): unknown;
   /** All metrics: a list of `MetricDescription`. */
   metricKinds(): unknown;
-  /** Six numbers for each period: when, how many, their sum, the least, the greatest, the percentile. */
+  /** Six numbers per period: start, count, sum, minimum, maximum, percentile. */
   measured(asked: unknown): Float64Array;
-  /** Six numbers for each minute: when, its seconds, requests, units, how many would have been throttled, the capacity or NaN. */
+  /** Six numbers per minute: start, seconds, requests, units, throttled requests, and the capacity or NaN. */
   replayed(tried: unknown): Float64Array;
-  /** All that was measured between two moments: a list of {@link MeasuredSeries}. */
+  /** All series in a time range: a list of {@link MeasuredSeries}. */
   allMeasured(from: number, to: number): unknown;
-  /** The same, summed up since the database was opened. */
+  /** Their totals since the database was opened. */
   totalMeasured(): unknown;
   /** Tables, and indexes as `table/index`. */
   measuredPlaces(): string[];
-  /** For each minute: when, 48 numbers of reads, 48 of writes. */
+  /** Per minute: its start, 48 values for reads, and 48 for writes. */
   heat(table: string, index: string | undefined, minutes: number): Float64Array;
-  /** Lets go of all data, for good. */
+  /** Releases all data permanently. */
   retire(): void;
-  /** Sets a fault, and returns its number. @throws TypeError for names that are unknown or do not go together */
+  /** Injects a fault, and returns its id. @throws TypeError for unknown or incompatible names */
   setFault(options: unknown): number;
-  /** Takes a key from the tables that are encrypted with it, and returns the number of that fault. */
+  /** Makes a KMS key inaccessible, and returns the id of that fault. */
   loseKey(key: string, trouble: string): number;
   clearFault(id: number): void;
   clearFaults(): void;
-  /** How often a fault has struck. */
+  /** The number of requests that a fault has affected. */
   strikes(id: number): number;
-  /** The next export or import that the host is to do: its id, a blank, and its description in JSON. */
+  /** The next job for the host: its id, a space, and its description in JSON. */
   takeTransfer(): string | undefined;
-  /** The content of an export; undefined if it was given out before. */
+  /** The content of an export; undefined if it was started before. */
   startExport(id: string): ExportLines | undefined;
   startImport(id: string): ImportLines | undefined;
   /** Puts the item of a line into the table of a bulk operation; returns a {@link Status}. */
   putLine(id: string, line: Uint8Array, now: number): number;
-  /** Whether a caller has asked to end a job. */
+  /** Whether a job was cancelled. */
   isCancelled(id: string): boolean;
-  /** Ends a job that makes no table: with its items, those that could not be put, and its bytes; or because it has failed as a whole. */
+  /** Ends a job that creates no table: with its counts of items, errors and bytes, or with a failure of the whole job. */
   endTransfer(id: string, now: number, items: number, errors: number, bytes: number, failure: string[]): void;
-  /** Ends an import that has read so many bytes: its table appears. It takes the lines over. */
+  /** Ends an import, which creates its table. It consumes `lines`. */
   endImport(id: string, now: number, lines: ImportLines, bytes: number, failure: string[]): void;
   free(): void;
 }
@@ -134,7 +133,7 @@ export interface Engine {
 export interface ExportLines {
   /** The next lines; undefined after the last. */
   nextPiece(): Uint8Array | undefined;
-  /** The key of the object that says what was written. */
+  /** The key of the manifest. */
   manifest(): string;
   /** How many items there have been so far. */
   items(): number;
@@ -143,18 +142,18 @@ export interface ExportLines {
 
 /** Reads the lines of an import. */
 export interface ImportLines {
-  /** Takes in the next piece of an object. Returns false if the rest of it is not to be read. @throws Error if memory is full */
+  /** Reads the next chunk of an object. Returns false if the rest is to be skipped. @throws Error if memory is full */
   feed(piece: Uint8Array): boolean;
-  /** Takes in the last line of an object. */
+  /** Reads the last line of an object. */
   endObject(): void;
-  /** Leaves an object that cannot be read. */
+  /** Skips an object that cannot be read. */
   refuseObject(reason: string): void;
-  /** The first thing that was wrong since this was asked last: the item's place in its object, a blank, and the reason. */
+  /** The first validation error since the last call: the item's position in its object, a space, and the reason. */
   takeFault(): string | undefined;
   free(): void;
 }
 
-/** What was measured of one metric with certain dimensions. `numbers` are as `measured` returns them. */
+/** The series of one metric and one set of dimensions. `numbers` are as `measured` returns them. */
 export interface MeasuredSeries {
   metric: string;
   table?: string;
@@ -167,7 +166,7 @@ export interface MeasuredSeries {
 
 /** Writes a snapshot. */
 export interface SnapshotWriter {
-  /** The next piece; undefined after the last. */
+  /** The next chunk; undefined after the last. */
   nextPiece(): Uint8Array | undefined;
   free(): void;
 }
@@ -185,11 +184,11 @@ export interface EngineModule {
   readonly Engine: {
     new (options: unknown): Engine;
   };
-  /** Makes an engine of a snapshot's bytes. */
+  /** Restores an engine from a snapshot. */
   readonly RestoreJob: new (
     options: unknown,
   ) => SnapshotReader;
-  /** Names of the operations; a name's place is its number. */
+  /** The names of the operations, indexed by their numbers. */
   operations(): string[];
   readonly memory: { readonly buffer: ArrayBuffer };
   /** How databases are stored. */
@@ -204,7 +203,7 @@ export type EngineLoader = () => EngineModule | Promise<EngineModule>;
 let loader: EngineLoader | undefined;
 let loaded: Promise<EngineModule> | undefined;
 
-/** Says where databases get their engine from. Each host's entry does so once. */
+/** Sets the loader of the module. Each host's entry calls it once. */
 export function installEngine(load: EngineLoader): void {
   loader = load;
   loaded = undefined;

@@ -1,5 +1,5 @@
-// Provisioned capacity that moves by itself. On AWS, a service of its own does this. The engine has one operation for it, which is that of global
-// tables: UpdateTableReplicaAutoScaling. With `IsRegional`, it takes any table.
+// Auto scaling of provisioned capacity. On AWS it is a separate service. The engine reuses the operation of global tables,
+// UpdateTableReplicaAutoScaling, which accepts any table with `IsRegional`.
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import type {
   AutoScalingSettingsDescription,
@@ -8,17 +8,17 @@ import type {
   UpdateTableReplicaAutoScalingOutput,
 } from '../types/api.js';
 
-/** Between which bounds a capacity moves. */
+/** The bounds and the target utilization of auto scaling. */
 export interface CapacityTarget {
-  /** The least capacity, in units a second. */
+  /** The minimum capacity, in units per second. */
   min: number;
-  /** The greatest. */
+  /** The maximum capacity. */
   max: number;
-  /** How much of the capacity is to be used, in percent, from 20 to 90. It is 70 by default. */
+  /** The target utilization in percent, from 20 to 90. Default: 70. */
   target?: number | undefined;
 }
 
-/** The same with the target that holds. */
+/** The settings in effect. */
 export interface KnownTarget extends CapacityTarget {
   target: number;
 }
@@ -26,21 +26,21 @@ export interface KnownTarget extends CapacityTarget {
 /** What {@link Snowglobe.autoscale} takes. */
 export interface AutoscaleOptions {
   TableName: string;
-  /** A global index of the table. Without it, the capacity of the table itself moves. */
+  /** A GSI of the table. Default: the table itself. */
   IndexName?: string | undefined;
-  /** Read capacity; `null` leaves it where it is from now on. */
+  /** Auto scaling of the read capacity; `null` disables it. */
   read?: CapacityTarget | null | undefined;
-  /** Write capacity; `null` leaves it where it is from now on. */
+  /** Auto scaling of the write capacity; `null` disables it. */
   write?: CapacityTarget | null | undefined;
 }
 
-/** What moves by itself of a table or an index. */
+/** The auto scaling settings of a table or an index. */
 export interface Autoscaling {
   read?: KnownTarget;
   write?: KnownTarget;
 }
 
-/** Bounds that somebody has given, with the target. `form` says what else could stand there. @throws TypeError for wrong ones */
+/** Validates settings, and fills in the target. `form` names the other accepted values. @throws TypeError for invalid ones */
 export function targetOf(name: string, given: unknown, form: string): KnownTarget {
   expect(isRecord(given), name, given, `an object such as { min: 5, max: 100, target: 70 }, or ${form}`);
   refuseUnknown(`member of ${name}`, given as object, ['min', 'max', 'target']);
@@ -65,7 +65,7 @@ export interface ScaledTable {
   IndexName?: string | undefined;
 }
 
-/** What belongs to the reads and to the writes of a table or an index. */
+/** A value for reads and one for writes. */
 export interface ByAccess<Settings> {
   read?: Settings | undefined;
   write?: Settings | undefined;
@@ -94,7 +94,7 @@ export function scalingRequest(
   };
 }
 
-/** What the answer says of the table or the index. */
+/** The settings of the table or the index in a response. */
 export function scalingOf(
   answer: UpdateTableReplicaAutoScalingOutput,
   index: string | undefined,

@@ -1,4 +1,4 @@
-// `db.metrics`: what CloudWatch tells about DynamoDB, by minutes of the database's time.
+// `db.metrics`: DynamoDB's CloudWatch metrics, per minute of the database's time.
 
 import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
 import type { Backend } from '../engine/backend.js';
@@ -8,10 +8,10 @@ import type { Session } from '../engine/session.js';
 import { prometheusText } from './prometheus.js';
 import { type Replay, type ReplayQuery, trialOf } from './replay.js';
 
-/** What a metric is told apart by. `index` is a global or vector index. */
+/** A dimension of a metric. `index` is a GSI or a vector index. */
 export type MetricDimension = 'table' | 'index' | 'operation' | 'partition' | 'region';
 
-/** What is told of the numbers of a period: `p99` is what 99 % of them are not above, `p99.9` what 99.9 % are not. */
+/** A statistic of a period. `p99` and `p99.9` are percentiles. */
 export type MetricStatistic = 'Sum' | 'Average' | 'Minimum' | 'Maximum' | 'SampleCount' | `p${number}`;
 
 /** A metric. */
@@ -20,30 +20,30 @@ export interface MetricDescription {
   metric: string;
   unit: 'Count' | 'Milliseconds' | 'Bytes' | 'Percent';
   dimensions: MetricDimension[];
-  /** The statistics that mean something, the most usual one first. */
+  /** The meaningful statistics, the most common first. */
   statistics: MetricStatistic[];
 }
 
-/** Which numbers {@link Metrics.get} returns. */
+/** The query of {@link Metrics.get}. */
 export interface MetricQuery {
   /** The metric's name in CloudWatch, such as `'ConsumedReadCapacityUnits'`. */
   metric: string;
   statistic: MetricStatistic;
-  /** The table. By default it is all tables and indexes together. */
+  /** Default: all tables and indexes together. */
   table?: string | undefined;
-  /** A global or vector index of the table. By default it is the table without its indexes. */
+  /** A GSI or a vector index of the table. Default: the table without its indexes. */
   index?: string | undefined;
-  /** The operation, such as `'Query'`. By default it is all together. */
+  /** An operation, such as `'Query'`. Default: all together. */
   operation?: string | undefined;
-  /** The id of a partition, as `db.cluster.describe()` has it. By default it is all partitions together. */
+  /** A partition id from `db.cluster.describe()`. Default: all partitions together. */
   partition?: number | undefined;
-  /** The region to which writes were replicated. By default it is all together. */
+  /** The region to which writes were replicated. Default: all together. */
   region?: string | undefined;
-  /** Where to begin, as a date, its ISO text, or in milliseconds since 1970. By default it is three hours ago. */
+  /** The start time: a Date, an ISO 8601 string, or milliseconds since 1970. Default: three hours ago. */
   from?: Date | number | string | undefined;
-  /** Where to end. By default it is now. */
+  /** The end time. Default: now. */
   to?: Date | number | string | undefined;
-  /** The length of a period in milliseconds: whole minutes, one by default. */
+  /** The period in milliseconds, a multiple of one minute. Default: one minute. */
   periodMs?: number | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface MetricPoint {
   value: number;
 }
 
-/** All statistics of one minute but percentiles. */
+/** The statistics of one minute, except percentiles. */
 export interface MetricMinute {
   /** When the minute began, in milliseconds since 1970. */
   at: number;
@@ -65,7 +65,7 @@ export interface MetricMinute {
   SampleCount: number;
 }
 
-/** The numbers of one metric with certain dimensions. */
+/** The time series of one metric and one set of dimensions. */
 export interface MetricSeries {
   metric: string;
   unit: MetricDescription['unit'];
@@ -74,32 +74,32 @@ export interface MetricSeries {
   operation?: string;
   partition?: number;
   region?: string;
-  /** The minutes with numbers, the oldest first. */
+  /** The minutes that have data, oldest first. */
   minutes: MetricMinute[];
 }
 
-/** Which minutes {@link Metrics.snapshot} returns. */
+/** The time range of {@link Metrics.snapshot}. */
 export interface MetricSpan {
-  /** Where to begin, as a date, its ISO text, or in milliseconds since 1970. By default it is three hours ago. */
+  /** The start time: a Date, an ISO 8601 string, or milliseconds since 1970. Default: three hours ago. */
   from?: Date | number | string | undefined;
-  /** Where to end. By default it is now. */
+  /** The end time. Default: now. */
   to?: Date | number | string | undefined;
 }
 
-/** What {@link Metrics.heat} is about. */
+/** The query of {@link Metrics.heat}. */
 export interface HeatQuery {
   table: string;
-  /** A global index of the table. By default it is the table itself. */
+  /** A GSI of the table. Default: the table itself. */
   index?: string | undefined;
-  /** How many minutes to return: 60 by default, 180 at most. */
+  /** The number of minutes, at most 180. Default: 60. */
   minutes?: number | undefined;
 }
 
-/** Where a table or an index was read and written in one minute. */
+/** The distribution of one minute's reads and writes over the hash space. */
 export interface HeatMinute {
   /** When the minute began, in milliseconds since 1970. */
   at: number;
-  /** The read units that were consumed in each of 48 equal shares of all hashes. */
+  /** The consumed read capacity units in each of 48 equal hash ranges. */
   reads: number[];
   /** The write units. */
   writes: number[];
@@ -108,65 +108,61 @@ export interface HeatMinute {
 const queryMembers = ['metric', 'statistic', 'table', 'index', 'operation', 'partition', 'region', 'from', 'to', 'periodMs'];
 const statistics = ['Sum', 'Average', 'Minimum', 'Maximum', 'SampleCount'] as const;
 const MINUTE_MS = 60_000;
-/** For how many minutes the engine keeps metrics. */
+/** The retention of metrics. */
 const MINUTES_KEPT = 180;
-/** Numbers that the engine tells of each minute: see `numbers` in src/js/metrics.rs. */
+/** The values per minute: see `numbers` in src/js/metrics.rs. */
 const NUMBERS = 6;
 const SHARES = 48;
-/** Numbers of a minute that was played again: see `replayed` in src/js/metrics.rs. */
+/** The values per replayed minute: see `replayed` in src/js/metrics.rs. */
 const REPLAYED = 6;
 
-/** `db.metrics`: what the database has measured in the last three hours. */
+/** `db.metrics`: the metrics of the last three hours. If another tab or thread owns the database, the methods return promises. */
 export class Metrics {
   constructor(private readonly backend: Backend) {}
 
-  /** Returns all metrics: the name, the unit, the dimensions and the statistics of each. */
+  /** Lists all metrics with their units, dimensions and statistics. */
   describe(): MetricDescription[] {
     return this.control('describe', [], (reader) => reader.describe());
   }
 
   /**
-   * Returns a statistic of a metric for each period with numbers, the oldest first. The last period may still go on.
+   * Returns a statistic of a metric for each period that has data, oldest first. The last period may be incomplete.
    *
-   * @throws TypeError for names that there are not; it says which there are
+   * @throws TypeError for an unknown name; the message lists the valid ones
    */
   get(query: MetricQuery): MetricPoint[] {
     return this.control('get', [query], (reader) => reader.get(query));
   }
 
-  /** The same of a table that nobody may know, and with NaN for percentiles that are not known. */
+  /** Like {@link get}, but an unknown table has no data, and an unavailable percentile is NaN. */
   read(query: MetricQuery): MetricPoint[] {
     return this.control('read', [query], (reader) => reader.read(query));
   }
 
-  /**
-   * Returns everything that was counted since the database was opened, in the text format of Prometheus. `snowglobe serve` answers
-   * `GET /metrics` with it.
-   */
+  /** Returns the totals since the database was opened, in the Prometheus text format. `snowglobe serve` offers them at `GET /metrics`. */
   prometheus(): string {
     return this.control('prometheus', [], (reader) => reader.prometheus());
   }
 
-  /** Returns everything that was measured, minute by minute: of each metric, once for all its dimensions that have numbers. */
+  /** Returns all time series per minute: one for each metric and set of dimensions that has data. */
   snapshot(span: MetricSpan = {}): MetricSeries[] {
     return this.control('snapshot', [span], (reader) => reader.snapshot(span));
   }
 
   /**
-   * Returns where among the hashes of its partition keys a table or a global index was read and written, for each of the last minutes, the
-   * oldest first.
+   * Returns a heat map of the reads and writes of a table or a GSI over its partition key hashes, per minute, oldest first.
    *
-   * @throws TypeError if there is no such table or index; it says which there are
+   * @throws TypeError if there is no such table or index; the message lists those that exist
    */
   heat(query: HeatQuery): HeatMinute[] {
     return this.control('heat', [query], (reader) => reader.heat(query));
   }
 
   /**
-   * Plays what was asked of a table or a global index again, as if its capacity had been set otherwise. Returns each minute, the oldest first,
-   * for the reads and the writes that a capacity was given for.
+   * Replays the recorded traffic of a table or a GSI against another capacity. Returns each minute, oldest first, for whichever of `read`
+   * and `write` is given.
    *
-   * @throws TypeError if there is no such table or index; it says which there are
+   * @throws TypeError if there is no such table or index; the message lists those that exist
    */
   replay(query: ReplayQuery): Replay {
     return this.control('replay', [query], (reader) => reader.replay(query));
@@ -288,9 +284,9 @@ class MetricsReader {
     return kinds;
   }
 
-  /** The moments of a query, as the engine takes them. */
+  /** The time range of a query, in milliseconds. */
   private span({ from, to }: MetricSpan): [number, number] {
-    // The present minute is one of those that are asked for.
+    // The range includes the current minute.
     const now = this.session.inspect((engine) => engine.now());
     return [momentOf('from', from) ?? now - MINUTES_KEPT * MINUTE_MS, momentOf('to', to) ?? now + 1];
   }
@@ -329,7 +325,7 @@ function checkPlace(table: unknown, index: unknown): void {
 
 function momentOf(name: string, moment: Date | number | string | undefined): number | undefined {
   if (moment === undefined) return undefined;
-  // JSON has dates as texts.
+  // JSON has dates as strings.
   const ms = typeof moment === 'string' ? Date.parse(moment) : Number(moment);
   expect(!Number.isNaN(ms), name, moment, 'a date, or milliseconds since 1970');
   return Math.max(0, ms);

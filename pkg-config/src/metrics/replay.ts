@@ -1,39 +1,39 @@
-// What `db.metrics.replay()` takes and returns.
+// The query and the result of `db.metrics.replay()`.
 
 import { expect } from '../base/checks.js';
 import { type CapacityTarget, targetOf } from './autoscale.js';
 
-/** A capacity to try: units a second, bounds between which it moves by itself, or none at all. */
+/** A capacity to simulate: provisioned units per second, auto scaling, or on-demand. */
 export type TriedCapacity = number | CapacityTarget | 'onDemand';
 
-/** What {@link Metrics.replay} plays again. */
+/** The query of {@link Metrics.replay}. */
 export interface ReplayQuery {
   table: string;
-  /** A global index of the table. By default it is the table itself. */
+  /** A GSI of the table. Default: the table itself. */
   index?: string | undefined;
   /** The read capacity to try. */
   read?: TriedCapacity | undefined;
   /** The write capacity to try. */
   write?: TriedCapacity | undefined;
-  /** Where to begin, as a date, its ISO text, or in milliseconds since 1970. By default it is three hours ago. */
+  /** The start time: a Date, an ISO 8601 string, or milliseconds since 1970. Default: three hours ago. */
   from?: Date | number | string | undefined;
-  /** Where to end. By default it is now. */
+  /** The end time. Default: now. */
   to?: Date | number | string | undefined;
 }
 
-/** A minute that was played again. */
+/** A replayed minute. */
 export interface ReplayedMinute {
   /** When the minute began, in milliseconds since 1970. */
   at: number;
-  /** How long it has lasted: 60, and less for the present one. */
+  /** Its length: 60, or less for the current minute. */
   seconds: number;
-  /** All requests, those that were really throttled among them. */
+  /** All requests, including those that were actually throttled. */
   requests: number;
-  /** The units that these consume if all are served. */
+  /** The capacity units that they consume if none is throttled. */
   units: number;
   /** How many of the requests would have been throttled. */
   throttled: number;
-  /** The capacity, in units a second; absent on demand. */
+  /** The provisioned capacity, in units per second; absent for on-demand. */
   capacity?: number;
 }
 
@@ -43,7 +43,7 @@ export interface Replay {
   write?: ReplayedMinute[];
 }
 
-/** A capacity as the engine takes it. @throws TypeError for what is none */
+/** @throws TypeError for an invalid capacity */
 export function trialOf(name: string, tried: TriedCapacity | undefined): { min?: number; max: number; target?: number } {
   if (tried === 'onDemand') return { max: 0 };
   if (typeof tried !== 'number') return targetOf(name, tried, "a number, or 'onDemand'");
