@@ -1,7 +1,5 @@
-// `db.cluster.shake()`: ten seconds of faults that follow from a seed.
-//
-// At most one zone is in trouble at a time, and a leader is lost only while every partition has one. So each request finds a leader before
-// its patience ends, and none fails but transactions whose coordinator is lost.
+// `db.cluster.shake()`: ten seconds of seeded random faults. At most one zone is affected at a time, and a leader is lost only while every
+// partition has one. So each request finds a leader before it times out, and only transactions whose coordinator is lost fail.
 
 import { expect, isRecord, refuseUnknown } from '../base/checks.js';
 import { type Random, splitmix32 } from '../base/random.js';
@@ -10,20 +8,20 @@ import type { Cluster } from './cluster.js';
 
 /** Options of `cluster.shake()`. */
 export interface ShakeClusterOptions {
-  /** The number from which the faults follow. By default, it is drawn. */
+  /** The seed of the faults. Default: random. */
   seed?: number;
-  /** Is called with each fault, in words. */
+  /** Called with a description of each fault. */
   onFault?: (fault: string) => void;
 }
 
 const PLAN_MS = 10_000;
-/** Seeds are drawn from so many: short enough to be copied by hand. */
+/** Random seeds are short enough to be copied by hand. */
 const SEEDS = 1_000_000;
 
-/** A replica or a zone that a fault is about, and how it is called. */
+/** The target of a fault, and its description. */
 interface Victim {
   readonly target: number | string;
-  readonly words: string;
+  readonly description: string;
 }
 
 /** Fills in the defaults. @throws TypeError for invalid options */
@@ -50,7 +48,7 @@ class Shaker {
   constructor(
     private readonly cluster: Cluster,
     private readonly dice: Dice,
-    private readonly tell: (fault: string) => void,
+    private readonly onFault: (fault: string) => void,
   ) {}
 
   async shake(pause: (ms: number) => Promise<void>): Promise<void> {
@@ -68,10 +66,10 @@ class Shaker {
         } else {
           this.breakSomething();
           await pauseUpTo(dice.between(500, 4_000));
-          this.mend();
+          this.heal();
         }
       }
-      this.mend();
+      this.heal();
       await cluster.recovered();
     } finally {
       // Also when the caller's `onFault` throws.
@@ -88,26 +86,23 @@ class Shaker {
     return partitions.length > 0 && partitions.every(({ leader }) => leader !== null);
   }
 
-  /**
-   * Lets requests take a little time. So faults find some under way, and an application that makes one after another leaves the thread to others
-   * in between.
-   */
+  /** Adds a little latency, so that faults meet requests in flight, and a loop of requests yields the thread. */
   private slowAll(): void {
     const zones = new Set(this.partitions().flatMap(({ replicas }) => replicas.map(({ zone }) => zone)));
     for (const zone of zones) this.cluster.slow(zone, this.dice.between(1, 5));
   }
 
-  /** Something that costs nobody a leader, or only a hand-over. */
+  /** A fault that causes no election. */
   private disturb(): void {
     const { cluster, dice } = this;
-    const { target, words } = this.victim();
+    const { target, description } = this.victim();
     const ms = dice.between(5, 100);
-    const deeds = [
-      () => this.do(`slow ${words} by ${ms} ms`, () => cluster.slow(target, ms)),
+    const faults = [
+      () => this.do(`slow ${description} by ${ms} ms`, () => cluster.slow(target, ms)),
       () => this.do(`lose the transaction coordinator`, () => cluster.kill('coordinator')),
       () => this.promote(),
     ];
-    dice.one(deeds)();
+    dice.one(faults)();
   }
 
   private promote(): void {
@@ -116,30 +111,30 @@ class Shaker {
     this.do(`let replica ${id} lead ${table}`, () => this.cluster.promote(id));
   }
 
-  /** Something that may cost partitions their leaders. */
+  /** A fault that may cause elections. */
   private breakSomething(): void {
     const { cluster, dice } = this;
-    const { target, words } = this.victim();
+    const { target, description } = this.victim();
     const others = this.partitions().flatMap(({ replicas }) => replicas.map(({ id }) => id));
     const oneWay = dice.below(2) === 0;
-    const deeds = [
-      () => this.do(`kill ${words}`, () => cluster.kill(target)),
-      () => this.do(`pause ${words}`, () => cluster.pause(target)),
-      () => this.do(`cut ${words} off${oneWay ? ', one way' : ''}`, () => cluster.cut([target], others, { oneWay })),
+    const faults = [
+      () => this.do(`kill ${description}`, () => cluster.kill(target)),
+      () => this.do(`pause ${description}`, () => cluster.pause(target)),
+      () => this.do(`cut ${description} off${oneWay ? ', one way' : ''}`, () => cluster.cut([target], others, { oneWay })),
     ];
-    dice.one(deeds)();
+    dice.one(faults)();
   }
 
   private victim(): Victim {
     const { table, leader, replicas } = this.dice.one(this.partitions());
     const { id, zone } = this.dice.one(replicas);
-    if (this.dice.below(2) === 0) return { target: zone, words: `zone ${zone}` };
-    if (this.dice.below(2) === 0 || leader === null) return { target: id, words: `replica ${id} of ${table}` };
-    return { target: leader, words: `replica ${leader}, which leads ${table}` };
+    if (this.dice.below(2) === 0) return { target: zone, description: `zone ${zone}` };
+    if (this.dice.below(2) === 0 || leader === null) return { target: id, description: `replica ${id} of ${table}` };
+    return { target: leader, description: `replica ${leader}, which leads ${table}` };
   }
 
-  private mend(): void {
-    this.do('mend everything', () => {
+  private heal(): void {
+    this.do('heal everything', () => {
       this.endFaults();
       this.slowAll();
     });
@@ -152,9 +147,9 @@ class Shaker {
     cluster.heal();
   }
 
-  private do(words: string, deed: () => void): void {
-    deed();
-    this.tell(words);
+  private do(description: string, inject: () => void): void {
+    inject();
+    this.onFault(description);
   }
 }
 

@@ -54,7 +54,7 @@ export class Cluster {
   contributors(table: string, index?: string): Contributors {
     // The module's generated code does not check that a value is a string, and would read out of bounds.
     if (typeof table !== 'string' || (index !== undefined && typeof index !== 'string')) {
-      throw new TypeError('cluster.contributors() takes the name of a table, and that of an index');
+      throw new TypeError('cluster.contributors() expects the name of a table, and optionally of an index');
     }
     return this.control('contributors', [table, index], (session) => {
       const counted = session.inspect((engine) => engine.contributors(table, index));
@@ -69,7 +69,7 @@ export class Cluster {
    * @throws Error if the clock is not virtual
    */
   advance(ms: number): void {
-    if (!(ms >= 0) || !Number.isFinite(ms)) throw new TypeError(`cluster.advance() takes milliseconds, not ${shown(ms)}`);
+    if (!(ms >= 0) || !Number.isFinite(ms)) throw new TypeError(`cluster.advance() expects milliseconds, not ${shown(ms)}`);
     return this.control('advance', [ms], (session) => session.advanceTo(session.clock.now() + ms));
   }
 
@@ -224,7 +224,7 @@ export class Cluster {
    */
   slow(target: ClusterTarget, ms: number): void {
     const isDelay = typeof ms === 'number' && ms >= 0 && ms <= SLOW_MS_MAX;
-    expect(isDelay, 'The delay of cluster.slow()', ms, 'a number of milliseconds, a day at most');
+    expect(isDelay, 'The delay of cluster.slow()', ms, 'a number of milliseconds, at most one day');
     return this.injectAt('slow', [target, ms], (engine, name) => engine.slow(name, ms));
   }
 
@@ -266,7 +266,7 @@ export class Cluster {
     return this.control('split', [partition], (session) => {
       if (session.change((engine) => engine.split(partition))) return;
       const ids = this.describe().partitions.map(({ id }) => id);
-      throw new TypeError(`cluster.split() finds no partition ${partition}; there are ${ids.join(', ') || 'none'}`);
+      throw new TypeError(`cluster.split() cannot find partition ${partition}; there are ${ids.join(', ') || 'none'}`);
     });
   }
 
@@ -278,7 +278,8 @@ export class Cluster {
    */
   leaderOf(table: string, key?: object, index?: string): number {
     const areNames = typeof table === 'string' && (index === undefined || typeof index === 'string');
-    if (!areNames) throw new TypeError('cluster.leaderOf() takes the name of a table, a key, and the name of an index');
+    if (!areNames)
+      throw new TypeError('cluster.leaderOf() expects the name of a table, and optionally a key and an index name');
     const values = keyValues(key);
     return this.control('leaderOf', [table, values, index], (session) => {
       const leader = session.inspect((engine) => engine.leaderOf(table, index, values));

@@ -151,7 +151,7 @@ export class ClusterEvents {
     if (!clusterEventNames.includes(name)) {
       throw new TypeError(`There is no event '${String(name)}'; use one of ${clusterEventNames.join(', ')}`);
     }
-    if (typeof handler !== 'function') throw new TypeError('cluster.on() takes a function that is called with each event');
+    if (typeof handler !== 'function') throw new TypeError('cluster.on() expects a handler function');
     const after = this.backend.eventLog(Number.MAX_SAFE_INTEGER).noted;
     if (this.unwatch === undefined) {
       this.seen = after;

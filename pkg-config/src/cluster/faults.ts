@@ -129,9 +129,9 @@ export class FaultControls {
     const { operation, table, after = 0, times = 1, ...effect } = options;
     expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
     const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));
-    expect(isName, 'table', table, 'the name of a table, and no ARN');
-    expect(isCount(after), 'after', after, 'a whole number from 0 on');
-    expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a whole number from 1 on, or Infinity');
+    expect(isName, 'table', table, 'the name of a table, not an ARN');
+    expect(isCount(after), 'after', after, 'a non-negative integer');
+    expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a positive integer, or Infinity');
     checkEffect(effect);
     const fault = { ...effect, operation, table, after };
     return this.add('faults.next', [{ ...fault, times }], (engine) =>
@@ -178,9 +178,9 @@ function checkEffect({ error, carriedOut, throttled, delayMs }: FaultOptions): v
   expect(throttled === undefined || typeof throttled === 'boolean', 'throttled', throttled, 'true or false');
   expect(carriedOut === undefined || typeof carriedOut === 'boolean', 'carriedOut', carriedOut, 'true or false');
   const isDelay = delayMs === undefined || (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= DELAY_MS_MAX);
-  expect(isDelay, 'delayMs', delayMs, 'a number of milliseconds, a day at most');
+  expect(isDelay, 'delayMs', delayMs, 'a number of milliseconds, at most one day');
   if (error !== undefined && throttled) throw new TypeError('A fault has either an error or throttled: true, not both');
-  if (error === undefined && carriedOut) throw new TypeError('carriedOut: true needs an error to answer with');
+  if (error === undefined && carriedOut) throw new TypeError('carriedOut: true requires error');
   if (error === undefined && !throttled && delayMs === undefined) {
     throw new TypeError('The fault has no effect; it must have error, throttled: true or delayMs');
   }

@@ -4,19 +4,19 @@ import type { Session } from '../engine/session.js';
 import type { ClusterDescription } from '../types/cluster.js';
 
 /** The timeout, in the database's time, is the longer of these two. */
-const PATIENCE_MS_MIN = 120_000;
-const PATIENCE_HEARTBEATS = 80;
+const TIMEOUT_MS_MIN = 120_000;
+const TIMEOUT_HEARTBEATS = 80;
 
 /** A virtual clock advances as needed. */
 export async function whenRecovered(session: Session, heartbeatMs = 0): Promise<void> {
-  const patienceMs = Math.max(PATIENCE_MS_MIN, PATIENCE_HEARTBEATS * heartbeatMs);
+  const timeoutMs = Math.max(TIMEOUT_MS_MIN, TIMEOUT_HEARTBEATS * heartbeatMs);
   const committed = new Map<number, number>();
   const start = session.inspect((engine) => engine.now());
   const standings = (): Float64Array => session.inspect((engine) => engine.standings());
   while (!haveRecovered(standings(), committed)) {
     const next = session.use((engine) => engine.nextDeadline());
     // Also true for NaN, which means that no event is scheduled.
-    if (!(next - start <= patienceMs)) throw notRecovered(session.describe(), patienceMs);
+    if (!(next - start <= timeoutMs)) throw notRecovered(session.describe(), timeoutMs);
     await session.sleepUntil(next);
   }
 }
@@ -33,11 +33,11 @@ function haveRecovered(standings: Float64Array, seen: Map<number, number>): bool
   return haveAll;
 }
 
-function notRecovered({ partitions }: ClusterDescription, patienceMs: number): Error {
+function notRecovered({ partitions }: ClusterDescription, timeoutMs: number): Error {
   const replicas = partitions.flatMap((partition) => partition.replicas);
   const down = replicas.filter(({ role }) => role === 'down').map(({ id }) => id);
-  const cause = down.length > 0 ? `replicas that are down: ${down.join(', ')}` : 'a replica has not all data';
-  const minutes = Math.ceil(patienceMs / 60_000);
+  const cause = down.length > 0 ? `replicas that are down: ${down.join(', ')}` : 'a replica has not caught up';
+  const minutes = Math.ceil(timeoutMs / 60_000);
   return new Error(
     `The cluster has not recovered within ${minutes} minutes: ${cause}. restart(), resume() and heal() end all faults`,
   );

@@ -14,13 +14,13 @@ export function targetName(method: string, target: unknown): string {
   const isId = typeof target === 'number' && Number.isInteger(target) && target >= 0;
   const isName = typeof target === 'string' && /^[a-z]+$/.test(target);
   if (isId || isName) return String(target);
-  throw new TypeError(`cluster.${method}() takes ${WANTED}, not ${shown(target)}`);
+  throw new TypeError(`cluster.${method}() expects ${WANTED}, not ${shown(target)}`);
 }
 
 /** Joins several targets with spaces. */
 export function targetNames(method: string, targets: unknown): string {
   if (Array.isArray(targets) && targets.length > 0) return targets.map((target) => targetName(method, target)).join(' ');
-  throw new TypeError(`cluster.${method}() takes two lists of targets, such as [3] and ['a'], not ${shown(targets)}`);
+  throw new TypeError(`cluster.${method}() expects two lists of targets, such as [3] and ['a'], not ${shown(targets)}`);
 }
 
 /** The maximum number of ids in a message. */
@@ -29,14 +29,15 @@ const SHOWN_MAX = 24;
 /** The error for a target that the engine does not know. */
 export function unknownTarget(method: string, names: string, { partitions }: ClusterDescription): TypeError {
   const replicas = partitions.flatMap((partition) => partition.replicas);
-  if (replicas.length === 0) return new TypeError(`cluster.${method}() finds no replica, because there is no table yet`);
+  if (replicas.length === 0)
+    return new TypeError(`cluster.${method}() has no replicas to target, because there is no table yet`);
   const ids = replicas.map(({ id }) => id).sort((a, b) => a - b);
   const listed = ids.length > SHOWN_MAX ? `${ids.slice(0, SHOWN_MAX).join(', ')} and more` : ids.join(', ');
   const zones = [...new Set(replicas.map(({ zone }) => zone))].sort();
   const known = new Set([...ids.map(String), ...zones]);
   const missing = names.split(' ').filter((name) => !known.has(name));
   const there = `there are the replicas ${listed} and the zones ${zones.map((zone) => `'${zone}'`).join(', ')}`;
-  return new TypeError(`cluster.${method}() finds no target ${missing.join(' or ')}; ${there}`);
+  return new TypeError(`cluster.${method}() cannot find target ${missing.join(' or ')}; ${there}`);
 }
 
 const TYPES = ['S', 'N', 'B'];
@@ -44,7 +45,7 @@ const TYPES = ['S', 'N', 'B'];
 /** Converts a key of plain or typed values to DynamoDB JSON. Attributes of types that no key can have are omitted. */
 export function keyValues(key: unknown): Record<string, object> | undefined {
   if (key === undefined) return undefined;
-  if (!isRecord(key)) throw new TypeError(`cluster.leaderOf() takes a key such as { year: 2013 }, not ${shown(key)}`);
+  if (!isRecord(key)) throw new TypeError(`cluster.leaderOf() expects a key such as { year: 2013 }, not ${shown(key)}`);
   const values: Record<string, object> = {};
   for (const [name, value] of Object.entries(key)) {
     const typed = keyValue(value);

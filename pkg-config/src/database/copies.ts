@@ -39,11 +39,11 @@ export async function forkOf(session: Session): Promise<Copy> {
 /** @throws RangeError if the time is in the future, or outside the PITR history of every table */
 export async function pastOf(session: Session, ms: number): Promise<Copy> {
   const time = new Date(ms).toISOString();
-  if (ms > session.time()) throw new RangeError(`${time} is still to come: db.at() shows the past`);
+  if (ms > session.time()) throw new RangeError(`${time} is in the future: db.at() requires a past time`);
   const engine = await storedCopy(session, (present) => present.at(Math.floor(ms / 1000)));
   if (engine === undefined) {
     throw new RangeError(
-      `No table remembers ${time}. Enable point-in-time recovery, or open the database with the option history`,
+      `No table has history for ${time}. Enable point-in-time recovery, or open the database with the option history`,
     );
   }
   return { local: inMemory(session.module, engine), clock: session.clock.fork() };

@@ -59,5 +59,5 @@ export async function openInMemory(settings: Settings): Promise<LocalDatabase> {
 
 export function rejectKey({ encryptionKey }: Settings): void {
   if (encryptionKey === undefined) return;
-  throw new TypeError('encryptionKey is of no use for a database in memory: name a storage, or leave it out');
+  throw new TypeError('encryptionKey cannot be used with a database in memory: set storage, or omit the key');
 }

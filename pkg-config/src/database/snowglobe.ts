@@ -90,7 +90,7 @@ export class Snowglobe {
     private readonly settings: Settings,
   ) {
     // The constructor is private to TypeScript only.
-    if (opened?.backend === undefined) throw new TypeError('A database is opened with `await Snowglobe.open()`');
+    if (opened?.backend === undefined) throw new TypeError('Open a database with `await Snowglobe.open()`');
     const { backend } = opened;
     this.backend = backend;
     this.cluster = new Cluster(backend, settings.cluster.thresholds?.heartbeatMs);
@@ -166,7 +166,7 @@ export class Snowglobe {
     const settings: Settings = options?.storage === undefined ? { ...given, storage: 'memory' } : given;
     // The bytes may come from another realm, such as a test runner's file system.
     const snapshot = typeof bytes === 'object' && bytes !== null ? binaryBytes(bytes) : undefined;
-    if (snapshot === undefined) throw new TypeError('Snowglobe.restore() takes the bytes that db.snapshot() returned');
+    if (snapshot === undefined) throw new TypeError('Snowglobe.restore() expects the bytes that db.snapshot() returned');
     const { restoreDatabase } = await lazyModule('storing');
     return new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
   }
@@ -221,7 +221,7 @@ export class Snowglobe {
    * @throws TypeError unless `port` is a MessagePort, a worker, or the global scope inside a worker
    */
   serve(port: Port): () => void {
-    if (!isPort(port)) throw new TypeError('db.serve() takes a MessagePort, a worker, or the global scope inside a worker');
+    if (!isPort(port)) throw new TypeError('db.serve() expects a MessagePort, a worker, or the global scope inside a worker');
     this.backend.check();
     const { region, account, clock } = this.settings;
     const server = new DatabaseServer(this.served(), port, {
@@ -278,7 +278,7 @@ export class Snowglobe {
    */
   async at(time: Date | number): Promise<Snowglobe> {
     const ms = typeof time === 'number' ? time : time?.getTime?.();
-    if (!Number.isFinite(ms)) throw new TypeError(`db.at() takes a Date or milliseconds since 1970, not ${String(time)}`);
+    if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or milliseconds since 1970, not ${String(time)}`);
     const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms));
     const past = await this.openCopy(copy);
     // A snapshot does not record that it is read-only.

@@ -1,8 +1,8 @@
-// The door between a database and `snowglobe/testing`, which is a bundle of its own: both name it by the same symbol.
+// The hook through which `snowglobe/testing`, a separate bundle, reaches a database. Both use the same registered symbol.
 import type { Engine } from './engine.js';
 
-/** Names the method of a database that makes a world of it. */
+/** The method that forks a database for one run of a scenario. */
 export const worldOf: unique symbol = Symbol.for('snowglobe.worldOf');
 
-/** Puts something around the engine of a world. */
+/** Wraps the engine of such a fork. */
 export type Around = (engine: Engine) => Engine;

@@ -45,8 +45,8 @@ export function targetOf(name: string, given: unknown, form: string): KnownTarge
   expect(isRecord(given), name, given, `an object such as { min: 5, max: 100, target: 70 }, or ${form}`);
   refuseUnknown(`member of ${name}`, given as object, ['min', 'max', 'target']);
   const { min, max, target = 70 } = given as unknown as CapacityTarget;
-  expect(Number.isInteger(min) && min >= 1, `${name}.min`, min, 'a whole number from 1 on');
-  expect(Number.isInteger(max) && max >= min, `${name}.max`, max, 'a whole number, and at least min');
+  expect(Number.isInteger(min) && min >= 1, `${name}.min`, min, 'a positive integer');
+  expect(Number.isInteger(max) && max >= min, `${name}.max`, max, 'an integer of at least min');
   expect(typeof target === 'number' && target >= 20 && target <= 90, `${name}.target`, target, 'a percentage from 20 to 90');
   return { min, max, target };
 }

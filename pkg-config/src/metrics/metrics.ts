@@ -245,7 +245,7 @@ class MetricsReader {
     expect(typeof table === 'string', 'table', table, 'the name of a table');
     checkPlace(table, index);
     const isCount = Number.isInteger(minutes) && minutes > 0 && minutes <= MINUTES_KEPT;
-    expect(isCount, 'minutes', minutes, `a whole number from 1 to ${MINUTES_KEPT}`);
+    expect(isCount, 'minutes', minutes, `an integer from 1 to ${MINUTES_KEPT}`);
     const numbers = this.session.inspect((engine) => engine.heat(table, index, minutes));
     this.checkKnown(table, index);
     return rowsOf(numbers, 1 + 2 * SHARES).map(([at, ...units]) => ({
@@ -320,7 +320,7 @@ class MetricsReader {
 function checkPlace(table: unknown, index: unknown): void {
   expect(table === undefined || typeof table === 'string', 'table', table, 'the name of a table');
   expect(index === undefined || typeof index === 'string', 'index', index, 'the name of an index');
-  if (index !== undefined && table === undefined) throw new TypeError('index needs the table that it is of');
+  if (index !== undefined && table === undefined) throw new TypeError('index requires table');
 }
 
 function momentOf(name: string, moment: Date | number | string | undefined): number | undefined {

@@ -48,6 +48,6 @@ export function trialOf(name: string, tried: TriedCapacity | undefined): { min?:
   if (tried === 'onDemand') return { max: 0 };
   if (typeof tried !== 'number') return targetOf(name, tried, "a number, or 'onDemand'");
   const isCapacity = Number.isInteger(tried) && tried >= 1 && tried < 2 ** 32;
-  expect(isCapacity, name, tried, 'a whole number of units a second, from 1 on');
+  expect(isCapacity, name, tried, 'a positive integer, in units per second');
   return { min: tried, max: tried };
 }

@@ -30,10 +30,10 @@ export async function connect(port: Port, settings: Settings, options: ConnectOp
   const { timeoutMs = Number.POSITIVE_INFINITY } = options;
   if (isStub(port)) {
     throw new TypeError(
-      'Snowglobe.connect() takes a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
+      'Snowglobe.connect() expects a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
     );
   }
-  if (!isPort(port)) throw new TypeError('Snowglobe.connect() takes a MessagePort or a worker');
+  if (!isPort(port)) throw new TypeError('Snowglobe.connect() expects a MessagePort or a worker');
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be a positive number of milliseconds, not ${String(timeoutMs)}`);
 
   const backend = new RemoteBackend(settings);

@@ -18,7 +18,7 @@ test('with latency on a virtual clock, time moves exactly as far as requests nee
   assert.equal(now() - virtualEpochMs, 25);
   assert.throws(() => db.cluster.advance('1000'), {
     name: 'TypeError',
-    message: "cluster.advance() takes milliseconds, not '1000'",
+    message: "cluster.advance() expects milliseconds, not '1000'",
   });
   assert.equal(engine.waiting.length, 0);
   await assert.rejects(doc.get({ TableName: 'none', Key: {} }), errors.ResourceNotFoundException);

@@ -210,7 +210,7 @@ test('a partition is split, by hand or when it has grown', async (t) => {
   const partitions = () => db.cluster.describe().partitions.filter(({ index }) => index === undefined);
   const [{ id }] = partitions();
   assert.throws(() => db.cluster.split(id), { name: 'TypeError', message: /no items with different partition keys$/ });
-  assert.throws(() => db.cluster.split(99), { name: 'TypeError', message: /finds no partition 99; there are 0, 1$/ });
+  assert.throws(() => db.cluster.split(99), { name: 'TypeError', message: /cannot find partition 99; there are 0, 1$/ });
   for (const wrong of ['a', -1, 2 ** 32 + id]) assert.throws(() => db.cluster.split(wrong), { name: 'TypeError' });
   const put = (n) => doc.put({ TableName, Item: { id: `${n}`, text: 'x'.repeat(100) } });
   for (let n = 0; n < 20; n += 1) await put(n);
@@ -244,8 +244,8 @@ test('leaderOf takes keys as applications have them, of tables and of indexes', 
     [() => db.cluster.leaderOf(TableName, { group: 1 }), /^The key needs the attribute id of type S$/],
     [() => db.cluster.leaderOf(TableName, { group: '1' }, 'byGroup'), /^The key needs the attribute group of type N$/],
     [() => db.cluster.leaderOf(TableName, { group: { N: 'x' } }, 'byGroup'), /^The key needs the attribute group of type N$/],
-    [() => db.cluster.leaderOf(TableName, 'a'), /takes a key such as \{ year: 2013 \}, not 'a'$/],
-    [() => db.cluster.leaderOf(5), /takes the name of a table/],
+    [() => db.cluster.leaderOf(TableName, 'a'), /expects a key such as \{ year: 2013 \}, not 'a'$/],
+    [() => db.cluster.leaderOf(5), /expects the name of a table/],
   ];
   for (const [call, message] of refused) assert.throws(call, { name: 'TypeError', message });
 });
@@ -275,7 +275,7 @@ test('what is no target is refused with what there is', async (t) => {
     () => db.cluster.loseZone('z'),
   ];
   for (const call of unknown) assert.throws(call, { name: 'TypeError', message: there }, String(call));
-  assert.throws(() => db.cluster.cut([0, 'b'], [77, 'd']), /finds no target 77 or d; /);
+  assert.throws(() => db.cluster.cut([0, 'b'], [77, 'd']), /cannot find target 77 or d; /);
   const wrong = [
     ...[undefined, null, -1, 1.5, Number.NaN, '', 'A', '1', {}, [0], Symbol.iterator].map(
       (target) => () => db.cluster.kill(target),

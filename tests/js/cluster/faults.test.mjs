@@ -314,14 +314,14 @@ test('wrong options are refused with their reason', async (t) => {
       { error: 'ThrottlingException', carriedOut: true },
       'After ThrottlingException, DynamoDB has not carried out the request; with carriedOut, use one of InternalServerError, ServiceUnavailable',
     ],
-    [{ throttled: true, carriedOut: true }, 'carriedOut: true needs an error to answer with'],
+    [{ throttled: true, carriedOut: true }, 'carriedOut: true requires error'],
     [{ throttled: true, error: 'InternalServerError' }, 'A fault has either an error or throttled: true, not both'],
     [{ error: 5 }, "error is 5; it must be a name such as 'InternalServerError'"],
-    [{ table: 5, throttled: true }, 'table is 5; it must be the name of a table, and no ARN'],
-    [{ table: 'arn:aws:dynamodb:local-1:000000000000:table/Film', throttled: true }, /^table is 'arn.*and no ARN$/],
-    [{ times: 0, throttled: true }, 'times is 0; it must be a whole number from 1 on, or Infinity'],
-    [{ after: -1, throttled: true }, 'after is -1; it must be a whole number from 0 on'],
-    [{ delayMs: Number.NaN }, 'delayMs is NaN; it must be a number of milliseconds, a day at most'],
+    [{ table: 5, throttled: true }, 'table is 5; it must be the name of a table, not an ARN'],
+    [{ table: 'arn:aws:dynamodb:local-1:000000000000:table/Film', throttled: true }, /^table is 'arn.*not an ARN$/],
+    [{ times: 0, throttled: true }, 'times is 0; it must be a positive integer, or Infinity'],
+    [{ after: -1, throttled: true }, 'after is -1; it must be a non-negative integer'],
+    [{ delayMs: Number.NaN }, 'delayMs is NaN; it must be a number of milliseconds, at most one day'],
   ];
   for (const [options, message] of refusals) assert.throws(() => db.faults.next(options), { name: 'TypeError', message });
 });

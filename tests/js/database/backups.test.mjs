@@ -72,9 +72,9 @@ test('a view of the past is read-only, and has the tables that remember', async 
   await assert.rejects(then.documentClient().delete(item), { name: 'ServiceUnavailable', message: /view of the past/ });
   assert.equal(await priceIn(await db.at(db.cluster.describe().now), 'Shop'), 2);
   await db.cluster.advance(3 * 86_400_000);
-  await assert.rejects(db.at(before), { name: 'RangeError', message: /^No table remembers 2/ });
+  await assert.rejects(db.at(before), { name: 'RangeError', message: /^No table has history for 2/ });
   await assert.rejects(db.at('yesterday'), TypeError);
-  await assert.rejects(db.at(db.cluster.describe().now + 60_000), { name: 'RangeError', message: /still to come/ });
+  await assert.rejects(db.at(db.cluster.describe().now + 60_000), { name: 'RangeError', message: /is in the future/ });
   await db.close();
 });
 

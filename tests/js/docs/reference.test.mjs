@@ -87,7 +87,7 @@ test('cluster.md has every method', async () => {
   const text = await page('cluster');
   const { Cluster } = await import('snowglobe');
   const own = Object.getOwnPropertyNames(Cluster.prototype);
-  const inner = ['constructor', 'close', 'strike', 'end', 'apply'];
+  const inner = ['constructor', 'close', 'control', 'injectAt', 'clearAt'];
   assert.deepEqual(
     own.filter((name) => !inner.includes(name) && !text.includes(`${name}(`)),
     [],

@@ -123,8 +123,8 @@ describe('autoscaling', () => {
     const refusals = [
       [undefined, /^options is undefined; it must be an object/],
       [{ ...WRITES, writes: {} }, /^Unknown option 'writes'/],
-      [{ TableName: 'Orders', write: { min: 0, max: 1 } }, 'write.min is 0; it must be a whole number from 1 on'],
-      [{ TableName: 'Orders', read: { min: 2, max: 1 } }, 'read.max is 1; it must be a whole number, and at least min'],
+      [{ TableName: 'Orders', write: { min: 0, max: 1 } }, 'write.min is 0; it must be a positive integer'],
+      [{ TableName: 'Orders', read: { min: 2, max: 1 } }, 'read.max is 1; it must be an integer of at least min'],
       [
         { TableName: 'Orders', read: { min: 1, max: 1, target: 95 } },
         'read.target is 95; it must be a percentage from 20 to 90',

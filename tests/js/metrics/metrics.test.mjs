@@ -81,7 +81,7 @@ test('wrong names and values are told, with what there is', async (t) => {
     [{ metric, statistic: 'p101' }, /^There is no statistic 'p101'/],
     [{ metric, statistic: 'Sum', table: 'Movie' }, /^There is no table 'Movie'; there are Movies$/],
     [{ metric, statistic: 'Sum', table: TableName, index: 'Year' }, /^There is no index 'Year' of Movies; there are ByYear$/],
-    [{ metric, statistic: 'Sum', index: 'ByYear' }, /^index needs the table that it is of$/],
+    [{ metric, statistic: 'Sum', index: 'ByYear' }, /^index requires table$/],
     [{ metric, statistic: 'Sum', operation: 'Get' }, /^operation is 'Get'; it must be the name of an operation/],
     [{ metric, statistic: 'Sum', from: 'now' }, /^from is 'now'; it must be a date/],
     [{ metric, statistic: 'Sum', from: new Date(Number.NaN) }, /^from is null; it must be a date/],

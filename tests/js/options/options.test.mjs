@@ -39,7 +39,7 @@ test('options that make no sense are refused by name', async () => {
   ];
   for (const [options, message] of refused) await assert.rejects(Snowglobe.open(options), { name: 'TypeError', message });
   await assert.rejects(Snowglobe.open({ storage: 'indexeddb' }), /no IndexedDB/);
-  assert.throws(() => new Snowglobe(), { name: 'TypeError', message: /is opened with `await Snowglobe.open\(\)`/ });
+  assert.throws(() => new Snowglobe(), { name: 'TypeError', message: /Open a database with `await Snowglobe.open\(\)`/ });
   const { db } = await open();
   for (const [network, message] of [
     [undefined, /cluster.network is undefined; it must be an object/],

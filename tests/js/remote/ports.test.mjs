@@ -230,8 +230,8 @@ describe('a database behind a port', () => {
 
   test('what is no port is refused', async () => {
     const db = await Snowglobe.open();
-    assert.throws(() => db.serve({}), { name: 'TypeError', message: /takes a MessagePort/ });
-    await assert.rejects(Snowglobe.connect(), { name: 'TypeError', message: /takes a MessagePort/ });
+    assert.throws(() => db.serve({}), { name: 'TypeError', message: /expects a MessagePort/ });
+    await assert.rejects(Snowglobe.connect(), { name: 'TypeError', message: /expects a MessagePort/ });
     await db.close();
   });
 });

@@ -69,8 +69,8 @@ describe('--control', () => {
 
   test('mistakes are told', async () => {
     const refused = [
-      [call('kill', 99), 400, /finds no target 99; there are the replicas 0, 1, 2 /],
-      [call('kill'), 400, /takes the id of a replica, or the name of a zone/],
+      [call('kill', 99), 400, /cannot find target 99; there are the replicas 0, 1, 2 /],
+      [call('kill'), 400, /expects the id of a replica, or the name of a zone/],
       [call('shake', { seed: -1 }), 400, /seed is -1/],
       [call('explode'), 404, /^There is no 'explode'; use events or one of kill, /],
       [call('close'), 404, /^There is no 'close'/],
@@ -149,7 +149,7 @@ test('--faults shakes the database and says so, and no request fails', async (t)
   await dynamo.createTable(TABLE);
   let count = 0;
   // Until two faults have begun and ended.
-  while (server.complaints().split('mend everything').length < 3) {
+  while (server.complaints().split('heal everything').length < 3) {
     const update = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': { N: '1' } } };
     await dynamo.updateItem({ TableName, Key: { id: { S: 'a' } }, ...update });
     count += 1;

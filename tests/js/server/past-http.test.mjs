@@ -47,7 +47,7 @@ test('a client reads a table as it was at a second, with the keys of the present
   await assert.rejects(client(path, { ...credentials, secretAccessKey: 'other' }).scan({ TableName }), {
     name: 'InvalidSignatureException',
   });
-  await assert.rejects(client('/_snowglobe/at/2001-01-01T00:00:00Z').scan({ TableName }), /No table remembers/);
+  await assert.rejects(client('/_snowglobe/at/2001-01-01T00:00:00Z').scan({ TableName }), /No table has history/);
   await assert.rejects(client('/_snowglobe/at/noon').scan({ TableName }), /must name a time/);
 });
 

@@ -273,7 +273,7 @@ describe('encryption', () => {
     }
     await assert.rejects(Snowglobe.open({ encryptionKey: KEY }), {
       name: 'TypeError',
-      message: /of no use for a database in memory/,
+      message: /cannot be used with a database in memory/,
     });
     const db = await Snowglobe.open();
     await assert.rejects(db.changeKey(KEY), /This database is not encrypted/);
