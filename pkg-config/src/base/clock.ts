@@ -1,8 +1,8 @@
-// The clocks that a region may live by: the host's, one that moves only as far as requests need, and a caller's function. A clock tells the
-// time and brings the session back when a deadline has come; it never calls the engine.
+// The clocks of a region: the host's, a virtual one that advances only as far as requests need, and a custom function. A clock reports the
+// time and wakes the session at a deadline; it never calls the engine.
 //
-// A region's time never goes back, and a virtual one is another than that of the application around it. So each clock also tells the
-// time of those who call. Times that they name (when an item expires, when a request was signed) are of their clock.
+// A region's time is monotonic, and a virtual time differs from the application's. So each clock also reports the callers' time.
+// Timestamps that callers supply (a TTL, the date of a signature) refer to their clock.
 
 import { hostIdle } from './host-timers.js';
 import { WeakTimer } from './weak-timer.js';
@@ -18,72 +18,70 @@ export type ClockOption = 'real' | 'virtual' | VirtualClockOption | (() => numbe
 /** The default start time of a virtual clock: 2030-01-01T00:00:00Z. */
 export const virtualEpochMs = 1_893_456_000_000;
 
-/** Longest wait of one timer; hosts take waits of 2^31 ms and more for none at all. */
+/** The maximum delay of one timer. Hosts treat delays of 2^31 ms or more as zero. */
 const timerMsMax = 0x7fff_ffff;
 
 export interface Clock {
   /** The region's time, in epoch milliseconds. */
   now(): number;
-  /** The time of those who call: what `Date` says where they are, or their function. */
+  /** The callers' time: `Date.now()`, or the result of their clock function. */
   callersNow(): number;
-  /** Seconds before this one that callers name are of their clock, the others of the region's. */
+  /** A caller's timestamp before this second refers to the callers' clock; a later one to the region's. */
   readonly callersUntilSeconds: number;
-  /** How many seconds the region's time is ahead of theirs, as of the last `now()`. */
+  /** How many seconds the region's time is ahead of the callers', as of the last `now()`. */
   readonly aheadSeconds: number;
   /**
-   * Calls `due` once the time is `deadline`; a later call takes the place of an earlier one. `needed` says that a request waits for it:
-   * only then does a virtual clock move and a timer keep the process alive. A virtual clock that is to be patient moves when the application
-   * has nothing to do but to wait.
+   * Calls `due` at `deadline`. A later call replaces an earlier one. `needed` means that a request waits for it: only then does a virtual
+   * clock advance and a timer keep the process alive. With `waitsForIdle`, a virtual clock advances only when the application is idle.
    */
-  schedule(deadline: number, needed: boolean, due: () => void, isPatient?: boolean): void;
+  schedule(deadline: number, needed: boolean, due: () => void, waitsForIdle?: boolean): void;
   cancel(): void;
   /**
-   * Says that the application observes the database, until the returned function is called. Otherwise a deadline that no request waits for
+   * Marks the database as observed by the application, until the returned function is called. Otherwise a deadline that no request waits for
    * does not keep the database from being garbage collected.
    */
   retain(): () => void;
-  /** Moves a virtual clock on. @throws Error on a clock that is not ours to move. */
+  /** Advances a virtual clock. @throws Error for any other clock */
   advanceTo(time: number): void;
-  /** Another clock of the same kind that goes on from here. */
+  /** An independent clock of the same kind that continues from the current time. */
   fork(): Clock;
 }
 
-/** A clock for a region that is at `regionMs`: 0 if it is new. */
+/** Creates the clock of a region whose time is `regionMs`, which is 0 for a new region. */
 export function makeClock(option: ClockOption, regionMs: number): Clock {
   const startMs = virtualStart(option);
   if (startMs === undefined) return new TimerClock(callersClock(option));
   return new VirtualClock(Math.max(startMs, regionMs), startMs);
 }
 
-/** A virtual clock that moves only when nobody has anything to do but to wait: see {@link hostIdle}. */
+/** A virtual clock that advances only when the application is idle: see {@link hostIdle}. */
 export function patientClock(startMs: number): Clock {
   return new VirtualClock(startMs, startMs, hostIdle);
 }
 
-/** What a region that comes out of a store is told of its clock. */
+/** The initial state of the clock, which the engine needs when it loads a region from storage. */
 export interface ClockStart {
   readonly startMs: number;
-  /** Whether time goes on from what is stored, where that is later. */
+  /** Whether to continue from the stored time, if that is later. */
   readonly goesOn: boolean;
   readonly callersNowMs?: number;
   readonly callersUntilSeconds: number;
 }
 
-/** How a clock starts. */
 export function clockStart(option: ClockOption): ClockStart {
   const clock = makeClock(option, 0);
   const { callersUntilSeconds } = clock;
   try {
     return { startMs: clock.now(), goesOn: option === 'virtual', callersNowMs: clock.callersNow(), callersUntilSeconds };
   } catch {
-    // A caller's function that has no time yet: the first request will say so.
+    // The clock function does not work yet. The first request reports the error.
     return { startMs: 0, goesOn: true, callersUntilSeconds };
   }
 }
 
 export const isVirtual = (option: ClockOption): boolean => virtualStart(option) !== undefined;
 
-/** Where a virtual clock starts; undefined for the others. */
+/** The start time of a virtual clock; undefined for other clocks. */
 function virtualStart(option: ClockOption): number | undefined {
   if (option === 'virtual') return virtualEpochMs;
   return typeof option === 'object' ? Number(option.virtual) : undefined;
@@ -94,17 +92,17 @@ export function isClock(value: unknown): value is ClockOption {
   if (value === 'real' || value === 'virtual' || typeof value === 'function') return true;
   if (typeof value !== 'object' || value === null || Object.keys(value).join() !== 'virtual') return false;
   const { virtual } = value as { virtual: unknown };
-  // A Date may be of another realm, or one that a test has put in its place.
+  // A Date may come from another realm, or from fake timers.
   const isDate = typeof virtual === 'object' && typeof (virtual as Date | null)?.getTime === 'function';
   return isTime(isDate ? Number(virtual) : virtual);
 }
 
-/** What tells the time of those who call. Asked anew each time, because tests put another `Date` in its place. */
+/** The callers' clock. It looks up `Date` on each call, because tests replace it. */
 function callersClock(option: ClockOption): () => number {
   return typeof option === 'function' ? () => timeOf(option) : () => Date.now();
 }
 
-/** Latest time that a Date can be. */
+/** The maximum time of a Date. */
 const timeMsMax = 8.64e15;
 
 /** Whether a value is a time, in epoch milliseconds. */
@@ -112,7 +110,7 @@ function isTime(value: unknown): value is number {
   return typeof value === 'number' && value >= 0 && value <= timeMsMax;
 }
 
-/** What a caller's function says. @throws TypeError if that is no time, and whatever the function throws */
+/** Calls a clock function. @throws TypeError if the result is not a time, and any error of the function */
 function timeOf(clock: () => number): number {
   const time: unknown = clock();
   if (isTime(time)) return time;
@@ -122,8 +120,8 @@ function timeOf(clock: () => number): number {
 const wholeSeconds = (ms: number): number => Math.floor(ms / 1000);
 
 /**
- * The callers' own clock. Where that goes back, as a fake or corrected one may, this one stands and then goes on with it. Where another
- * clock takes its place, as tests do it, the years between the two do not pass here, unless the new one is ahead of all before.
+ * Follows the callers' clock, but stays monotonic: if that jumps back, as a fake or corrected clock may, this one continues from its latest
+ * time. If tests replace `Date`, the gap between the two clocks does not elapse here, unless the new one is ahead of the latest time.
  */
 class TimerClock implements Clock {
   readonly callersUntilSeconds = Number.MAX_SAFE_INTEGER;
@@ -154,7 +152,7 @@ class TimerClock implements Clock {
   }
 
   schedule(deadline: number, needed: boolean, due: () => void): void {
-    // A millisecond at least: a function's clock may stand still, and must not keep the event loop from everything else.
+    // At least one millisecond: a clock function may never advance, and must not starve the event loop.
     const wait = Math.min(Math.max(Math.ceil(this.until(deadline)), 1), timerMsMax);
     this.pending = { deadline, needed, due };
     this.timer ??= new WeakTimer<TimerClock>(this, TimerClock.fire);
@@ -182,7 +180,7 @@ class TimerClock implements Clock {
     this.timer?.retain(this.observers > 0 || this.pending?.needed === true);
   }
 
-  /** A clock that fails here will fail `due`, which knows whom to tell. */
+  /** If the clock function throws, `due` runs now, meets the same error and reports it. */
   private until(deadline: number): number {
     try {
       return deadline - this.now();
@@ -200,7 +198,7 @@ class TimerClock implements Clock {
   }
 }
 
-/** Two turns of the microtask queue, so that whoever awaited the request that has just completed may ask for more first. */
+/** Two turns of the microtask queue, so that the caller of a request that just completed can send its next one first. */
 const twoTurns = (): Promise<void> => Promise.resolve().then(() => undefined);
 
 class VirtualClock implements Clock {
@@ -225,10 +223,10 @@ class VirtualClock implements Clock {
     return wholeSeconds(this.time) - wholeSeconds(Date.now());
   }
 
-  schedule(deadline: number, needed: boolean, due: () => void, isPatient = false): void {
+  schedule(deadline: number, needed: boolean, due: () => void, waitsForIdle = false): void {
     const turn = ++this.turn;
     if (!needed) return;
-    const pause = isPatient ? hostIdle : this.pause;
+    const pause = waitsForIdle ? hostIdle : this.pause;
     void pause().then(() => {
       if (turn !== this.turn) return;
       this.advanceTo(deadline);

@@ -1,5 +1,5 @@
-// HTTP without a server: hands an exchange to the engine, for the web's fetch and for the AWS SDK's request handlers. The engine
-// decides the answer (operations, errors, health, CORS, signatures, checksums). This file handles bodies, headers and aborts.
+// HTTP without a server: passes a request to the engine, for `fetch` and for the AWS SDK's request handlers. The engine
+// produces the response (operations, errors, health, CORS, signatures, checksums). This file handles bodies, headers and aborts.
 import { bodyBytesMax, joined } from '../base/bytes.js';
 import { AbortError, type DynamoDBServiceException } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
@@ -77,7 +77,7 @@ class ExchangeWriter extends FlatWriter {
     return this.length;
   }
 
-  /** Writes a member unless it is undefined or false. Returns how many it has written. */
+  /** Writes a field unless it is undefined or false. Returns the number of fields written. */
   private optional(name: string, value: string | boolean | undefined): number {
     if (value === undefined || value === false) return 0;
     this.name(name);
@@ -87,7 +87,7 @@ class ExchangeWriter extends FlatWriter {
   }
 }
 
-/** Hands HTTP exchanges to an engine. */
+/** Passes HTTP requests to a database. */
 export class HttpEndpoint {
   private readonly writer: ExchangeWriter;
   private readonly decoder: Decoder;
@@ -104,7 +104,7 @@ export class HttpEndpoint {
     this.decoder = new Decoder(backend.window, 'json');
   }
 
-  /** What the cluster looks like now. */
+  /** The current state of the cluster. */
   describe(): unknown {
     return this.backend.describe();
   }
@@ -126,7 +126,7 @@ export class HttpEndpoint {
     return this.backend.onChange(() => hostMicrotask(compare));
   }
 
-  /** Answers one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
+  /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (signal?.aborted === true) throw new AbortError(signal.reason);
     // Application code may send a request while another one is being encoded.
@@ -147,7 +147,7 @@ export class HttpEndpoint {
     return response;
   }
 
-  /** The time by which signatures are judged. The AWS SDK sets its clock by it when a signature was refused for its date. */
+  /** The time against which signatures are checked. The AWS SDK uses it to correct clock skew after a rejected signature. */
   private date(): string {
     const second = Math.floor(this.backend.clock.callersNow() / 1000);
     if (second !== this.second) {
@@ -189,18 +189,18 @@ function errorResponse(response: HttpResponse, { name, message, $metadata }: Dyn
   return { status: $metadata.httpStatusCode, headers, body };
 }
 
-/** Makes a request handler of an endpoint. */
+/** Adapts an endpoint to the AWS SDK. */
 export function sdkRequestHandler(endpoint: HttpEndpoint): SdkRequestHandler {
   return {
     metadata: { handlerProtocol: 'http/1.1' },
     async handle(request, options = {}) {
       const body = await sdkBody(request.body);
       const { method, path } = request;
-      const answer = await endpoint.exchange(
+      const response = await endpoint.exchange(
         { method, path: path + queryText(request.query), headers: lowerCase(request.headers), body },
         options.abortSignal,
       );
-      return { response: { statusCode: answer.status, headers: answer.headers, body: answer.body } };
+      return { response: { statusCode: response.status, headers: response.headers, body: response.body } };
     },
     destroy: () => undefined,
     updateHttpClientConfig: () => undefined,
@@ -230,25 +230,25 @@ function lowerCase(headers: Readonly<Record<string, string>>): Record<string, st
   return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), String(value)]));
 }
 
-/** The region that a signature names; undefined without one. */
+/** The region in a signature's credential scope; undefined without one. */
 export function signedRegion(authorization: string | null | undefined): string | undefined {
   return /Credential=[^/]+\/\d+\/([\w-]+)\//.exec(authorization ?? '')?.[1];
 }
 
-/** Answers a web request, as a fetch handler does. */
+/** Handles a request of the Fetch API. */
 export async function answerFetch(endpoint: HttpEndpoint, request: Request): Promise<Response> {
   const url = new URL(request.url);
   const headers = Object.fromEntries(request.headers);
   const body = await webBody(request);
-  const answer = await endpoint.exchange(
+  const response = await endpoint.exchange(
     { method: request.method, path: url.pathname + url.search, headers, body },
     request.signal,
   );
-  const hasBody = answer.status !== 204 && answer.status !== 304 && request.method !== 'HEAD';
-  return new Response(hasBody ? answer.body : null, { status: answer.status, headers: answer.headers });
+  const hasBody = response.status !== 204 && response.status !== 304 && request.method !== 'HEAD';
+  return new Response(hasBody ? response.body : null, { status: response.status, headers: response.headers });
 }
 
-/** A request's body, decompressed where its header says so. One that cannot be decompressed is as good as none. */
+/** A request's body, decompressed according to `Content-Encoding`. Invalid compressed data counts as an empty body. */
 async function webBody(request: Request): Promise<Uint8Array> {
   const encoding = request.headers.get('content-encoding')?.trim().toLowerCase();
   const compressed = encoding === 'gzip' || encoding === 'deflate';
