@@ -5,7 +5,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 /** @throws TypeError if the object has a field that is not allowed */
-export function refuseUnknown(kind: string, object: object, allowed: readonly string[]): void {
+export function rejectUnknown(kind: string, object: object, allowed: readonly string[]): void {
   for (const name of Object.keys(object)) {
     if (!allowed.includes(name)) throw new TypeError(`Unknown ${kind} '${name}'; use one of ${allowed.join(', ')}`);
   }

@@ -55,7 +55,7 @@ export function makeClock(option: ClockOption, regionMs: number): Clock {
 }
 
 /** A virtual clock that advances only when the application is idle: see {@link hostIdle}. */
-export function patientClock(startMs: number): Clock {
+export function idleClock(startMs: number): Clock {
   return new VirtualClock(startMs, startMs, hostIdle);
 }
 

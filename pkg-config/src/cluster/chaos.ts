@@ -1,7 +1,7 @@
 // `db.cluster.shake()`: ten seconds of seeded random faults. At most one zone is affected at a time, and a leader is lost only while every
 // partition has one. So each request finds a leader before it times out, and only transactions whose coordinator is lost fail.
 
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Random, splitmix32 } from '../base/random.js';
 import type { PartitionDescription } from '../types/cluster.js';
 import type { Cluster } from './cluster.js';
@@ -27,7 +27,7 @@ interface Victim {
 /** Fills in the defaults. @throws TypeError for invalid options */
 export function chaosOptions(options: ShakeClusterOptions = {}): Required<ShakeClusterOptions> {
   expect(isRecord(options), 'The argument of cluster.shake()', options, 'an object such as { seed: 1 }');
-  refuseUnknown('option of cluster.shake()', options, ['seed', 'onFault']);
+  rejectUnknown('option of cluster.shake()', options, ['seed', 'onFault']);
   const { seed = Math.floor(Math.random() * SEEDS), onFault = () => undefined } = options;
   expect(Number.isSafeInteger(seed) && seed >= 0, 'seed', seed, 'an integer from 0 to 2^53 - 1');
   expect(typeof onFault === 'function', 'onFault', onFault, 'a function');

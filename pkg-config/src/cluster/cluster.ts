@@ -1,7 +1,7 @@
 // `db.cluster`: inspects the simulated cluster, controls its network and its time, and injects faults.
 // biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
-import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown, shown } from '../base/checks.js';
 import type { Backend } from '../engine/backend.js';
 import type { controlMethods } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
@@ -193,7 +193,7 @@ export class Cluster {
    */
   cut(some: ClusterTarget[], others: ClusterTarget[], options: CutOptions = {}): void {
     expect(isRecord(options), 'The third argument of cluster.cut()', options, 'an object');
-    refuseUnknown('option of cluster.cut()', options, ['oneWay']);
+    rejectUnknown('option of cluster.cut()', options, ['oneWay']);
     const { oneWay = false } = options;
     expect(typeof oneWay === 'boolean', 'oneWay', oneWay, 'true or false');
     const [from, to] = [targetNames('cut', some), targetNames('cut', others)];

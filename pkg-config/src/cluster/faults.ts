@@ -2,7 +2,7 @@
 // builds the responses.
 // biome-ignore-all lint/correctness/noVoidTypeReturn: on a remote database, these methods return a promise that reports their errors.
 
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
 import type { Backend } from '../engine/backend.js';
 import { type ControlName, RemoteResult } from '../engine/control.js';
@@ -125,7 +125,7 @@ export class FaultControls {
 
   next(options: FaultOptions): FaultId {
     expect(isRecord(options), 'The fault', options, 'an object');
-    refuseUnknown('fault option', options, known);
+    rejectUnknown('fault option', options, known);
     const { operation, table, after = 0, times = 1, ...effect } = options;
     expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
     const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));

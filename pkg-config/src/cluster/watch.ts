@@ -1,7 +1,7 @@
 // `db.cluster.watch()`: a stream of the cluster's changes, for visualizations. The engine records messages only while there is a watcher,
 // and is polled only after a change.
 
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../base/host-timers.js';
 import type { Backend } from '../engine/backend.js';
 import type { PartitionDescription } from '../types/cluster.js';
@@ -126,7 +126,7 @@ export class ClusterWatch {
   watch(handler: ClusterViewHandler, options: WatchOptions = {}): () => void {
     expect(typeof handler === 'function', 'The first argument of cluster.watch()', handler, 'a function');
     expect(isRecord(options), 'The second argument of cluster.watch()', options, 'an object');
-    refuseUnknown('option of cluster.watch()', options, ['everyMs']);
+    rejectUnknown('option of cluster.watch()', options, ['everyMs']);
     const { everyMs = EVERY_MS } = options;
     expect(typeof everyMs === 'number' && everyMs >= 0, 'everyMs', everyMs, 'a number of milliseconds');
     this.begin();

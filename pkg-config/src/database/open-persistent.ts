@@ -15,7 +15,7 @@ import { release, share } from '../persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
-import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { Folder } from '../storage/folder.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { refusalOf } from '../storage/indexeddb-connection.js';
@@ -254,7 +254,7 @@ async function currentKey({ encryptionKey, formerKey }: Keys, storage: StorageAd
 async function encrypted(
   module: EngineModule,
   name: string,
-  key: OwnKey | undefined,
+  key: MasterKey | undefined,
   storage: StorageAdapter,
 ): Promise<EncryptedStorage | undefined> {
   if (key === undefined) return undefined;

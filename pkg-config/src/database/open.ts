@@ -9,7 +9,7 @@ import { engineOptions, type Settings } from '../options/options.js';
 import { changeKeyOf, type LocalDatabase } from '../persistence/local-database.js';
 import { StorageEvents } from '../persistence/storage-events.js';
 import type { Served } from '../remote/server.js';
-import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { lazyModule } from './lazy-modules.js';
 
 /** A backend, with the resources that belong to it. */
@@ -21,7 +21,7 @@ export interface OpenDatabase {
   /** Set where a reload may lack changes that the previous engine had. `listener` is called after such a reload. */
   onRewind?(listener: () => void): void;
   /** Called only while the backend has a session. */
-  changeKey?(key: OwnKey): Promise<void>;
+  changeKey?(key: MasterKey): Promise<void>;
   close(): Promise<void>;
 }
 

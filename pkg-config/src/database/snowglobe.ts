@@ -1,7 +1,7 @@
 // The public class of a database. It composes the features over one backend.
 
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
-import { isVirtual, patientClock } from '../base/clock.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
+import { idleClock, isVirtual } from '../base/clock.js';
 import { Caller, type CallOptions } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
@@ -293,7 +293,7 @@ export class Snowglobe {
     const engine = around(session.use((original) => original.fork()));
     engine.setNetwork({});
     const settings: Settings = { ...this.settings, storage: 'memory', clock: 'virtual' };
-    const clock = patientClock(Math.max(session.clock.now(), engine.now()));
+    const clock = idleClock(Math.max(session.clock.now(), engine.now()));
     return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }
 
@@ -311,7 +311,7 @@ export class Snowglobe {
    */
   async createFrom(template: string | URL | object, options: CreateFromOptions = {}): Promise<TemplateTable[]> {
     expect(isRecord(options), 'options', options, 'an object');
-    refuseUnknown('option', options, ['parameters']);
+    rejectUnknown('option', options, ['parameters']);
     const { parameters = {} } = options;
     expect(isRecord(parameters), 'parameters', parameters, 'an object with a value for each name');
     const { region, account = '000000000000', clock } = this.settings;

@@ -11,7 +11,7 @@ import { release, share } from '../persistence/sharing.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { type DurableObjectStorage, hostStorageOf } from '../storage/durable-object.js';
-import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { emptiedError, type GuardedStorage } from './guarded-storage.js';
 import { Workload } from './lease.js';
 import { unleased } from './leased-module.js';
@@ -233,7 +233,7 @@ export class ObjectDatabase implements EngineSource {
     return Promise.race([finish().catch(() => false), timeout]).finally(() => clearHostTimeout(timer));
   }
 
-  changeKey(key: OwnKey): Promise<void> {
+  changeKey(key: MasterKey): Promise<void> {
     const change = async (): Promise<void> => {
       await changeKeyOf(this.#loaded?.encryption, key);
       this.#settings = { ...this.#settings, encryptionKey: key };

@@ -1,6 +1,6 @@
 // Auto scaling of provisioned capacity. On AWS it is a separate service. The engine reuses the operation of global tables,
 // UpdateTableReplicaAutoScaling, which accepts any table with `IsRegional`.
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import type {
   AutoScalingSettingsDescription,
   AutoScalingSettingsUpdate,
@@ -43,7 +43,7 @@ export interface Autoscaling {
 /** Validates settings, and fills in the target. `form` names the other accepted values. @throws TypeError for invalid ones */
 export function targetOf(name: string, given: unknown, form: string): KnownTarget {
   expect(isRecord(given), name, given, `an object such as { min: 5, max: 100, target: 70 }, or ${form}`);
-  refuseUnknown(`member of ${name}`, given as object, ['min', 'max', 'target']);
+  rejectUnknown(`member of ${name}`, given as object, ['min', 'max', 'target']);
   const { min, max, target = 70 } = given as unknown as CapacityTarget;
   expect(Number.isInteger(min) && min >= 1, `${name}.min`, min, 'a positive integer');
   expect(Number.isInteger(max) && max >= min, `${name}.max`, max, 'an integer of at least min');
@@ -116,7 +116,7 @@ export function scalingOf(
 /** The request that `db.autoscale()` makes. */
 export function autoscaleRequest(options: AutoscaleOptions): UpdateTableReplicaAutoScalingInput {
   expect(isRecord(options), 'options', options, "an object such as { TableName: 'Movie', write: { min: 5, max: 100 } }");
-  refuseUnknown('option', options, ['TableName', 'IndexName', 'read', 'write']);
+  rejectUnknown('option', options, ['TableName', 'IndexName', 'read', 'write']);
   return scalingRequest(options, { read: settings('read', options.read), write: settings('write', options.write) });
 }
 

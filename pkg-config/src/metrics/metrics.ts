@@ -1,6 +1,6 @@
 // `db.metrics`: DynamoDB's CloudWatch metrics, per minute of the database's time.
 
-import { expect, isRecord, refuseUnknown, shown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown, shown } from '../base/checks.js';
 import type { Backend } from '../engine/backend.js';
 import type { controlMethods } from '../engine/control.js';
 import type { MeasuredSeries } from '../engine/engine.js';
@@ -189,7 +189,7 @@ class MetricsReader {
 
   get(query: MetricQuery): MetricPoint[] {
     expect(isRecord(query), 'The argument of metrics.get()', query, "an object such as { metric, table, statistic: 'Sum' }");
-    refuseUnknown('member of metrics.get()', query, queryMembers);
+    rejectUnknown('member of metrics.get()', query, queryMembers);
     this.checkMetric(query.metric);
     const points = this.read(query);
     if (points.length === 0 && query.table !== undefined) this.checkKnown(query.table, query.index);
@@ -226,7 +226,7 @@ class MetricsReader {
 
   snapshot(span: MetricSpan): MetricSeries[] {
     expect(isRecord(span), 'The argument of metrics.snapshot()', span, 'an object such as { from, to }');
-    refuseUnknown('member of metrics.snapshot()', span, ['from', 'to']);
+    rejectUnknown('member of metrics.snapshot()', span, ['from', 'to']);
     const [from, to] = this.span(span);
     const all = this.session.use((engine) => engine.allMeasured(from, to)) as MeasuredSeries[];
     const units = new Map(this.known().map(({ metric, unit }) => [metric, unit]));
@@ -240,7 +240,7 @@ class MetricsReader {
 
   heat(query: HeatQuery): HeatMinute[] {
     expect(isRecord(query), 'The argument of metrics.heat()', query, 'an object such as { table }');
-    refuseUnknown('member of metrics.heat()', query, ['table', 'index', 'minutes']);
+    rejectUnknown('member of metrics.heat()', query, ['table', 'index', 'minutes']);
     const { table, index, minutes = 60 } = query;
     expect(typeof table === 'string', 'table', table, 'the name of a table');
     checkPlace(table, index);
@@ -257,7 +257,7 @@ class MetricsReader {
 
   replay(query: ReplayQuery): Replay {
     expect(isRecord(query), 'The argument of metrics.replay()', query, 'an object such as { table, write: 10 }');
-    refuseUnknown('member of metrics.replay()', query, ['table', 'index', 'read', 'write', 'from', 'to']);
+    rejectUnknown('member of metrics.replay()', query, ['table', 'index', 'read', 'write', 'from', 'to']);
     const { table, index } = query;
     expect(typeof table === 'string', 'table', table, 'the name of a table');
     checkPlace(table, index);

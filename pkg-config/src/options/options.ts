@@ -1,10 +1,10 @@
 // The options of a database: types, defaults and validation.
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type ClockOption, clockStart, isClock } from '../base/clock.js';
 import { binaryBytes } from '../codec/binary.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
-import type { EncryptionKey, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptionKey, MasterKey } from '../storage/encryption/encrypted-storage.js';
 
 /** The simulated network between replicas. By default it has no latency and no loss. */
 export interface NetworkOptions {
@@ -137,7 +137,7 @@ export interface Settings {
   readonly clock: ClockOption;
   readonly history: number | undefined;
   readonly buckets: BucketsOption;
-  readonly encryptionKey: OwnKey | undefined;
+  readonly encryptionKey: MasterKey | undefined;
   readonly credentials: Credentials | undefined;
   readonly memoryLimitBytes: number | undefined;
   readonly onProgress: ProgressHandler | undefined;
@@ -175,7 +175,7 @@ const HISTORY_DAYS_MAX = 35;
  */
 export function settingsOf(options: OpenOptions = {}): Settings {
   expect(isRecord(options), 'options', options, 'an object');
-  refuseUnknown('option', options, OPTION_NAMES);
+  rejectUnknown('option', options, OPTION_NAMES);
   const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   expect(durability === 'strict' || durability === 'relaxed', 'durability', durability, "'strict' or 'relaxed'");
@@ -268,7 +268,7 @@ function isFolder(storage: unknown): boolean {
 }
 
 /** @throws TypeError for an invalid key. The message never contains the key */
-export function checkedKey(key: EncryptionKey): OwnKey {
+export function checkedKey(key: EncryptionKey): MasterKey {
   const bytes = isRecord(key) ? binaryBytes(key) : undefined;
   const invalid = bytes === undefined ? describeInvalidKey(key) : bytes.length !== 32 && `${bytes.length} bytes`;
   if (invalid) throw new TypeError(`encryptionKey is ${invalid}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
@@ -302,7 +302,7 @@ function checkSecret(secret: string | KeySecret): void {
   const key: Partial<KeySecret> = typeof secret === 'string' ? { secretAccessKey: secret } : secret;
   expect(isRecord(key), 'a secret in credentials', '(hidden)', 'a string or an object');
   const { secretAccessKey, sessionToken, principal, ...others } = key;
-  refuseUnknown('credentials field', others, ['secretAccessKey', 'sessionToken', 'principal']);
+  rejectUnknown('credentials field', others, ['secretAccessKey', 'sessionToken', 'principal']);
   const isString = typeof secretAccessKey === 'string' && secretAccessKey !== '';
   expect(isString, 'credentials.secretAccessKey', '(hidden)', 'a non-empty string');
   const isToken = sessionToken === undefined || (typeof sessionToken === 'string' && sessionToken !== '');
@@ -314,7 +314,7 @@ function checkSecret(secret: string | KeySecret): void {
 
 function checkCluster(cluster: ClusterOptions): void {
   expect(isRecord(cluster), 'cluster', cluster, 'an object');
-  refuseUnknown('cluster option', cluster, CLUSTER_OPTION_NAMES);
+  rejectUnknown('cluster option', cluster, CLUSTER_OPTION_NAMES);
   const { zones, network, throttling, transientStates, thresholds } = cluster;
   expect(
     zones === undefined || zones === 3,
@@ -341,7 +341,7 @@ const SPLIT_BYTES_MIN = 10_000;
 
 function checkThresholds(thresholds: ThresholdOptions): void {
   expect(isRecord(thresholds), 'cluster.thresholds', thresholds, 'an object');
-  refuseUnknown('cluster.thresholds option', thresholds, ['heartbeatMs', 'splitBytes', 'collectionBytes']);
+  rejectUnknown('cluster.thresholds option', thresholds, ['heartbeatMs', 'splitBytes', 'collectionBytes']);
   const { heartbeatMs, splitBytes, collectionBytes } = thresholds;
   const isInterval = typeof heartbeatMs === 'number' && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX;
   const expected = `a number of milliseconds from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`;
@@ -358,7 +358,7 @@ function checkThresholds(thresholds: ThresholdOptions): void {
 /** @throws TypeError as {@link settingsOf} does */
 export function checkNetwork(network: NetworkOptions): void {
   expect(isRecord(network), 'cluster.network', network, 'an object');
-  refuseUnknown('cluster.network option', network, ['latencyMs', 'loss', 'reorder']);
+  rejectUnknown('cluster.network option', network, ['latencyMs', 'loss', 'reorder']);
   const { latencyMs, loss, reorder } = network;
   const isRange =
     latencyMs === undefined ||

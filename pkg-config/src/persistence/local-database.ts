@@ -1,7 +1,7 @@
 // An engine in this thread, with what stores it.
 import type { Engine, EngineModule } from '../engine/engine.js';
 import type { StoredEngine } from '../engine/stored-format.js';
-import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import type { Persistence } from './persistence.js';
 import type { StorageEvents } from './storage-events.js';
 
@@ -21,7 +21,7 @@ export interface LocalDatabase extends Partial<Omit<StoredDatabase, 'engine'>> {
 }
 
 /** @throws Error if the database is not encrypted */
-export async function changeKeyOf(encryption: EncryptedStorage | undefined, key: OwnKey): Promise<void> {
+export async function changeKeyOf(encryption: EncryptedStorage | undefined, key: MasterKey): Promise<void> {
   if (encryption === undefined) throw new Error('This database is not encrypted: open it with an encryptionKey first');
   await encryption.changeKey(key);
 }

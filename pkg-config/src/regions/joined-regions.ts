@@ -1,6 +1,6 @@
 // Several regions in one process, with global tables between them: what the class `Regions` does. It is imported when regions are opened.
 
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, makeClock } from '../base/clock.js';
 import { answerFetch, type HttpEndpoint, signedRegion } from '../client/http.js';
 import type { Session } from '../engine/session.js';
@@ -97,7 +97,7 @@ export class JoinedRegions<Database extends Closable> implements Iterable<Databa
 
   setNetwork(options: RegionNetworkOptions): void {
     expect(isRecord(options), 'The network', options, 'an object such as { latencyMs: [60, 90] }');
-    refuseUnknown('region network option', options, ['latencyMs']);
+    rejectUnknown('region network option', options, ['latencyMs']);
     const { latencyMs = [0, 0] } = options;
     const areTwo = Array.isArray(latencyMs) && latencyMs.length === 2 && latencyMs.every(Number.isFinite);
     const isRange = areTwo && latencyMs[0] >= 0 && latencyMs[1] >= latencyMs[0];

@@ -1,12 +1,12 @@
 // Regions that are opened together have one encryption key, so a change of it applies to all of them. They may be in separate storages, so
 // the change has two phases: first every region also accepts the new key, then each drops the old one. Whenever it is interrupted, one of the
 // two keys opens all regions.
-import type { EncryptedStorage, OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 
 /** Has `changeKey()` of any region change the key of all. If a change was interrupted, `key`, which has opened them, becomes their only one. */
-export async function shareKey(storages: readonly EncryptedStorage[], key: OwnKey): Promise<void> {
+export async function shareKey(storages: readonly EncryptedStorage[], key: MasterKey): Promise<void> {
   /** A key that all regions accept, and that some may not have committed. */
-  let prepared: OwnKey | undefined;
+  let prepared: MasterKey | undefined;
   let latest: Promise<unknown> = Promise.resolve();
 
   const commit = async (): Promise<void> => {
@@ -14,7 +14,7 @@ export async function shareKey(storages: readonly EncryptedStorage[], key: OwnKe
     for (const storage of storages) await storage.commitKey(prepared);
     prepared = undefined;
   };
-  const change = async (next: OwnKey): Promise<void> => {
+  const change = async (next: MasterKey): Promise<void> => {
     await commit();
     for (const storage of storages) await storage.prepareKey(next);
     prepared = next;

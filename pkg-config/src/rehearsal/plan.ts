@@ -1,6 +1,6 @@
 // What is to be rehearsed: the members of a plan, their defaults, and errors that say what is wrong with them.
 import type { AutoscaleOptions } from 'snowglobe';
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import type { CreateTableInput } from '../types/api.js';
 import { checkTemplate } from './items.js';
 import { type Prices, pricesOf } from './prices.js';
@@ -114,7 +114,7 @@ const KEYS_MAX = 10_000_000;
 /** @throws TypeError that names the member, says what it is and what it could be */
 export function checkPlan(plan: RehearsalPlan): void {
   expect(isRecord(plan), 'The plan', plan, 'an object such as { tables, load }');
-  refuseUnknown('plan field', plan, PLAN);
+  rejectUnknown('plan field', plan, PLAN);
   const { template, hours, seed, designs } = plan;
   const isTemplate = template === undefined || typeof template === 'string' || isRecord(template);
   expect(isTemplate, 'template', template, 'the path of a template, or an object');
@@ -125,7 +125,7 @@ export function checkPlan(plan: RehearsalPlan): void {
   expect(designs === undefined || isRecord(designs), 'designs', designs, 'an object that maps names to designs');
   for (const [name, design] of Object.entries(designs ?? {})) {
     expect(isRecord(design), `designs.${name}`, design, 'an object such as { tables }');
-    refuseUnknown(`field of designs.${name}`, design, DESIGN);
+    rejectUnknown(`field of designs.${name}`, design, DESIGN);
     checkParts(`designs.${name}.`, design);
   }
 }
@@ -154,7 +154,7 @@ function checkParts(where: string, { tables = [], items = {}, load = [], autosca
 
 function checkItems(where: string, plan: ItemsPlan): void {
   expect(isRecord(plan), where, plan, 'an object such as { bytes: 400 }');
-  refuseUnknown(`field of ${where}`, plan, ITEMS);
+  rejectUnknown(`field of ${where}`, plan, ITEMS);
   const { bytes, keys, stored, attributes = {} } = plan;
   expectWhole(`${where}.bytes`, bytes, ITEM_BYTES_MAX, 1);
   expectWhole(`${where}.keys`, keys, KEYS_MAX, 1);
@@ -165,7 +165,7 @@ function checkItems(where: string, plan: ItemsPlan): void {
 
 function checkLine(where: string, line: LoadLine): void {
   expect(isRecord(line), where, line, "an object such as { request: 'put', table, rate }");
-  refuseUnknown(`field of ${where}`, line, LINE);
+  rejectUnknown(`field of ${where}`, line, LINE);
   const { request, table, rate, keys, bytes, index, limit, consistent } = line;
   expect(REQUESTS.includes(request), `${where}.request`, request, `one of ${REQUESTS.join(', ')}`);
   expect(typeof table === 'string', `${where}.table`, table, 'a table name');

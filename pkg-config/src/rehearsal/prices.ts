@@ -1,5 +1,5 @@
 // What AWS charges, and the bill of a day.
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 
 /** Prices in US dollars. */
 export interface Prices {
@@ -35,7 +35,7 @@ const KNOWN: Prices = {
 /** The known prices with others in their place. @throws TypeError for wrong ones */
 export function pricesOf(given: Partial<Prices>): Prices {
   expect(isRecord(given), 'prices', given, 'an object such as { millionWrites: 0.625 }');
-  refuseUnknown('field of prices', given, Object.keys(KNOWN));
+  rejectUnknown('field of prices', given, Object.keys(KNOWN));
   for (const [name, value] of Object.entries(given)) {
     const isText = name === 'region' || name === 'date';
     const isFine = isText ? typeof value === 'string' : typeof value === 'number' && value >= 0;

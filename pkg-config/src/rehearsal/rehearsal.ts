@@ -1,7 +1,7 @@
 // Rehearsals: a described load against tables, on a virtual clock. It is a file of its own, which `snowglobe/testing` and the command load when
 // somebody rehearses.
 import { Snowglobe } from 'snowglobe';
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
 import { ItemMaker } from './items.js';
 import { totalOf } from './load.js';
@@ -27,7 +27,7 @@ const HOUR_SECONDS = 3_600;
 /** See `rehearse` in testing.ts. */
 export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): Promise<RehearsalReport> {
   expect(isRecord(options), 'The second argument of rehearse()', options, 'an object');
-  refuseUnknown('option of rehearse()', options, ['requests', 'onProgress']);
+  rejectUnknown('option of rehearse()', options, ['requests', 'onProgress']);
   const { requests = REQUESTS, onProgress = () => undefined } = options;
   expect(Number.isSafeInteger(requests) && requests > 0, 'requests', requests, 'a positive integer');
   expect(typeof onProgress === 'function', 'onProgress', onProgress, 'a function');

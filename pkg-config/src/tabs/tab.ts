@@ -13,7 +13,7 @@ import { FailoverBackend, type FencedDatabase } from '../remote/failover.js';
 import { type Hello, isClientMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
 import { PortTransport, type Transport } from '../remote/transport.js';
-import type { OwnKey } from '../storage/encryption/encrypted-storage.js';
+import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { storeName } from '../storage/indexeddb-connection.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
@@ -29,9 +29,9 @@ export type OpenLocal = (lock: HeldLock | undefined, notify: (event: StorageEven
 
 /** The encryption key, which may change while the database is open. */
 export interface Keys {
-  encryptionKey: OwnKey | undefined;
+  encryptionKey: MasterKey | undefined;
   /** The previous key. If the leader ends during a change, either one may be in effect. */
-  formerKey?: OwnKey | undefined;
+  formerKey?: MasterKey | undefined;
 }
 
 /** How often a follower that needs the leader checks on it. */
@@ -49,7 +49,7 @@ type Announcement =
   /** The sender has become the leader. */
   | { readonly kind: 'here' }
   /** The key is about to change. The next leader needs it. */
-  | { readonly kind: 'key'; readonly key: OwnKey };
+  | { readonly kind: 'key'; readonly key: MasterKey };
 
 /** One period in which this tab is the leader. */
 interface Term {
@@ -164,7 +164,7 @@ export class Tab {
   }
 
   /** Changes the key as the leader. */
-  async changeKey(key: OwnKey): Promise<void> {
+  async changeKey(key: MasterKey): Promise<void> {
     const former = this.#keys.encryptionKey;
     const encryption = this.backend.local?.encryption;
     if (encryption === undefined || former === undefined) return changeKeyOf(encryption, key);
@@ -179,7 +179,7 @@ export class Tab {
     this.#setKey(key);
   }
 
-  #setKey(key: OwnKey): void {
+  #setKey(key: MasterKey): void {
     this.#keys.formerKey = this.#keys.encryptionKey;
     this.#keys.encryptionKey = key;
   }
@@ -375,7 +375,7 @@ export class Tab {
 
   #onAnnouncement(message: unknown): void {
     if (!isRecord(message)) return;
-    if (message['kind'] === 'key') this.#setKey(message['key'] as OwnKey);
+    if (message['kind'] === 'key') this.#setKey(message['key'] as MasterKey);
     else if (message['kind'] === 'here') {
       if (this.#isFollower) this.#broadcast.send(this.backend.hello);
       // Two leaders: the fence decides which one is the later.

@@ -1,6 +1,6 @@
 // The options of `shake`: their types, their defaults, and errors that say what is wrong with them.
 import type { Snowglobe } from 'snowglobe';
-import { expect, isRecord, refuseUnknown } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { worldOf } from '../engine/test-hook.js';
 import { FAULTS, isPlan, type ShakeEvent, type ShakeFault } from './plan.js';
 
@@ -31,7 +31,7 @@ const KNOWN = ['from', 'seeds', 'seed', 'faults', 'plan', 'timeoutMs'];
 export function settingsOf(scenario: unknown, options: ShakeOptions): Settings {
   expect(typeof scenario === 'function', 'The scenario', scenario, 'a function: shake(async (db) => { ... })');
   expect(isRecord(options), 'options', options, 'an object');
-  refuseUnknown('option of shake()', options, KNOWN);
+  rejectUnknown('option of shake()', options, KNOWN);
   const { from, seeds = 100, seed = 1, faults = FAULTS, plan, timeoutMs = 3_000 } = options;
   expect(
     from === undefined || typeof from?.[worldOf] === 'function',
@@ -44,7 +44,7 @@ export function settingsOf(scenario: unknown, options: ShakeOptions): Settings {
   }
   expect(Array.isArray(faults), 'faults', faults, 'an array');
   const names = Object.fromEntries(faults.map((fault) => [fault, true]));
-  refuseUnknown('fault', names, FAULTS);
+  rejectUnknown('fault', names, FAULTS);
   const example = 'an array from a failure report, such as [{ request: 2, olderThan: 1 }]';
   expect(plan === undefined || isPlan(plan), 'plan', plan, example);
   return { ...options, seeds, seed, faults, timeoutMs };

@@ -22,7 +22,7 @@ import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, sta
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 
 /** A validated master key. */
-export type OwnKey = Uint8Array | CryptoKey;
+export type MasterKey = Uint8Array | CryptoKey;
 
 const SALT_BYTES = 16;
 /** The overhead of an encrypted value. */
@@ -37,7 +37,7 @@ export class EncryptedStorage implements StorageAdapter {
   readonly append?: (key: string, bytes: Uint8Array) => Promise<void>;
   readonly sync?: () => Promise<void>;
   /** Set if other databases share the master key. It rotates the key of all of them. */
-  onKeyChange: ((key: OwnKey) => Promise<void>) | undefined;
+  onKeyChange: ((key: MasterKey) => Promise<void>) | undefined;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #key: Uint8Array;
@@ -78,7 +78,7 @@ export class EncryptedStorage implements StorageAdapter {
   static async open(
     storage: StorageAdapter,
     database: string,
-    key: OwnKey,
+    key: MasterKey,
     stored: readonly string[],
     close: () => Promise<void>,
   ): Promise<EncryptedStorage> {
@@ -97,12 +97,12 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   /** Rotates the master key by rewrapping the data key. No value is rewritten. */
-  changeKey(key: OwnKey): Promise<void> {
+  changeKey(key: MasterKey): Promise<void> {
     return this.onKeyChange?.(key) ?? this.commitKey(key);
   }
 
   /** Lets a second key open the database, until {@link commitKey}. */
-  async prepareKey(key: OwnKey): Promise<void> {
+  async prepareKey(key: MasterKey): Promise<void> {
     await this.#storage.put(nextCipherKey(this.#database), await wrapKey({ key: this.#key, isWhole: this.#isWhole }, key));
   }
 
@@ -111,14 +111,14 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   /** Makes this the only key that opens the database. */
-  async commitKey(key: OwnKey): Promise<void> {
+  async commitKey(key: MasterKey): Promise<void> {
     await deleteBallots(this.#storage, this.#database);
     await this.#storage.put(keyName(this.#database), await wrapKey({ key: this.#key, isWhole: this.#isWhole }, key));
     if (await this.hasPreparedKey()) await this.#storage.delete(nextCipherKey(this.#database));
   }
 
   /** Records that all values are encrypted now. */
-  async finish(key: OwnKey): Promise<void> {
+  async finish(key: MasterKey): Promise<void> {
     this.#isWhole = true;
     await this.changeKey(key);
   }
@@ -213,7 +213,7 @@ async function rejectIfEncrypted(storage: StorageAdapter, database: string, name
 async function createDataKey(
   storage: StorageAdapter,
   database: string,
-  masterKey: OwnKey,
+  masterKey: MasterKey,
   stored: readonly string[],
 ): Promise<DataKey> {
   await rejectIfEncrypted(storage, database, stored);
@@ -227,7 +227,7 @@ async function createDataKey(
   return key;
 }
 
-async function wrapKey({ key, isWhole }: DataKey, masterKey: OwnKey): Promise<Uint8Array> {
+async function wrapKey({ key, isWhole }: DataKey, masterKey: MasterKey): Promise<Uint8Array> {
   const head = joined([headerOf(Kind.Key), Uint8Array.of(isWhole ? 1 : 0)]);
   const nonce = randomBytes(NONCE_BYTES);
   return joined([head, nonce, await (await cipherOf(masterKey)).seal(key, nonce, head)]);
@@ -241,7 +241,7 @@ async function wrapKey({ key, isWhole }: DataKey, masterKey: OwnKey): Promise<Ui
 export async function databaseKey(
   storage: Pick<StorageAdapter, 'get'>,
   database: string,
-  masterKey: OwnKey,
+  masterKey: MasterKey,
 ): Promise<DataKey | undefined> {
   const stored = await getValue(storage, keyName(database));
   if (stored === undefined) return undefined;
@@ -251,7 +251,7 @@ export async function databaseKey(
   throw new StorageError('key', `the database "${database}" is encrypted with a different key. Nothing was changed`);
 }
 
-async function unwrapKey(stored: Uint8Array | undefined, masterKey: OwnKey): Promise<DataKey | undefined> {
+async function unwrapKey(stored: Uint8Array | undefined, masterKey: MasterKey): Promise<DataKey | undefined> {
   if (stored === undefined) return undefined;
   const headEnd = HEADER_BYTES + 1;
   const [head, nonce] = [stored.subarray(0, headEnd), stored.subarray(headEnd, headEnd + NONCE_BYTES)];
