@@ -2,7 +2,7 @@
 import { isRecord } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
 import type { CreateTableInput } from '../types/api.js';
-import { type Document, recoveryOf, type TableDefinition } from './definition.js';
+import { type Document, findNonInteger, recoveryOf, type TableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 import { describedTable } from './saved.js';
 
@@ -40,7 +40,9 @@ export async function createTable(target: Target, definition: TableDefinition): 
     return { TableName, state: differences.length === 0 ? 'same' : 'different', differences };
   }
   const { TableDescription } = (await call('CreateTable', definition.create).catch((cause: Error) => {
-    throw new Error(`The table ${TableName} cannot be created: ${cause.message}`, { cause });
+    throw new Error(`The table ${TableName} cannot be created: ${findNonInteger(definition.create) ?? cause.message}`, {
+      cause,
+    });
   })) as Document;
   const { expiry, recovery } = definition;
   if (expiry !== undefined || recovery !== undefined) {

@@ -85,6 +85,16 @@ function scalar(value: unknown, kind: 'text' | 'integer' | 'boolean'): unknown {
   return /^-?\d+$/.test(text) ? Number(text) : text;
 }
 
+/** Describes the first field that should be an integer but is not. DynamoDB's own error names neither the field nor the value. */
+export function findNonInteger(value: unknown, shape: Shape = table, name = ''): string | undefined {
+  if (shape === 'integer' && typeof value === 'string') return `${name} must be an integer, not '${value}'`;
+  if (typeof shape === 'string') return undefined;
+  const shapeOf = (key: string): Shape => (shape as Record<string, Shape>)[Array.isArray(shape) ? 0 : key] ?? 'text';
+  return Object.entries(value ?? {})
+    .map(([key, field]) => findNonInteger(field, shapeOf(key), key))
+    .find(Boolean);
+}
+
 /** Whether a setting is on, in the words of JSON and of YAML 1.1. */
 export function isTrue(value: unknown): boolean {
   return /^(?:true|yes|on)$/i.test(String(value));

@@ -445,6 +445,10 @@ test('what is no template is refused with the place and the cause', async (t) =>
       'Resources:\n  A: { Type: AWS::DynamoDB::Table, Properties: { TableName: { Ref: A } } }\n',
       /a value that is circular/,
     ],
+    'units.json': [
+      '{"TableName": "Shop", "KeySchema": [], "GlobalSecondaryIndexes": [{"ProvisionedThroughput": {"ReadCapacityUnits": "1,000"}}]}',
+      /The table Shop cannot be created: ReadCapacityUnits must be an integer, not '1,000'$/,
+    ],
     'main.tf': ['resource "aws_dynamodb_table" "a" {}\n', /main\.tf is source code, .* the output of terraform show -json/],
     'app.ts': ['const app = new App()\n', /app\.ts is source code, .* Use the cdk\.out directory that cdk synth writes$/],
     tfplan: [Buffer.from('PK\x03\x04'), /terraform show -json .*tfplan$/],
