@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { StepFailed, say } from '../lib/terminal.mjs';
-import { aptInstall, canApt } from './apt.mjs';
+import { aptInstall, canInstall } from './apt.mjs';
 
 /** The programs of each browser, by the environment variable that names them. Candidates are names on PATH, or absolute paths. */
 const BROWSERS = {
@@ -63,7 +63,7 @@ export function missingBrowser(name) {
 
 /** Installs a browser if it is missing and that is permitted. Returns what `findBrowser` returns, or throws. */
 export async function ensureBrowser(name = 'Chromium') {
-  if (findBrowser(name) === undefined && canApt()) await aptInstall(`${name}, from Debian`, BROWSERS[name].packages);
+  if (findBrowser(name) === undefined && canInstall()) await aptInstall(name, BROWSERS[name].packages);
   const found = findBrowser(name);
   if (found === undefined) throw missingBrowser(name);
   return found;

@@ -1,0 +1,125 @@
+// Debian's Rust toolchain, unpacked into the cache, with a standard library for wasm32-unknown-unknown built from its sources. This is
+// the fallback for machines on which rustup cannot download. It installs nothing and does not need root.
+
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
+import { cache, inRoot } from '../lib/paths.mjs';
+import { ask, run } from '../lib/run.mjs';
+import { StepFailed } from '../lib/terminal.mjs';
+import { aptDownload } from './apt.mjs';
+
+export const TARGET = 'wasm32-unknown-unknown';
+export const RUSTUP_HINT = `install Rust with rustup (https://rustup.rs) and run \`rustup target add ${TARGET}\`.`;
+
+const [, MINIMUM_VERSION] = /^rust-version = "(.+)"/m.exec(readFileSync(inRoot('Cargo.toml'), 'utf8'));
+const SOURCES = 'rust-web-src';
+/** Exists only when it is complete. */
+const toolchain = join(cache, `debian-rust-${MINIMUM_VERSION}`);
+
+/** The environment in which `cargo` and `rustc` are those under `root`. */
+function environment(root) {
+  const lib = join(root, 'usr', 'lib');
+  const [multiarch, llvm] = [/-linux-gnu/, /^llvm-\d+$/].map((pattern) => readdirSync(lib).find((name) => pattern.test(name)));
+  const prepend = (variable, ...paths) => [...paths, process.env[variable]].filter(Boolean).join(delimiter);
+  return {
+    PATH: prepend('PATH', join(root, 'usr', 'bin')),
+    LD_LIBRARY_PATH: prepend('LD_LIBRARY_PATH', join(lib, multiarch), join(root, 'lib', multiarch)),
+    CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER: join(lib, llvm, 'bin', 'wasm-ld'),
+  };
+}
+
+/** The toolchain's packages, including those whose names contain a version. */
+function choosePackages(withDependencies) {
+  const compiler = withDependencies('rustc-web').filter((name) => /^(libstd-rust-web-.+|libllvm\d+)$/.test(name));
+  const llvm = compiler.find((name) => name.startsWith('libllvm'));
+  if (llvm === undefined) throw new StepFailed('This system’s package lists have no rustc-web.', RUSTUP_HINT);
+  return ['rustc-web', 'cargo-web', 'rust-web-clippy', SOURCES, ...compiler, llvm.replace('libllvm', 'lld-')];
+}
+
+async function unpack(archives, root) {
+  const isSources = (archive) => basename(archive).startsWith(`${SOURCES}_`);
+  const shell = (title, script, files) => run(`Debian: unpack ${title}`, 'sh', ['-ec', script, 'sh', ...files], { cwd: root });
+  await Promise.all([
+    shell(
+      'the compiler',
+      'for file; do dpkg-deb --extract "$file" .; done',
+      archives.filter((file) => !isSources(file)),
+    ),
+    // The package also has the compiler's sources, which are not needed.
+    shell(
+      'the library’s sources',
+      `dpkg-deb --fsys-tarfile "$1" | tar -x --wildcards --no-wildcards-match-slash './usr/src/*/library' ./usr/lib/rustlib/src`,
+      archives.filter(isSources),
+    ),
+  ]);
+}
+
+function checkVersion(env) {
+  const version = /^rustc (\S+)/.exec(ask('rustc', ['--version'], { env: { ...process.env, ...env } }) ?? '')?.[1];
+  if (version === undefined) throw new StepFailed('Debian’s rustc-web does not run on this machine.', RUSTUP_HINT);
+  if (version.localeCompare(MINIMUM_VERSION, 'en', { numeric: true }) < 0) {
+    throw new StepFailed(`Debian’s rustc-web is ${version}, and Cargo.toml requires ${MINIMUM_VERSION}.`, RUSTUP_HINT);
+  }
+}
+
+async function buildStandardLibrary(root, env) {
+  const crate = join(root, 'sysroot');
+  mkdirSync(join(crate, 'src'), { recursive: true });
+  writeFileSync(join(crate, 'src', 'lib.rs'), '#![no_std]\n');
+  writeFileSync(join(crate, 'Cargo.toml'), '[package]\nname = "sysroot"\nversion = "0.0.0"\nedition = "2021"\n\n[workspace]\n');
+  // Without the `test` crate, `cargo test` cannot build for the target.
+  const args = ['build', '--release', '--target', TARGET, '-Z', 'build-std=std,panic_abort,test', '--target-dir', 'target'];
+  await run(`Rust: build the standard library for ${TARGET} (once, about a minute)`, 'cargo', args, {
+    cwd: crate,
+    log: 'rust-std',
+    // The caller's settings must not leak into a library that every later build links.
+    env: {
+      ...env,
+      RUSTC: 'rustc',
+      RUSTC_BOOTSTRAP: '1',
+      RUSTC_WRAPPER: undefined,
+      CARGO_PROFILE_RELEASE_DEBUG: '0',
+      // Keeps the cache's path out of the panic messages in the module.
+      CARGO_ENCODED_RUSTFLAGS: `--remap-path-prefix=${root}/usr=/usr`,
+    },
+    hint: 'check that a C compiler is installed and that cargo can reach its registry, then run the same command again.',
+  });
+  const built = join(crate, 'target', TARGET, 'release', 'deps');
+  const library = join(root, 'usr', 'lib', 'rustlib', TARGET, 'lib');
+  mkdirSync(library, { recursive: true });
+  for (const name of readdirSync(built)) {
+    if (name.endsWith('.rlib') && !name.startsWith('libsysroot-')) copyFileSync(join(built, name), join(library, name));
+  }
+  rmSync(crate, { recursive: true });
+}
+
+export const hasDebianRust = () => existsSync(toolchain);
+
+/** Sets the toolchain up on first use. Returns the environment that selects it. */
+export async function ensureDebianRust() {
+  if (hasDebianRust()) return environment(toolchain);
+  mkdirSync(cache, { recursive: true });
+  const root = mkdtempSync(join(realpathSync(cache), '.debian-rust-'));
+  try {
+    await aptDownload('Rust (into the cache, not installed)', choosePackages, (archives) => unpack(archives, root));
+    const env = environment(root);
+    checkVersion(env);
+    await buildStandardLibrary(root, env);
+    // Another build may have finished first.
+    if (!hasDebianRust()) renameSync(root, toolchain);
+  } finally {
+    rmSync(root, { recursive: true, force: true });
+  }
+  return environment(toolchain);
+}
