@@ -20,7 +20,9 @@ const RUSTFLAGS = [
 ].join(' ');
 
 function settings(seconds = process.env.FUZZ_SECONDS) {
-  if (seconds === undefined) return { optLevel: 0, flags: ['-seed=1', '-runs=20000', '-max_total_time=3'] };
+  // By default libFuzzer raises the input length slowly, and a short run would not get past a few bytes.
+  const smoke = ['-seed=1', '-runs=20000', '-max_total_time=3', '-len_control=0', '-max_len=256'];
+  if (seconds === undefined) return { optLevel: 0, flags: smoke };
   if (!/^[1-9]\d*$/.test(seconds)) throw new StepFailed(`FUZZ_SECONDS=${seconds} is invalid.`, 'use a positive integer.');
   return { optLevel: 2, flags: [`-max_total_time=${seconds}`] };
 }
