@@ -164,7 +164,7 @@ inEachBrowser('IndexedDB', (browser) => {
     }
   });
 
-  inPage('an owner is fenced when a tab of release 0.1.0 steals its lock', async (page) => {
+  inPage('an owner is fenced when a tab of release 0.2.0 steals its lock', async (page) => {
     const { failed, before, after } = await page.evaluate(async () => {
       await store.put('kept', bytes('old'));
       const owners = Object.keys(await raw()).filter((key) => key.startsWith('\0owner/'));
@@ -180,7 +180,7 @@ inEachBrowser('IndexedDB', (browser) => {
     assert.deepEqual({ failed, after }, { failed: TAKEN, after: before });
   });
 
-  inPage('an owner of release 0.1.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
+  inPage('an owner of release 0.2.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
     const seen = await page.evaluate(async () => {
       const canDisplace = [await IndexedDbStorage.canDisplaceOwner('test')];
       await raw((entries) => entries.put(new Uint8Array(1), '\0owner/123'));

@@ -12,14 +12,14 @@ import { ended, failureOf, type IndexedDbConnection, keysOf, settled, type Work 
 import { ownBytes } from './own-bytes.js';
 import type { Ownership } from './ownership.js';
 
-// No database's own keys begin like these. Release 0.1.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
+// No database's own keys begin like these. Release 0.2.0 uses them too: it puts `LOST + id` for every `OWNER + id` when it steals the lock.
 const RESERVED = '\0';
 const OWNER = '\0owner/';
 const LOST = '\0lost/';
 const PROBE = '\0probe';
 const MARK = new Uint8Array(1);
 
-/** An id is `generation-random-slot`. Those of release 0.1.0 are digits. */
+/** An id is `generation-random-slot`. Those of release 0.2.0 are digits. */
 const ID = /\/(\d+)-\d+-[01]$/;
 const generationOf = (key: string): number | undefined => (ID.test(key) ? Number(ID.exec(key)![1]) : undefined);
 
@@ -92,7 +92,7 @@ export class Fence implements Ownership {
     }
   }
 
-  /** False if the owner is of release 0.1.0, and this browser ignores the guard with which that release begins its writes. */
+  /** False if the owner is of release 0.2.0, and this browser ignores the guard with which that release begins its writes. */
   static async canDisplaceOwner(connection: IndexedDbConnection): Promise<boolean> {
     const owners = (await reservedKeys(connection)).filter((key) => key.startsWith(OWNER));
     return owners.every((key) => ID.test(key)) || (await abortRule(connection)) === 'any';
@@ -120,7 +120,7 @@ export class Fence implements Ownership {
   #displace(keys: readonly string[], generation: number): Promise<void> {
     const isOwn = (key: string): boolean => key.startsWith(`${OWNER}${this.#id}-`);
     const former = keys.filter((key) => key.startsWith(OWNER) && !isOwn(key));
-    // An owner of release 0.1.0 has no lease, so its mark stays for good.
+    // An owner of release 0.2.0 has no lease, so its mark stays for good.
     const isOld = (key: string): boolean => (generationOf(key) ?? generation) < generation - GENERATIONS_KEPT;
     const operations = [
       ...keys.filter((key) => key.startsWith(LOST) && isOld(key)).map((key) => ({ key })),

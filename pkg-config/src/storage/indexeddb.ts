@@ -66,7 +66,7 @@ export class IndexedDbStorage implements StorageAdapter {
     return connected(name, Fence.canDisplaceOwner);
   }
 
-  /** Without Web Locks, a tab of release 0.1.0 ignores the fence, so the journal has to look for other writers. */
+  /** Without Web Locks, a tab of release 0.2.0 ignores the fence, so the journal has to look for other writers. */
   get isExclusive(): boolean {
     return this.lock !== undefined;
   }
