@@ -179,7 +179,7 @@ export class Caller {
 
 /** AWS sends no message with this error. In the process, callers are told what is missing. */
 function unknownOperation({ name }: Operation, metadata: ErrorMetadata): DynamoDBServiceException {
-  const message = `Snowglobe cannot do this yet: ${name}`;
+  const message = `Snowglobe does not support this operation: ${name}`;
   return serviceException({ name: 'UnknownOperationException', status: 400, metadata, message });
 }
 

@@ -82,13 +82,13 @@ function named({ TableName, IndexName, access }: Place) {
 
 function placeOf({ ServiceNamespace, ResourceId, ScalableDimension }: Input): Place {
   if (ServiceNamespace !== NAMESPACE) {
-    throw new Refusal('ValidationException', `Snowglobe scales ${NAMESPACE} only, and not ${ServiceNamespace}`);
+    throw new Refusal('ValidationException', `Snowglobe supports only the ${NAMESPACE} namespace, not ${ServiceNamespace}`);
   }
   const [, TableName = '', IndexName] = /^table\/([\w.-]+)(?:\/index\/([\w.-]+))?$/.exec(ResourceId ?? '') ?? [];
   const places = (['read', 'write'] as const).map((access): Place => ({ TableName, IndexName, access }));
   const place = places.find((place) => named(place).ScalableDimension === ScalableDimension);
   if (TableName !== '' && place !== undefined) return place;
-  throw new Refusal('ValidationException', `There is no dimension ${ScalableDimension} of ${ResourceId}`);
+  throw new Refusal('ValidationException', `Unknown dimension ${ScalableDimension} for ${ResourceId}`);
 }
 
 /** Changes the settings of a place, or only tells them. */
@@ -111,7 +111,7 @@ async function registered(db: ScaledDatabase, place: Place): Promise<Settings> {
 async function all({ db, authorize }: Asked, input: Input): Promise<{ place: Place; settings: Settings }[]> {
   const { ServiceNamespace: namespace } = input;
   if (OTHERS.includes(namespace ?? '')) return [];
-  if (namespace !== NAMESPACE) throw new Refusal('ValidationException', `There is no service namespace ${namespace}`);
+  if (namespace !== NAMESPACE) throw new Refusal('ValidationException', `Unknown service namespace ${namespace}`);
   const found: { place: Place; settings: Settings }[] = [];
   let next: string | undefined;
   do {
@@ -223,7 +223,7 @@ const operations: Readonly<Record<string, (asked: Asked, input: Input) => Promis
     const { db } = asked;
     const place = await changedPlace(asked, input);
     const { PolicyName, TargetTrackingScalingPolicyConfiguration: rule } = input;
-    if (rule === undefined) throw new Refusal('ValidationException', 'Tables are scaled by target tracking only');
+    if (rule === undefined) throw new Refusal('ValidationException', 'Only target tracking policies are supported');
     await registered(db, place);
     const { TargetValue, DisableScaleIn, ScaleInCooldown, ScaleOutCooldown } = rule;
     const TargetTrackingScalingPolicyConfiguration = { TargetValue, DisableScaleIn, ScaleInCooldown, ScaleOutCooldown };
@@ -273,9 +273,10 @@ export async function answerScaling(
   const name = headers['x-amz-target']!.slice(TARGET.length);
   const operation = Object.hasOwn(operations, name) ? operations[name] : undefined;
   try {
-    if (operation === undefined) throw new Refusal('UnknownOperationException', `There is no ${name} here`);
+    if (operation === undefined) throw new Refusal('UnknownOperationException', `Unsupported operation ${name}`);
     const input = JSON.parse(new TextDecoder().decode(body)) as Input | null;
-    if (typeof input !== 'object' || input === null) throw new Refusal('SerializationException', 'The body is no JSON object');
+    if (typeof input !== 'object' || input === null)
+      throw new Refusal('SerializationException', 'The request body is not a JSON object');
     const region = signedRegion(headers['authorization']);
     return answer(200, await operation({ db: regions(region), region, authorize }, input));
   } catch (error) {

@@ -33,7 +33,7 @@ export async function answerBuckets(buckets: ServedBuckets | undefined, url: str
     return json(200, value);
   }
   const directory = buckets?.find(name);
-  if (directory === undefined) return json(404, { message: `There is no bucket ${name}` });
+  if (directory === undefined) return json(404, { message: `Bucket ${name} does not exist` });
   return json(200, await shown(await FolderBucket.open(directory), searchParams.get('prefix') ?? ''));
 }
 

@@ -110,7 +110,8 @@ function getMetricData(metrics: Metrics, input: GetMetricData): unknown {
   if (queries.length === 0) throw invalid('The parameter MetricDataQueries must have at least one element.');
   let [at, isCut] = [0, false];
   const results = queries.map(({ Id, MetricStat, Label }) => {
-    if (MetricStat === undefined) throw invalid(`Snowglobe computes no expressions: ${Id} must have a MetricStat.`);
+    if (MetricStat === undefined)
+      throw invalid(`Snowglobe does not support metric math expressions: ${Id} must have a MetricStat.`);
     const { Metric, Period, Stat } = MetricStat;
     const points = read(metrics, Metric, Stat, span, period(Period));
     if (ScanBy !== 'TimestampAscending') points.reverse();
@@ -202,7 +203,7 @@ export function callCloudWatch(metrics: Metrics, operation: string, input: unkno
     const answered = Object.keys(operations).join(', ');
     throw new CloudWatchError(
       'UnknownOperationException',
-      `Snowglobe answers ${answered} of CloudWatch, and not ${operation}.`,
+      `Snowglobe supports the CloudWatch operations ${answered}, not ${operation}.`,
     );
   }
   return call(metrics, input as never);

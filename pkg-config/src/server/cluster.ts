@@ -24,8 +24,8 @@ export function watch(cluster: Cluster, control: boolean): Reply {
 export async function control(cluster: Cluster, request: ServerRequest, authorize: Authorizer): Promise<Reply> {
   const name = request.path.slice(clusterPath.length + 1);
   if (name === 'events') return json(200, cluster.trace());
-  if (!isMethod(name)) return problem(404, `There is no '${name}'; use events or one of ${METHODS.join(', ')}`);
-  if (request.method !== 'POST') return problem(405, `${name} is called with POST`);
+  if (!isMethod(name)) return problem(404, `Unknown method '${name}'; use events or one of ${METHODS.join(', ')}`);
+  if (request.method !== 'POST') return problem(405, `${name} requires POST`);
   try {
     const given = argumentsOf(request.body);
     // The only method that returns data of items: their keys.

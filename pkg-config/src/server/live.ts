@@ -12,7 +12,7 @@ export type LiveDatabase = Pick<Snowglobe, 'live' | 'httpEndpoint'>;
 export function answerLive(database: LiveDatabase, { path }: ServerRequest, authorize: Authorizer): Reply {
   const query = parsed(new URL(path, 'http://local').searchParams.get('query') ?? '');
   if (typeof query !== 'object' || query === null || Array.isArray(query)) {
-    return json(400, { message: 'query must be a request of GetItem, Query or Scan in JSON, such as {"TableName":"Movie"}' });
+    return json(400, { message: 'query must be a GetItem, Query or Scan request in JSON, such as {"TableName":"Movie"}' });
   }
   return { subscribe: (sink) => subscribe(database, query, authorize, sink) };
 }

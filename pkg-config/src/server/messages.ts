@@ -39,5 +39,5 @@ export function argumentsOf(body: Uint8Array): unknown[] {
   if (body.length === 0) return [];
   const given: unknown = JSON.parse(new TextDecoder().decode(body));
   if (Array.isArray(given)) return given.map((value: unknown) => value ?? undefined);
-  throw new TypeError("The body must be a list of the method's arguments, such as [3]");
+  throw new TypeError("The request body must be an array of the method's arguments, such as [3]");
 }

@@ -24,8 +24,8 @@ export function answerPrometheus(metrics: Metrics): BodyReply {
 export function answerMethod(metrics: Metrics, { method, path, body }: ServerRequest): BodyReply {
   const asked = path.slice(methodsPath.length);
   const name = METHODS.find((known) => known === asked);
-  if (name === undefined) return json(404, { message: `There is no '${asked}'; use one of ${METHODS.join(', ')}` });
-  if (method !== 'POST') return json(405, { message: `${name} is called with POST` });
+  if (name === undefined) return json(404, { message: `Unknown method '${asked}'; use one of ${METHODS.join(', ')}` });
+  if (method !== 'POST') return json(405, { message: `${name} requires POST` });
   try {
     return json(200, (metrics[name] as (...given: unknown[]) => unknown)(...argumentsOf(body)));
   } catch (error) {

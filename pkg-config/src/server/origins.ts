@@ -65,16 +65,16 @@ export class OriginGuard {
 /** Why a request may not use a route for programs on this machine and the server's own pages; undefined if it may. */
 export function localRejection({ sourceIp = '', headers: { host = '', origin } }: ServerRequest): string | undefined {
   if (!isLoopback(sourceIp)) return 'Only programs on the same machine may control the cluster';
-  if (!LOOPBACK_HOST.test(host)) return `The cluster is controlled at 127.0.0.1 or localhost, not at '${host}'`;
-  if (origin !== undefined && origin !== `http://${host}`) return 'Pages of other sites may not control the cluster';
+  if (!LOOPBACK_HOST.test(host)) return `The cluster can only be controlled at 127.0.0.1 or localhost, not at '${host}'`;
+  if (origin !== undefined && origin !== `http://${host}`) return 'Cross-origin requests may not control the cluster';
   return undefined;
 }
 
 /** The same for a route that other machines may use too. */
 export function sameOriginRejection({ sourceIp = '', headers: { host = '', origin } }: ServerRequest): string | undefined {
   if (isLoopback(sourceIp) && !LOOPBACK_HOST.test(host)) {
-    return `The cluster is watched at 127.0.0.1 or localhost, not at '${host}'`;
+    return `The cluster can only be watched at 127.0.0.1 or localhost, not at '${host}'`;
   }
   const isOwn = origin === undefined || origin === `http://${host}` || origin === `https://${host}`;
-  return isOwn ? undefined : 'Pages of other sites may not watch the cluster';
+  return isOwn ? undefined : 'Cross-origin requests may not watch the cluster';
 }

@@ -30,7 +30,7 @@ export class PastEndpoint {
 
   async exchange(request: HttpRequest): Promise<HttpResponse> {
     const second = secondIn(request.path);
-    if (second === undefined) return refused('The path must name a time, such as /_snowglobe/at/2026-12-23T10:00:00Z');
+    if (second === undefined) return refused('The path must include a time, such as /_snowglobe/at/2026-12-23T10:00:00Z');
     // A second that is not over has no end yet: what is seen of it is not kept.
     const isOver = second < Math.floor(Date.now() / 1_000);
     const database = isOver ? this.#kept(second) : this.#present.at(second * 1_000);

@@ -208,7 +208,7 @@ export class Router {
 
 /** Browsers answer a challenge with a password dialog. A page that has its own form says so with `X-Requested-With`. */
 function challenge(_: Denial, { headers }: ServerRequest): Reply {
-  const message = 'This region asks for an access key: send its id as the user name, and its secret as the password';
+  const message = 'An access key is required: send its ID as the user name and its secret as the password';
   const isScript = headers['x-requested-with'] !== undefined;
   return json(401, { message }, isScript ? {} : { 'www-authenticate': 'Basic realm="snowglobe", charset="UTF-8"' });
 }

@@ -203,7 +203,7 @@ test('every operation is a method in DynamoDB JSON; those the engine lacks answe
   assert.deepEqual((await db.listTables()).TableNames, ['a', 'b']);
   await assert.rejects(db.describeTableReplicaAutoScaling({ TableName: 't' }), {
     name: 'UnknownOperationException',
-    message: 'Snowglobe cannot do this yet: DescribeTableReplicaAutoScaling',
+    message: 'Snowglobe does not support this operation: DescribeTableReplicaAutoScaling',
   });
   const their = Object.getOwnPropertyNames(sdk.DynamoDB.prototype).filter(
     (name) => name !== 'constructor' && !/^(waitUntil|paginate)/.test(name),

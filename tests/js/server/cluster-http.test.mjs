@@ -72,11 +72,11 @@ describe('--control', () => {
       [call('kill', 99), 400, /cannot find target 99; there are the replicas 0, 1, 2 /],
       [call('kill'), 400, /expects the id of a replica, or the name of a zone/],
       [call('shake', { seed: -1 }), 400, /seed is -1/],
-      [call('explode'), 404, /^There is no 'explode'; use events or one of kill, /],
-      [call('close'), 404, /^There is no 'close'/],
-      [ask(server, '/kill', { body: '{"target":1}' }), 400, /^The body must be a list/],
+      [call('explode'), 404, /^Unknown method 'explode'; use events or one of kill, /],
+      [call('close'), 404, /^Unknown method 'close'/],
+      [ask(server, '/kill', { body: '{"target":1}' }), 400, /^The request body must be an array/],
       [ask(server, '/kill', { body: '[1' }), 400, /JSON/],
-      [ask(server, '/kill'), 405, /^kill is called with POST$/],
+      [ask(server, '/kill'), 405, /^kill requires POST$/],
     ];
     for (const [asked, wanted, message] of refused) {
       const { status, answer } = await asked;

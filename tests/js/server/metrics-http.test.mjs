@@ -82,9 +82,9 @@ test('methods of db.metrics are called with a list of their arguments', async ()
   assert.equal((await call('heat', JSON.stringify([{ table: TableName, minutes: 2 }])))[1].length, 2);
   const refused = [
     ['get', '[{"metric":"x"}]', 400, /^There is no metric 'x'; use one of /],
-    ['get', '{}', 400, /^The body must be a list/],
+    ['get', '{}', 400, /^The request body must be an array/],
     ['get', '[', 400, /JSON/],
-    ['close', '[]', 404, /^There is no 'close'; use one of describe, get, snapshot, heat, replay$/],
+    ['close', '[]', 404, /^Unknown method 'close'; use one of describe, get, snapshot, heat, replay$/],
   ];
   for (const [method, body, wanted, message] of refused) {
     const [code, value] = await call(method, body);
@@ -193,10 +193,10 @@ for (const [name, protocol] of [
         [new GetMetricDataCommand({ MetricDataQueries: query({ Stat: 'Total' }), ...span() }), /Total for parameter Stat/],
         [
           new GetMetricDataCommand({ MetricDataQueries: [{ Id: 'a', Expression: '1+1' }], ...span() }),
-          /computes no expressions/,
+          /does not support metric math expressions/,
         ],
         [new GetMetricDataCommand({ MetricDataQueries: query(), ...span(), EndTime: new Date(0) }), /StartTime must be less/],
-        [new PutMetricDataCommand({ Namespace, MetricData: [] }), /answers GetMetricData, GetMetricStatistics, ListMetrics/],
+        [new PutMetricDataCommand({ Namespace, MetricData: [] }), /operations GetMetricData, GetMetricStatistics, ListMetrics/],
       ];
       for (const [command, message] of wrong) {
         await assert.rejects(client.send(command), (error) => {

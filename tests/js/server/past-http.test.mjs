@@ -48,7 +48,7 @@ test('a client reads a table as it was at a second, with the keys of the present
     name: 'InvalidSignatureException',
   });
   await assert.rejects(client('/_snowglobe/at/2001-01-01T00:00:00Z').scan({ TableName }), /No table has history/);
-  await assert.rejects(client('/_snowglobe/at/noon').scan({ TableName }), /must name a time/);
+  await assert.rejects(client('/_snowglobe/at/noon').scan({ TableName }), /must include a time/);
 });
 
 test('buckets are named, and tell how their objects begin', async () => {
