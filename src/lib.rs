@@ -28,6 +28,8 @@
 //! | `global` | replication of global tables, and the quorum of STRONG ones |
 //! | `lab` | fault injection and exploration, for testing applications |
 //! | `region` | composes the executor and the features; fork and restore |
+//! | `transfer` | the data of exports, imports and bulk puts |
+//! | `persistence` | the write-ahead log, checkpoints and recovery |
 //! | `http` | JSON 1.0 exchanges |
 //! | `js` | the engine as JavaScript holds it; in wasm only |
 //! | `sim` | workloads, a model and checkers that drive the cluster; nothing depends on it |
@@ -48,6 +50,7 @@ pub mod limits;
 pub mod metrics;
 pub mod ordered;
 pub mod partiql;
+pub mod persistence;
 pub mod region;
 pub mod replica;
 pub mod request;
@@ -58,4 +61,5 @@ pub mod sort;
 pub mod store;
 pub mod table;
 pub mod time;
+pub mod transfer;
 pub mod value;

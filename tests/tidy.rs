@@ -37,6 +37,8 @@ const LAYERS: &[&str] = &[
     "global",
     "lab",
     "region",
+    "transfer",
+    "persistence",
     "http",
     "js",
     "sim",

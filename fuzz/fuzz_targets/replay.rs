@@ -4,7 +4,7 @@
 
 use libfuzzer_sys::fuzz_target;
 use snowglobe::region::RegionOptions;
-use snowglobe::region::journal::Replay;
+use snowglobe::persistence::Replay;
 
 fuzz_target!(|group: &[u8]| {
     let mut replay = Replay::new(RegionOptions::default());

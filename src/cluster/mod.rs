@@ -13,7 +13,7 @@
 
 mod admin;
 mod admission;
-mod archive;
+mod backup;
 mod consumers;
 mod contributors;
 mod deliver;
@@ -31,7 +31,7 @@ mod transaction;
 
 pub use admin::{Admin, AdminOptions, REPLICAS};
 pub use admission::{Admission, MinuteDemand, Replayed, Trial, replay};
-pub use archive::{Changed, ExportRows, Past, Replaced, Second};
+pub use backup::{Changed, ExportRows, Past, Replaced, Second};
 pub use consumers::propagator::Propagator;
 pub use consumers::stream::{RETENTION, Recording, ShardChain, StreamMessage};
 pub use consumers::subscription::Subscription;
@@ -65,7 +65,7 @@ use crate::replica::{self, Replica};
 use crate::request::plan::Work;
 use crate::table::Catalog;
 use crate::time::{CallersClock, Span, Time};
-use archive::Archive;
+use backup::Archive;
 use faults::Faults;
 use inspect::watch::Shown;
 use runtime::budget::CallKind;

@@ -13,7 +13,7 @@ use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
 use crate::http::{Edge, Exchange, Now, Routed};
 use crate::ordered::OrderedMap;
-use crate::region::journal::{Fallback, Journal};
+use crate::persistence::{Fallback, Journal};
 use crate::region::{LiveId, Region};
 use crate::request::Operation;
 use crate::store::answer::Outcome;

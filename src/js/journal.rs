@@ -5,7 +5,7 @@ use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
 use super::snapshot::{check_room, corrupt};
-use crate::region::journal::{Checkpoint, Fallback, Groups, Order, Replay};
+use crate::persistence::{Checkpoint, Fallback, Groups, Order, Replay};
 use crate::store::answer::{KeptAnswer, Sender};
 use crate::store::page::PagePlace;
 use crate::store::records::RecordWriter;

@@ -1,7 +1,7 @@
 //! The commands by which the package keeps the positions of named subscriptions (`pkg-config/src/streams/positions.ts`).
 
 use super::engine::Engine;
-use crate::region::journal::SubscriptionKey;
+use crate::persistence::SubscriptionKey;
 use crate::request::plan::ShardIterator;
 use crate::table::{RecordNumber, ShardId};
 use wasm_bindgen::prelude::*;

@@ -3,11 +3,11 @@
 use super::engine::Engine;
 use crate::error::Error;
 use crate::executor::CallResult;
-use crate::region::{ExportLines, ImportLines};
 use crate::request::respond::answer_transfer;
 use crate::request::wire;
 use crate::table::{Ending, Failure, TransferCounts, TransferId};
 use crate::time::Time;
+use crate::transfer::{ExportLines, ImportLines};
 use wasm_bindgen::prelude::*;
 
 /// Lines cross the boundary in pieces of about this size.

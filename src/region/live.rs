@@ -40,7 +40,7 @@ pub struct LiveQueries {
 
 impl LiveQueries {
     /// An empty set for another region, whose identifiers continue these.
-    pub(super) fn sibling(&self) -> Self {
+    pub fn sibling(&self) -> Self {
         LiveQueries {
             opened: self.opened,
             ..LiveQueries::default()
@@ -48,7 +48,7 @@ impl LiveQueries {
     }
 
     /// Takes over the queries of a [`LiveQueries::sibling`]. Their next update is the difference between the two regions.
-    pub(super) fn absorb(&mut self, other: LiveQueries) {
+    pub fn absorb(&mut self, other: LiveQueries) {
         self.places.extend(other.places);
         self.news.extend(other.news);
         self.opened = other.opened;

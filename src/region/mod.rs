@@ -4,15 +4,12 @@
 //! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch.
 
 mod feeds;
-pub mod journal;
 mod live;
 mod restore;
-mod transfers;
 
 pub use feeds::{Feed, FeedShard};
 pub use live::{LiveId, LiveNews, LiveQueries};
 pub use restore::{ClockStart, Restore};
-pub use transfers::{ExportLines, ImportLines};
 
 use crate::cluster::{
     AdminOptions, Cluster, ClusterOptions, Contributions, Description, EventLog, ImageVersion, InvalidNetwork, Network,
@@ -93,7 +90,8 @@ pub struct Region {
     pub explorer: Option<Box<Explorer>>,
     /// Replication of global tables.
     pub global: GlobalTables,
-    live: LiveQueries,
+    /// Live queries.
+    pub live: LiveQueries,
 }
 
 impl Region {

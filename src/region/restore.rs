@@ -116,7 +116,7 @@ impl Restore {
     }
 
     /// The time at which a region that was stored at `stored` continues.
-    pub(super) fn now(&self, stored: Time) -> Time {
+    pub(crate) fn now(&self, stored: Time) -> Time {
         self.clock.now(stored)
     }
 
@@ -140,7 +140,7 @@ impl Restore {
     }
 
     /// Adds the next table, with the rows that it has already.
-    pub(super) fn whole_table(&mut self, mut restored: Restored) {
+    pub(crate) fn whole_table(&mut self, mut restored: Restored) {
         self.close_table();
         if let Some(time_to_live) = &mut restored.table_mut().time_to_live {
             time_to_live.changed_ms = self.past(time_to_live.changed_ms);
@@ -149,19 +149,19 @@ impl Restore {
     }
 
     /// Adds a backup, after all tables.
-    pub(super) fn backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
+    pub(crate) fn backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
         self.close_table();
         self.region.executor.cluster.restore_backup(backup, rows);
     }
 
     /// Adds a table's PITR history, after all tables.
-    pub(super) fn recovery(&mut self, table: TableId, recovery: Recovery, past: Past) {
+    pub(crate) fn recovery(&mut self, table: TableId, recovery: Recovery, past: Past) {
         self.close_table();
         self.region.executor.cluster.restore_past(table, recovery, past);
     }
 
     /// Adds an export or an import, after all tables.
-    pub(super) fn transfer(&mut self, transfer: &Rc<Transfer>) {
+    pub(crate) fn transfer(&mut self, transfer: &Rc<Transfer>) {
         self.close_table();
         self.region.executor.cluster.restore_transfer(transfer);
     }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use snowglobe::error::Error;
 use snowglobe::executor::Response;
-use snowglobe::region::journal::{Journal, Replay};
+use snowglobe::persistence::{Journal, Replay};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::{tree, wire};

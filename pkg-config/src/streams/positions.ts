@@ -1,4 +1,4 @@
-// The stored positions of named subscriptions. The engine keeps them (`src/region/journal/subscriptions.rs`), in whichever tab or worker owns
+// The stored positions of named subscriptions. The engine keeps them (`src/persistence/subscriptions.rs`), in whichever tab or worker owns
 // the database.
 
 import type { Backend } from '../engine/backend.js';

@@ -6,7 +6,7 @@ use super::report::{Checked, Coverage, Finding, finding};
 use super::storage::{Storage, StoredCheckpoint};
 use super::timeline::Tick;
 use crate::cluster::ImageVersion;
-use crate::region::journal::{Checkpoint, Journal};
+use crate::persistence::{Checkpoint, Journal};
 use crate::region::{Region, RegionOptions};
 use crate::store::records::RecordWriter;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};

@@ -1,6 +1,6 @@
 //! The simulated storage: journal values, pages and roots in memory, and recovery from them.
 
-use crate::region::journal::{Groups, Journal, Order, Replay};
+use crate::persistence::{Groups, Journal, Order, Replay};
 use crate::region::{Region, RegionOptions};
 use crate::store::Corrupt;
 use crate::store::page::PagePlace;

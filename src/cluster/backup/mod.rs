@@ -3,11 +3,11 @@
 //! Rows are held as the copy-on-write trees that the table itself had. So a backup costs a pointer for each partition, and later the
 //! space of what has changed since. Restoring one is as cheap.
 
-mod past;
-mod transfers;
+mod jobs;
+mod pitr;
 
-pub use past::{Changed, Past, Replaced, Second};
-pub use transfers::ExportRows;
+pub use jobs::ExportRows;
+pub use pitr::{Changed, Past, Replaced, Second};
 
 use super::admin::{BackUp, Output};
 use super::message::RequestId;

@@ -9,12 +9,12 @@ mod ion;
 pub use export::ExportLines;
 pub use import::ImportLines;
 
-use super::Region;
 use crate::error::Error;
 use crate::error::SerializationFault;
 use crate::executor::Reading;
 use crate::executor::{CallResult, MemoryEstimate, Request, Response};
 use crate::expression::ExpressionCache;
+use crate::region::Region;
 use crate::request::plan::export_query;
 use crate::request::{Context, Operation, dispatch};
 use crate::table::{Catalog, Ending, Progress, Table, Transfer, TransferId, settled};

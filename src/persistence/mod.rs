@@ -4,25 +4,25 @@
 //! copy-on-write trees, so that finding the difference costs what has changed. Replicas, elections and transactions leave no mark
 //! of their own: a transaction is in a group whole or not at all, because what is committed is read with every transaction at its end.
 
-mod answers;
 mod checkpoint;
+mod dedup;
 mod fallback;
 mod history;
 mod pages;
-mod replay;
+mod recovery;
 mod stored_state;
 mod subscriptions;
 
-pub use answers::KeptAnswers;
 pub use checkpoint::Checkpoint;
+pub use dedup::KeptAnswers;
 pub use fallback::Fallback;
-pub use replay::{Groups, Order, Replay};
+pub use recovery::{Groups, Order, Replay};
 pub use subscriptions::{SubscriptionKey, Subscriptions};
 
-use super::Region;
 use crate::cluster::{Committed, Seen, even_shares, token_of};
 use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
+use crate::region::Region;
 use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
 use crate::store::page::PageEntry;
