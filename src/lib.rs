@@ -25,6 +25,7 @@
 //! | `metrics` | what CloudWatch tells about a region, by minutes |
 //! | `cluster` | all actors and the loop that hands messages between them |
 //! | `executor` | the request path: plan, execute, respond |
+//! | `live` | live queries, and the shard list for stream subscribers |
 //! | `global` | replication of global tables, and the quorum of STRONG ones |
 //! | `lab` | fault injection and exploration, for testing applications |
 //! | `region` | composes the executor and the features; fork and restore |
@@ -47,6 +48,7 @@ pub mod http;
 pub mod js;
 pub mod lab;
 pub mod limits;
+pub mod live;
 pub mod metrics;
 pub mod ordered;
 pub mod partiql;

@@ -34,6 +34,7 @@ const LAYERS: &[&str] = &[
     "metrics",
     "cluster",
     "executor",
+    "live",
     "global",
     "lab",
     "region",
@@ -87,7 +88,7 @@ const FLOATS: &[&str] = &[
 ];
 
 /// Files above `replica` that may hold a tree of rows.
-const ROW_TREES: &[&str] = &["cluster/consumers/ttl/expiry_queue.rs", "cluster/snapshot.rs"];
+const ROW_TREES: &[&str] = &["cluster/consumers/ttl/expiry_queue.rs"];
 
 /// A source file: its path below `src`, and its lines without comments.
 struct Source<'a> {
@@ -186,7 +187,7 @@ fn sorts(source: &Source<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Above `replica`, rows are held as a `TableSnapshot`. The exceptions take snapshots from replicas, index rows by TTL, or check replicas.
+/// Above `replica`, rows are held as a `TableSnapshot`. The exceptions index rows by TTL, or check replicas.
 fn row_trees(source: &Source<'_>) -> Vec<String> {
     let mut up_to_replica = LAYERS.iter().take_while(|layer| **layer != "store");
     if up_to_replica.any(|layer| *layer == source.module())

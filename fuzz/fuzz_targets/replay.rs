@@ -8,7 +8,7 @@ use snowglobe::persistence::Replay;
 
 fuzz_target!(|group: &[u8]| {
     let mut replay = Replay::new(RegionOptions::default());
-    if replay.group(group).is_ok() {
+    if replay.batch(group).is_ok() {
         let _ = replay.finish();
     }
 });

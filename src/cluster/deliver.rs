@@ -62,8 +62,8 @@ impl Cluster {
             // The timer of a fault that is over.
             return;
         };
-        if self.archive.is_due(self.runtime.now()) {
-            self.remember();
+        if self.backups.is_due(self.runtime.now()) {
+            super::backup::close_second(self);
         }
         let handler = self.handler(id, &message);
         match self.replicas.get_mut(handler.0 as usize) {
@@ -205,6 +205,21 @@ impl Cluster {
         self.apply_effects(effects);
     }
 
+    /// Runs an action of the admin actor, and applies its effects.
+    pub(super) fn with_admin<T>(
+        &mut self,
+        act: impl FnOnce(&mut super::Admin, &mut super::admin::Output<'_>) -> T,
+    ) -> T {
+        let mut effects = Vec::new();
+        let mut out = super::admin::Output {
+            runtime: &mut self.runtime,
+            effects: &mut effects,
+        };
+        let result = act(&mut self.admin, &mut out);
+        self.apply_effects(effects);
+        result
+    }
+
     /// Has actors come and go.
     pub(super) fn apply_effects(&mut self, effects: Vec<Effect>) {
         let mut down = Vec::new();
@@ -258,11 +273,7 @@ impl Cluster {
                     }
                 }
                 Effect::Retire(ids) => self.retire(&ids),
-                Effect::BackUp(asked) => self.take_backup(*asked),
-                Effect::DropBackup(id) => self.drop_backup(id),
-                Effect::Recover(table, recovery) => self.recover(table, recovery),
-                Effect::Restore(request, restore) => self.restore_from(request, *restore),
-                Effect::Export(id, table, exported) => self.keep_export(id, &table, exported),
+                Effect::Backup(effect) => effect.apply(self),
             }
         }
         if !down.is_empty() {

@@ -13,7 +13,7 @@
 
 mod admin;
 mod admission;
-mod backup;
+pub mod backup;
 mod consumers;
 mod contributors;
 mod deliver;
@@ -23,6 +23,7 @@ mod gone;
 mod inspect;
 mod measured;
 mod message;
+mod restore;
 mod router;
 mod runtime;
 mod snapshot;
@@ -31,7 +32,6 @@ mod transaction;
 
 pub use admin::{Admin, AdminOptions, REPLICAS};
 pub use admission::{Admission, MinuteDemand, Replayed, Trial, replay};
-pub use backup::{Changed, ExportRows, Past, Replaced, Second};
 pub use consumers::propagator::Propagator;
 pub use consumers::stream::{RETENTION, Recording, ShardChain, StreamMessage};
 pub use consumers::subscription::Subscription;
@@ -48,13 +48,14 @@ pub use message::{
     ActorId, Ballot, ControlMessage, Envelope, IndexPosition, Message, OpenedLedger, PartitionId, PropagatorId,
     ReplicaId, RequestId, SequenceNumber, ShardChainId, SweeperId, TransactionId, TransactionMessage,
 };
+pub use restore::{Misfit, Restored};
 pub use router::{Completion, Router, Ticket};
 pub use runtime::Runtime;
 pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{DownReason, EventKind, SplitReason, TRACE_EVENTS_MAX, Trace, TraceEvent, TraceLevel};
 pub use runtime::traffic::MessageKind;
-pub use snapshot::{Committed, ImageVersion, Misfit, Restored, Seen};
+pub use snapshot::{Committed, ImageVersion, ShardChainSnapshot};
 pub use topology::{Layout, Partition, PartitionSplit, Partitions, Route, TableOrIndex, even_shares};
 pub use transaction::Coordinator;
 pub use transaction::tokens::{restore_tokens, token_of};
@@ -65,7 +66,7 @@ use crate::replica::{self, Replica};
 use crate::request::plan::Work;
 use crate::table::Catalog;
 use crate::time::{CallersClock, Span, Time};
-use backup::Archive;
+use backup::BackupStore;
 use faults::Faults;
 use inspect::watch::Shown;
 use runtime::budget::CallKind;
@@ -108,8 +109,8 @@ pub struct Cluster {
     sweepers: Vec<Option<Sweeper>>,
     /// What is wrong with replicas.
     faults: Faults,
-    /// What tables were.
-    archive: Archive,
+    /// The rows of backups, PITR histories and pending exports.
+    backups: BackupStore,
     /// Counts the changes that streams have recorded.
     recorded: u32,
     /// Counts the changes that leaders have applied.
@@ -134,7 +135,7 @@ impl Clone for Cluster {
             shard_chains: copied(&self.shard_chains),
             sweepers: copied(&self.sweepers),
             faults: copied(&self.faults),
-            archive: copied(&self.archive),
+            backups: copied(&self.backups),
             recorded: self.recorded,
             changes: self.changes,
             split_bytes: self.split_bytes,
@@ -166,7 +167,7 @@ impl Cluster {
             shard_chains: Vec::new(),
             sweepers: Vec::new(),
             faults: Faults::default(),
-            archive: Archive::default(),
+            backups: BackupStore::default(),
             recorded: 0,
             changes: 0,
             split_bytes: options.split_bytes.unwrap_or(limits::PARTITION_BYTES_MAX),
@@ -186,6 +187,10 @@ impl Cluster {
     /// The tables as they are, also where requests are yet to hear of it.
     pub fn latest_catalog(&self) -> &Catalog {
         self.admin.catalog()
+    }
+    /// The rows of backups and PITR histories.
+    pub fn backups(&self) -> &BackupStore {
+        &self.backups
     }
     /// The member of a partition, up or down, that has applied most: whatever was acknowledged, it has. That is the leader, unless one was
     /// lost.

@@ -8,14 +8,15 @@
 mod memory;
 mod pending;
 mod planner;
-mod reading;
 mod request;
+mod snapshot_query;
 
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use pending::{Override, Pending};
-pub use reading::Reading;
 pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
+pub use snapshot_query::SnapshotQuery;
 
+use crate::cluster::backup::jobs;
 use crate::cluster::{Cluster, Committed, Completion, Ticket};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Plan, Work};
@@ -65,7 +66,7 @@ impl Executor {
     pub fn fork(&self) -> Executor {
         let mut cluster = self.cluster.healed_copy();
         // The host runs transfers and replication for the original only.
-        cluster.settle_transfers();
+        jobs::abort_all(&mut cluster);
         cluster.forget_regions();
         Executor {
             planner: self.planner.clone(),

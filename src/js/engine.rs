@@ -12,9 +12,10 @@ use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
 use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
 use crate::http::{Edge, Exchange, Now, Routed};
+use crate::live::{LiveId, list_streams};
 use crate::ordered::OrderedMap;
 use crate::persistence::{Fallback, Journal};
-use crate::region::{LiveId, Region};
+use crate::region::Region;
 use crate::request::Operation;
 use crate::store::answer::Outcome;
 use crate::table::Origin;
@@ -342,8 +343,11 @@ impl Engine {
     pub fn feeds(&mut self) -> Result<JsValue, JsValue> {
         let serializer = serde_wasm_bindgen::Serializer::json_compatible();
         // Without a readable state, subscribers get the error when they read a shard.
-        let feeds = self.fallback.readable(&mut self.region).map(|region| region.feeds());
-        let feeds = feeds.unwrap_or_else(|_| self.region.feeds());
+        let feeds = self
+            .fallback
+            .readable(&mut self.region)
+            .map(|region| list_streams(&region.executor));
+        let feeds = feeds.unwrap_or_else(|_| list_streams(&self.region.executor));
         Ok(serde::Serialize::serialize(&feeds, &serializer)?)
     }
 
@@ -407,7 +411,7 @@ impl Engine {
         let opened = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
             (Some(operation), Some(tree)) => {
                 let readable = self.fallback.readable(&mut self.region);
-                readable.and_then(|region| region.open_live(operation, tree))
+                readable.and_then(|region| region.live.open(&mut region.executor, Request::new(operation, tree)))
             }
             (None, _) | (_, None) => Err(Error::UnknownOperationException),
         };
@@ -502,9 +506,9 @@ impl Engine {
         // The second bit says that a job waits for the host.
         self.set(
             Register::Timed,
-            is_timed | u32::from(self.region.has_waiting_transfer()) << 1,
+            is_timed | u32::from(self.region.cluster().latest_catalog().waiting_transfer().is_some()) << 1,
         );
-        let recorded = self.region.recorded().wrapping_add(self.fallback.switches());
+        let recorded = self.region.cluster().recorded().wrapping_add(self.fallback.switches());
         self.set(Register::Recorded, recorded);
         self.set(Register::Noted, self.region.trace().noted() as u32);
         self.set(Register::IsWrite, u32::from(self.is_write));

@@ -5,7 +5,7 @@ use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
 use super::snapshot::{check_room, corrupt};
-use crate::persistence::{Checkpoint, Fallback, Groups, Order, Replay};
+use crate::persistence::{BatchSequencer, Checkpoint, Fallback, Replay};
 use crate::store::answer::{KeptAnswer, Sender};
 use crate::store::page::PagePlace;
 use crate::store::records::RecordWriter;
@@ -38,7 +38,7 @@ impl Engine {
             records.opened(after as u64);
         }
         self.region.global.track_changes(&mut self.region.executor);
-        let has_changed = self.journal.take(&self.region, &mut records).map_err(corrupt)?;
+        let has_changed = self.journal.write_batch(&self.region, &mut records).map_err(corrupt)?;
         self.region.executor.mark_persisted();
         self.capture();
         if !has_changed && !is_required {
@@ -62,7 +62,7 @@ impl Engine {
     /// Takes everything for stored, in a checkpoint that is to begin at once.
     pub fn adopt(&mut self) {
         self.region.global.track_changes(&mut self.region.executor);
-        self.journal.adopt(&self.region);
+        self.journal.mark_persisted(&self.region);
         self.region.executor.mark_persisted();
         self.capture();
     }
@@ -84,14 +84,16 @@ impl Engine {
     /// None that data can cause.
     #[wasm_bindgen(js_name = startCheckpoint)]
     pub fn start_checkpoint(&self, term: f64, next_page: f64) -> Result<CheckpointJob, JsValue> {
-        let checkpoint = self.journal.checkpoint(&self.region, term as u64, next_page as u64);
+        let checkpoint = self
+            .journal
+            .begin_checkpoint(&self.region, term as u64, next_page as u64);
         checkpoint.map(CheckpointJob).map_err(corrupt)
     }
 
     /// Takes note of a checkpoint whose root is stored.
     #[wasm_bindgen(js_name = finishCheckpoint)]
     pub fn finish_checkpoint(&mut self, job: CheckpointJob) {
-        self.journal.checkpointed(job.0);
+        self.journal.finish_checkpoint(job.0);
     }
 
     /// Keeps the answer that the registers have, for the case that its sender asks again. The sender has the answers of all its calls up to
@@ -99,7 +101,7 @@ impl Engine {
     #[wasm_bindgen(js_name = keepAnswer)]
     pub fn keep_answer(&mut self, sender: f64, number: f64, answered: f64) {
         let outcome = self.outcome();
-        self.journal.answers.keep(KeptAnswer {
+        self.journal.dedup.insert(KeptAnswer {
             sender: Sender(sender as u64),
             number: number as u64,
             answered: answered as u64,
@@ -110,7 +112,7 @@ impl Engine {
     /// Loads the registers with the answer to a call that was made before; returns its status, and `undefined` if nothing was kept of it.
     #[wasm_bindgen(js_name = keptAnswer)]
     pub fn kept_answer(&mut self, sender: f64, number: f64) -> Option<u32> {
-        let outcome = self.journal.answers.get(Sender(sender as u64), number as u64)?.clone();
+        let outcome = self.journal.dedup.get(Sender(sender as u64), number as u64)?.clone();
         Some(self.repeat(outcome))
     }
 
@@ -186,7 +188,7 @@ impl CheckpointJob {
 pub struct ReplayJob {
     replay: Replay,
     root: Option<Root>,
-    groups: Groups,
+    groups: BatchSequencer,
     /// The groups in their order, once it is known, and the number of the last.
     ordered: Option<(VecDeque<Vec<u8>>, u64)>,
     options: EngineOptions,
@@ -210,7 +212,7 @@ impl ReplayJob {
                 .map(|root| Root::decode(generation as u64, &root))
                 .transpose()
                 .map_err(corrupt)?,
-            groups: Groups::default(),
+            groups: BatchSequencer::default(),
             ordered: None,
             options,
             memory,
@@ -265,17 +267,18 @@ impl ReplayJob {
     pub fn replay(&mut self) -> Result<Option<f64>, JsValue> {
         let (mut contents, last) = match self.ordered.take() {
             Some(ordered) => ordered,
-            None => match std::mem::take(&mut self.groups).order(self.root.map_or(0, |root| root.group)) {
-                Order::Whole(contents, last) => (contents.into(), last),
-                Order::Missing(number) => return Err(corrupt(Corrupt::MissingGroup { number })),
-            },
+            None => {
+                let ordered = std::mem::take(&mut self.groups).order(self.root.map_or(0, |root| root.group));
+                let (contents, last) = ordered.map_err(corrupt)?;
+                (contents.into(), last)
+            }
         };
         let mut bytes = 0;
         while bytes < REPLAYED_BYTES
             && let Some(content) = contents.pop_front()
         {
             check_room(&self.memory, content.len())?;
-            self.replay.group(&content).map_err(corrupt)?;
+            self.replay.batch(&content).map_err(corrupt)?;
             bytes += content.len();
         }
         let is_done = contents.is_empty();

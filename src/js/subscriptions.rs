@@ -36,7 +36,7 @@ impl Engine {
             "open" => {
                 let next = |iterator: &str| ShardIterator::parse(iterator).ok().map(|parsed| parsed.place.next);
                 subscriptions.register(&key, pairs.map(|(shard, iterator)| (shard, next(iterator))));
-                let iterators = subscriptions.iterators(&key, &self.region).into_iter();
+                let iterators = subscriptions.iterators(&key, &self.region.executor).into_iter();
                 iterators
                     .flat_map(|(shard, iterator)| [shard.to_string(), iterator])
                     .collect()
@@ -44,7 +44,7 @@ impl Engine {
             "advance" => {
                 for (shard, handled) in pairs.filter_map(|(shard, number)| Some((shard, RecordNumber::parse(number)?)))
                 {
-                    subscriptions.advance(&key, shard, handled, &self.region);
+                    subscriptions.advance(&key, shard, handled, &self.region.executor);
                 }
                 Vec::new()
             }

@@ -1,13 +1,14 @@
 //! Exports and imports, for the host that moves the data: it takes a job, reads or writes its lines, and says how it has ended.
 
 use super::engine::Engine;
+use crate::cluster::backup::jobs;
 use crate::error::Error;
 use crate::executor::CallResult;
 use crate::request::respond::answer_transfer;
 use crate::request::wire;
 use crate::table::{Ending, Failure, TransferCounts, TransferId};
 use crate::time::Time;
-use crate::transfer::{ExportLines, ImportLines};
+use crate::transfer::{self, ExportWriter, ImportReader};
 use wasm_bindgen::prelude::*;
 
 /// Lines cross the boundary in pieces of about this size.
@@ -18,7 +19,7 @@ impl Engine {
     /// The next job for the host: its id and, behind a blank, its description in JSON. It is under way from now on.
     #[wasm_bindgen(js_name = takeTransfer)]
     pub fn take_transfer(&mut self) -> Option<String> {
-        let transfer = self.region.take_transfer()?;
+        let transfer = jobs::start_next(self.region.cluster_mut())?;
         let mut text = format!("{} ", transfer.id).into_bytes();
         let tree = answer_transfer(&transfer, None, &transfer.origin).ok()?;
         wire::write_body(&tree, &mut text).ok()?;
@@ -28,20 +29,20 @@ impl Engine {
     /// The content of an export; `undefined` if it was given out before.
     #[wasm_bindgen(js_name = startExport)]
     pub fn start_export(&mut self, id: &str) -> Option<ExportJob> {
-        self.region.export_lines(TransferId::parse(id)?).map(ExportJob)
+        ExportWriter::start(self.region.cluster_mut(), TransferId::parse(id)?).map(ExportJob)
     }
 
     /// Begins to take in the content of an import.
     #[wasm_bindgen(js_name = startImport)]
     pub fn start_import(&mut self, id: &str) -> Option<ImportJob> {
-        self.region.import_lines(TransferId::parse(id)?).map(ImportJob)
+        ImportReader::start(&mut self.region.executor, TransferId::parse(id)?).map(ImportJob)
     }
 
     /// Puts the item of a line into the table of a bulk operation. Returns a status, and fills in the registers, as [`Engine::call`] does.
     #[wasm_bindgen(js_name = putLine)]
     pub fn put_line(&mut self, id: &str, line: &[u8], now_ms: f64) -> u32 {
         let answer = match TransferId::parse(id) {
-            Some(id) => self.region.put_line(Time::from_ms(now_ms), id, line),
+            Some(id) => transfer::put_line(&mut self.region, Time::from_ms(now_ms), id, line),
             None => CallResult::rejected(Error::InternalServerError),
         };
         let status = self.load_call(answer);
@@ -51,7 +52,7 @@ impl Engine {
     /// Whether a caller has asked to end a job.
     #[wasm_bindgen(js_name = isCancelled)]
     pub fn is_cancelled(&self, id: &str) -> bool {
-        TransferId::parse(id).is_none_or(|id| self.region.is_cancelled(id))
+        TransferId::parse(id).is_none_or(|id| transfer::is_cancelled(self.region.cluster(), id))
     }
 
     /// Ends a job that makes no table: with its items, those that could not be put, and its bytes. If it has failed as a whole, `failure` is
@@ -69,7 +70,7 @@ impl Engine {
             failure: failure_of(failure),
             ..Ending::default()
         };
-        self.region.end_transfer(Time::from_ms(now_ms), id, ending);
+        transfer::finish(&mut self.region, Time::from_ms(now_ms), id, ending);
     }
 
     /// Ends an import that has read so many bytes: its table appears with all items that could be read.
@@ -84,7 +85,7 @@ impl Engine {
             failure: failure_of(failure),
             ..Ending::default()
         };
-        self.region.end_import(Time::from_ms(now_ms), id, job.0, ending);
+        job.0.finish(&mut self.region, Time::from_ms(now_ms), id, ending);
     }
 }
 
@@ -98,14 +99,14 @@ fn failure_of(told: Vec<String>) -> Option<Failure> {
 
 /// The lines of an export.
 #[wasm_bindgen]
-pub struct ExportJob(ExportLines);
+pub struct ExportJob(ExportWriter);
 
 #[wasm_bindgen]
 impl ExportJob {
     /// The next lines; `undefined` after the last.
     #[wasm_bindgen(js_name = nextPiece)]
     pub fn next_piece(&mut self) -> Option<Vec<u8>> {
-        let lines = self.0.next(PIECE_BYTES);
+        let lines = self.0.next_chunk(PIECE_BYTES);
         (!lines.is_empty()).then_some(lines)
     }
 
@@ -122,7 +123,7 @@ impl ExportJob {
 
 /// A table being made of lines.
 #[wasm_bindgen]
-pub struct ImportJob(ImportLines);
+pub struct ImportJob(ImportReader);
 
 #[wasm_bindgen]
 impl ImportJob {
@@ -144,12 +145,12 @@ impl ImportJob {
     /// Leaves an object that cannot be read, for this reason.
     #[wasm_bindgen(js_name = refuseObject)]
     pub fn refuse_object(&mut self, reason: String) {
-        self.0.refuse_object(reason);
+        self.0.reject_object(reason);
     }
 
     /// The first thing that was wrong since this was asked last: the item's place in its object, a blank, and the reason.
     #[wasm_bindgen(js_name = takeFault)]
     pub fn take_fault(&mut self) -> Option<String> {
-        self.0.take_fault().map(|(item, reason)| format!("{item} {reason}"))
+        self.0.take_error().map(|(item, reason)| format!("{item} {reason}"))
     }
 }

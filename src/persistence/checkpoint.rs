@@ -1,16 +1,19 @@
-//! A checkpoint: the pages whose rows have changed are written anew, then a catalogue of all pages, then the root that makes it
-//! current. It holds the region as it was when it began, a page at a time, while writes go on.
+//! Writes a checkpoint: the dirty pages, then a catalogue of all pages, then the root that makes it current. It works on a snapshot, one
+//! page at a time, while writes continue.
 
-use super::pages::{PAGE_BYTES, Pages, RowPage, Stretch};
-use super::{Journal, StoredPast, StoredStream, StoredTable, write_shares};
-use crate::cluster::{Past, RETENTION, Replaced, Second, Seen, token_of};
+use super::history::StoredHistory;
+use super::journal::{Journal, StoredStream, StoredTable, write_shares};
+use super::pages::{PAGE_BYTES, PageRun, Pages, RowPage};
+use crate::cluster::backup::{BeforeImage, PitrHistory, UndoBatch};
+use crate::cluster::{Cluster, RETENTION, ShardChainSnapshot, token_of};
+use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
 use crate::store::page::{self, PageEntry, PageOf, PagePlace};
 use crate::store::records::{RecordWriter, Was};
 use crate::store::root::Root;
-use crate::table::{Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table};
+use crate::table::{Backup, ChangeStream, History, RecordNumber, Recovery, StreamRecord, Table};
 use crate::time::Time;
 use crate::value::key::OrderedBytes;
 use std::collections::VecDeque;
@@ -20,50 +23,51 @@ use std::rc::Rc;
 /// A checkpoint being written.
 #[derive(Debug)]
 pub struct Checkpoint {
-    term: u64,
+    /// The writer epoch.
+    epoch: u64,
     next_page: u64,
-    tables: VecDeque<TableWork>,
-    streams: VecDeque<StreamWork>,
+    tables: VecDeque<TablePager>,
+    streams: VecDeque<StreamPager>,
     catalogue: Option<RecordWriter>,
-    /// Where the catalogue is, once it is written.
+    /// The location of the catalogue, once it is written.
     place: Option<PagePlace>,
-    done_tables: Vec<TableWork>,
-    done_streams: Vec<StreamWork>,
+    done_tables: Vec<TablePager>,
+    done_streams: Vec<StreamPager>,
 }
 
-/// A table or a backup whose pages are being written.
+/// Produces the pages of a table or a backup.
 #[derive(Debug)]
-struct TableWork {
+struct TablePager {
     table: Rc<Table>,
     backup: Option<Rc<Backup>>,
     rows: TableSnapshot,
-    stretches: VecDeque<Stretch>,
+    runs: VecDeque<PageRun>,
     pages: Pages,
     recovery: Option<Recovery>,
-    past: StoredPast,
-    /// What the past has that is in no page.
-    seconds: VecDeque<Second>,
+    history: StoredHistory,
+    /// The PITR history that is in no page yet.
+    undo_log: VecDeque<UndoBatch>,
 }
 
-/// A stream whose changes are being written.
+/// Produces the pages of a stream.
 #[derive(Debug)]
-struct StreamWork {
+struct StreamPager {
     stream: Rc<ChangeStream>,
     histories: Vec<History>,
-    coming: Vec<StreamRecord>,
-    paged: Vec<(u32, RecordNumber)>,
+    provisional: Vec<StreamRecord>,
+    paged: OrderedMap<u32, RecordNumber>,
     pages: Vec<PageEntry>,
 }
 
 impl Journal {
-    /// Begins a checkpoint of what has been taken as groups: right after the last of them, while the region is as it was then. Its pages are
-    /// numbered from `next_page` on.
+    /// Begins a checkpoint of the persisted state. It must directly follow a batch or [`Journal::mark_persisted`], before the region
+    /// changes. Its pages are numbered from `next_page`.
     ///
     /// # Errors
     /// None that data can cause.
-    pub fn checkpoint(&self, region: &Region, term: u64, next_page: u64) -> Result<Checkpoint, Corrupt> {
+    pub fn begin_checkpoint(&self, region: &Region, epoch: u64, next_page: u64) -> Result<Checkpoint, Corrupt> {
         let now = region.now();
-        let mut seen = region.executor.committed().streams;
+        let mut chains = region.executor.committed().streams;
         let mut catalogue = RecordWriter::new();
         if let Some(region) = &self.region {
             catalogue.region(region)?;
@@ -72,27 +76,27 @@ impl Journal {
         for transfer in &self.transfers {
             catalogue.transfer(transfer)?;
         }
-        self.answers.write(&mut catalogue);
-        self.subscriptions.write(&mut catalogue)?;
+        self.dedup.write_all(&mut catalogue);
+        self.subscriptions.write_all(&mut catalogue)?;
         for token in self.ledger.iter().filter_map(|row| token_of(row, now)) {
             catalogue.token(&token)?;
         }
         self.versions.write(&mut catalogue);
         Ok(Checkpoint {
-            term,
+            epoch,
             next_page,
             tables: self
                 .tables
                 .values()
-                .map(|stored| TableWork::new(stored, region))
+                .map(|stored| TablePager::new(stored, region.cluster()))
                 .collect(),
             streams: self
                 .streams
                 .values()
                 .map(|stored| {
-                    let own = seen.iter().position(|(stream, _)| stream.id == stored.stream.id);
-                    let seen = own.map(|at| seen.swap_remove(at).1).unwrap_or_default();
-                    StreamWork::new(stored, seen, now)
+                    let own = chains.iter().position(|(stream, _)| stream.id == stored.stream.id);
+                    let chains = own.map(|at| chains.swap_remove(at).1).unwrap_or_default();
+                    StreamPager::new(stored, chains, now)
                 })
                 .collect(),
             catalogue: Some(catalogue),
@@ -102,18 +106,18 @@ impl Journal {
         })
     }
 
-    /// Takes note of a checkpoint whose root is stored. Rows that have changed since it began have changed in its pages, too.
-    pub fn checkpointed(&mut self, checkpoint: Checkpoint) {
+    /// Adopts the pages of a checkpoint whose root is stored. Pages with rows that have changed since it began are dirty.
+    pub fn finish_checkpoint(&mut self, checkpoint: Checkpoint) {
         for done in checkpoint.done_tables {
             if let Some(stored) = self.tables.get_mut(&done.table.id) {
                 stored.pages = done.pages;
                 // PITR may have been disabled and enabled again meanwhile.
-                if stored.recovery.is_some() && done.recovery.is_some() && stored.past.epoch == done.past.epoch {
-                    stored.past.pages = done.past.pages;
-                    stored.past.noted = done.past.noted;
+                if stored.recovery.is_some() && done.recovery.is_some() && stored.history.epoch == done.history.epoch {
+                    stored.history.pages = done.history.pages;
+                    stored.history.paged_batches = done.history.paged_batches;
                 }
                 for change in stored.rows.changes_since(&done.rows).iter() {
-                    stored.pages.mark(change.row.key());
+                    stored.pages.mark_dirty(change.row.key());
                 }
             }
         }
@@ -127,46 +131,41 @@ impl Journal {
 }
 
 impl Checkpoint {
-    /// The next page: its number in the term, and its value. The last is the catalogue; nothing follows on it.
+    /// The next page: its number within the writer epoch, and its value. The catalogue is the last.
     ///
     /// # Errors
     /// None that data can cause.
     pub fn next_page(&mut self) -> Result<Option<(u64, Vec<u8>)>, Corrupt> {
         loop {
-            if let Some(mut work) = self.tables.pop_front() {
-                if let Some((first, records)) = work.next_rows() {
-                    let (place, page) = self.place(records)?;
-                    let is_changed = false;
-                    let follows = work.pages.push(RowPage {
-                        first,
-                        place,
-                        is_changed,
-                    });
+            if let Some(mut pager) = self.tables.pop_front() {
+                if let Some((first, records)) = pager.next_rows() {
+                    let (place, page) = self.seal_page(records)?;
+                    let follows = pager.pages.push(RowPage::new(first, place));
                     assert!(follows, "rows are written in the order of their keys");
-                    self.tables.push_front(work);
+                    self.tables.push_front(pager);
                     return Ok(Some(page));
                 }
-                if let Some((newest, records)) = work.next_past() {
-                    let (place, page) = self.place(records)?;
-                    let of = PageOf::Past(work.table.id);
-                    work.past.pages.push(PageEntry { of, place, newest });
-                    self.tables.push_front(work);
+                if let Some((newest, records)) = pager.next_history() {
+                    let (place, page) = self.seal_page(records)?;
+                    let of = PageOf::Past(pager.table.id);
+                    pager.history.pages.push(PageEntry { of, place, newest });
+                    self.tables.push_front(pager);
                     return Ok(Some(page));
                 }
-                self.list_table(&work)?;
-                self.done_tables.push(work);
-            } else if let Some(mut work) = self.streams.pop_front() {
-                if let Some((newest, records)) = work.next_changes() {
-                    let (place, page) = self.place(records)?;
-                    let of = PageOf::Changes(work.stream.id);
-                    work.pages.push(PageEntry { of, place, newest });
-                    self.streams.push_front(work);
+                self.list_table(&pager)?;
+                self.done_tables.push(pager);
+            } else if let Some(mut pager) = self.streams.pop_front() {
+                if let Some((newest, records)) = pager.next_records() {
+                    let (place, page) = self.seal_page(records)?;
+                    let of = PageOf::Changes(pager.stream.id);
+                    pager.pages.push(PageEntry { of, place, newest });
+                    self.streams.push_front(pager);
                     return Ok(Some(page));
                 }
-                self.list_stream(&work)?;
-                self.done_streams.push(work);
+                self.list_stream(&pager)?;
+                self.done_streams.push(pager);
             } else if let Some(catalogue) = self.catalogue.take() {
-                let (place, page) = self.place(catalogue)?;
+                let (place, page) = self.seal_page(catalogue)?;
                 self.place = Some(place);
                 return Ok(Some(page));
             } else {
@@ -175,30 +174,30 @@ impl Checkpoint {
         }
     }
 
-    /// The root, after the last page. `group` is the last that was taken before the checkpoint began.
+    /// The root, after the last page. `last_batch` is the last batch that the checkpoint includes.
     ///
     /// # Errors
     /// [`Corrupt::Undecodable`] before the last page.
-    pub fn root(&self, generation: u64, group: u64) -> Result<Vec<u8>, Corrupt> {
+    pub fn root(&self, generation: u64, last_batch: u64) -> Result<Vec<u8>, Corrupt> {
         let catalogue = self.place.ok_or(Corrupt::Undecodable)?;
         Ok(Root {
             generation,
-            group,
+            group: last_batch,
             catalogue,
         }
         .encode())
     }
 
-    /// The number that the term's next page gets.
+    /// The number of the writer epoch's next page.
     pub fn pages_end(&self) -> u64 {
         self.next_page
     }
 
-    /// All pages that the checkpoint needs, those that were there before among them.
+    /// All pages that the checkpoint references, including those that it has kept.
     pub fn pages(&self) -> impl Iterator<Item = PagePlace> {
         let rows = self.done_tables.iter().flat_map(|done| {
-            let past = done.past.pages.iter().map(|page| page.place);
-            done.pages.all().iter().map(|page| page.place).chain(past)
+            let history = done.history.pages.iter().map(|page| page.place);
+            done.pages.all().iter().map(|page| page.place).chain(history)
         });
         let changes = self
             .done_streams
@@ -208,117 +207,120 @@ impl Checkpoint {
         rows.chain(changes).chain(self.place)
     }
 
-    fn place(&mut self, records: RecordWriter) -> Result<(PagePlace, (u64, Vec<u8>)), Corrupt> {
+    fn seal_page(&mut self, records: RecordWriter) -> Result<(PagePlace, (u64, Vec<u8>)), Corrupt> {
         let number = self.next_page;
         self.next_page += 1;
         let value = page::seal(records);
-        Ok((PagePlace::of(self.term, number, &value)?, (number, value)))
+        Ok((PagePlace::of(self.epoch, number, &value)?, (number, value)))
     }
 
-    fn list_table(&mut self, work: &TableWork) -> Result<(), Corrupt> {
+    fn list_table(&mut self, pager: &TablePager) -> Result<(), Corrupt> {
         let Some(catalogue) = &mut self.catalogue else {
             return Ok(());
         };
-        match &work.backup {
+        match &pager.backup {
             Some(backup) => catalogue.backup(backup, None)?,
-            None => catalogue.table(&work.table)?,
+            None => catalogue.table(&pager.table)?,
         }
-        write_shares(work.table.id, &work.rows, catalogue);
-        for page in work.pages.all() {
+        write_shares(pager.table.id, &pager.rows, catalogue);
+        for page in pager.pages.all() {
             catalogue.page(&PageEntry {
-                of: PageOf::Rows(work.table.id),
+                of: PageOf::Rows(pager.table.id),
                 place: page.place,
                 newest: Time::default(),
             });
         }
-        if let Some(recovery) = &work.recovery {
-            catalogue.recovery(work.table.id, Some(recovery));
-            for page in &work.past.pages {
+        if let Some(recovery) = &pager.recovery {
+            catalogue.recovery(pager.table.id, Some(recovery));
+            for page in &pager.history.pages {
                 catalogue.page(page);
             }
         }
         Ok(())
     }
 
-    fn list_stream(&mut self, work: &StreamWork) -> Result<(), Corrupt> {
+    fn list_stream(&mut self, pager: &StreamPager) -> Result<(), Corrupt> {
         let Some(catalogue) = &mut self.catalogue else {
             return Ok(());
         };
-        catalogue.stream(&work.stream)?;
-        for history in &work.histories {
-            catalogue.shard_chain(work.stream.id, history)?;
+        catalogue.stream(&pager.stream)?;
+        for history in &pager.histories {
+            catalogue.shard_chain(pager.stream.id, history)?;
         }
-        for page in &work.pages {
+        for page in &pager.pages {
             catalogue.page(page);
         }
-        for record in &work.coming {
-            catalogue.coming(work.stream.id, record);
+        for record in &pager.provisional {
+            catalogue.coming(pager.stream.id, record);
         }
         Ok(())
     }
 }
 
-impl TableWork {
-    fn new(stored: &StoredTable, region: &Region) -> Self {
-        let past = region.executor.cluster.past(stored.table.id);
-        let seconds = past.into_iter().flat_map(|past| {
-            // The second that has not ended is written once more when it has.
-            let pending = past.pending(&stored.table, &stored.rows);
-            past.after(stored.past.noted).cloned().chain(pending)
+impl TablePager {
+    fn new(stored: &StoredTable, cluster: &Cluster) -> Self {
+        let history = cluster.backups().history(stored.table.id);
+        let undo_log = history.into_iter().flat_map(|history| {
+            // The open second is written again once it is closed.
+            let pending = history.pending(&stored.table, &stored.rows);
+            history
+                .batches_after(stored.history.paged_batches)
+                .cloned()
+                .chain(pending)
         });
         let earliest = stored
             .recovery
-            .map_or(0, |recovery| recovery.earliest(region.now().whole_ms()));
+            .map_or(0, |recovery| recovery.earliest(cluster.now().whole_ms()));
         let is_needed = |page: &&PageEntry| page.newest.whole_ms() / 1000 > earliest;
-        TableWork {
+        TablePager {
             table: Rc::clone(&stored.table),
             backup: stored.backup.clone(),
             rows: stored.rows.clone(),
-            stretches: stored.pages.stretches().into(),
+            runs: stored.pages.runs().into(),
             pages: Pages::default(),
             recovery: stored.recovery,
-            past: StoredPast {
-                pages: stored.past.pages.iter().filter(is_needed).copied().collect(),
-                noted: past.map_or(0, Past::noted),
-                ..stored.past
+            history: StoredHistory {
+                pages: stored.history.pages.iter().filter(is_needed).copied().collect(),
+                paged_batches: history.map_or(0, PitrHistory::batch_count),
+                ..stored.history
             },
-            seconds: seconds.collect(),
+            undo_log: undo_log.collect(),
         }
     }
 
-    /// What was replaced in the next seconds, as many as a page takes, and the last of them.
-    fn next_past(&mut self) -> Option<(Time, RecordWriter)> {
+    /// The next page of before-images, with the time of its newest.
+    fn next_history(&mut self) -> Option<(Time, RecordWriter)> {
         let mut records = RecordWriter::new();
         let mut newest = Time::default();
         while records.len() < PAGE_BYTES
-            && let Some(second) = self.seconds.pop_front()
+            && let Some(batch) = self.undo_log.pop_front()
         {
-            for replaced in &second.replaced {
-                let was = match replaced {
-                    Replaced::Row(row) => Was::Item(row.item().clone()),
-                    Replaced::Nothing(key) => Was::Nothing(key.clone()),
+            for image in &batch.images {
+                let was = match image {
+                    BeforeImage::Row(row) => Was::Item(row.item().clone()),
+                    BeforeImage::Absent(key) => Was::Nothing(key.clone()),
                 };
-                records.replaced(self.table.id, second.at, &was);
+                records.replaced(self.table.id, batch.second, &was);
             }
-            newest = Time::from_whole_ms(second.at * 1000);
+            newest = Time::from_whole_ms(batch.second * 1000);
         }
         (!records.is_empty()).then_some((newest, records))
     }
 
-    /// The rows of the next page, with the key of the first.
+    /// The next page of rows, with its first key.
     fn next_rows(&mut self) -> Option<(OrderedBytes, RecordWriter)> {
         loop {
-            match self.stretches.pop_front()? {
-                Stretch::Keep(pages) => {
+            match self.runs.pop_front()? {
+                PageRun::Keep(pages) => {
                     for page in pages {
                         let follows = self.pages.push(page);
                         assert!(follows, "pages are kept in the order of their keys");
                     }
                 }
-                Stretch::Write(from, to) => {
-                    let (written, rest) = self.gather(from.as_ref(), to.as_ref());
+                PageRun::Write(from, to) => {
+                    let (written, rest) = self.fill_page(from.as_ref(), to.as_ref());
                     if let Some(next) = rest {
-                        self.stretches.push_front(Stretch::Write(Some(next), to));
+                        self.runs.push_front(PageRun::Write(Some(next), to));
                     }
                     if written.is_some() {
                         return written;
@@ -328,8 +330,8 @@ impl TableWork {
         }
     }
 
-    /// Rows from a key on and before another, as many as a page takes, and the key at which the next page begins.
-    fn gather(
+    /// One page of the rows in `from..to` with its first key, and the key at which the next page begins.
+    fn fill_page(
         &self,
         from: Option<&OrderedBytes>,
         to: Option<&OrderedBytes>,
@@ -349,33 +351,30 @@ impl TableWork {
     }
 }
 
-impl StreamWork {
-    fn new(stored: &StoredStream, seen: Vec<Seen>, now: Time) -> Self {
+impl StreamPager {
+    fn new(stored: &StoredStream, chains: Vec<ShardChainSnapshot>, now: Time) -> Self {
         let is_kept = |page: &&PageEntry| page.newest + RETENTION > now;
         // An idle shard chain still has its expired records. In a page they would stay as long as its newest record.
-        let trim = |Seen { mut history, .. }| {
+        let trim = |ShardChainSnapshot { mut history, .. }| {
             let expired = history.records.iter().take_while(|record| record.at + RETENTION <= now);
             history.trimmed = expired.last().map_or(history.trimmed, |record| record.number);
             history
         };
-        StreamWork {
+        StreamPager {
             stream: Rc::clone(&stored.stream),
-            histories: seen.into_iter().map(trim).collect(),
-            coming: stored.coming.clone(),
+            histories: chains.into_iter().map(trim).collect(),
+            provisional: stored.provisional.clone(),
             paged: stored.paged.clone(),
             pages: stored.pages.iter().filter(is_kept).copied().collect(),
         }
     }
 
-    /// The changes of the next page, and when the newest was recorded.
-    fn next_changes(&mut self) -> Option<(Time, RecordWriter)> {
-        let id: StreamId = self.stream.id;
+    /// The next page of stream records, with the time of its newest.
+    fn next_records(&mut self) -> Option<(Time, RecordWriter)> {
+        let id = self.stream.id;
         for history in &self.histories {
             let lane = history.lane();
-            let known = self.paged.iter().position(|(known, _)| *known == lane);
-            let from = known
-                .and_then(|at| self.paged.get(at))
-                .map_or(RecordNumber::ZERO, |(_, next)| *next);
+            let from = self.paged.get(&lane).copied().unwrap_or(RecordNumber::ZERO);
             let is_skipped = |record: &StreamRecord| record.number < from || record.number <= history.trimmed;
             let first = history.records.partition_point(is_skipped);
             let mut records = RecordWriter::new();
@@ -388,11 +387,7 @@ impl StreamWork {
                 last = Some(record);
             }
             let Some(last) = last else { continue };
-            let next = last.number.next();
-            match known.and_then(|at| self.paged.get_mut(at)) {
-                Some(paged) => paged.1 = next,
-                None => self.paged.push((lane, next)),
-            }
+            self.paged.insert(lane, last.number.next());
             return Some((last.at, records));
         }
         None

@@ -1,76 +1,75 @@
-//! Answers that may be asked for again.
+//! The deduplication cache, which makes retried writes idempotent across a failover.
 //!
-//! One tab of a browser has a database open, and the other tabs send it their calls. If it is closed before it has answered, the next owner
-//! gets the same calls again. It must not carry out a second time what has happened: so the answer of a write is stored with its changes.
+//! One browser tab owns a database, and the others send it their requests. If it closes before it responds, they retry with the next owner,
+//! which must not execute a write twice. So the response to a write is stored in the same commit batch as its changes.
 
 use crate::ordered::OrderedMap;
 use crate::store::answer::{KeptAnswer, Outcome, Sender};
 use crate::store::records::RecordWriter;
 use std::collections::VecDeque;
 
-/// How many senders are remembered. They draw a new id whenever they are opened, so most of them are gone.
+/// The number of clients in the cache. A client draws a new id whenever it is opened, so most ids are obsolete.
 const SENDERS_MAX: usize = 100;
 
-/// The answers that are kept.
+/// Responses that their clients have not acknowledged.
 #[derive(Debug, Default)]
-pub struct KeptAnswers {
-    senders: OrderedMap<Sender, Answers>,
-    /// Counts the answers that were kept.
-    kept: u64,
-    /// Those that no group has.
-    unstored: Vec<KeptAnswer>,
+pub struct DedupCache {
+    senders: OrderedMap<Sender, ClientEntries>,
+    inserts: u64,
+    /// Entries that are in no commit batch yet.
+    unpersisted: Vec<KeptAnswer>,
 }
 
 #[derive(Debug, Default)]
-struct Answers {
-    answers: VecDeque<KeptAnswer>,
-    /// When the last one came, as [`KeptAnswers::kept`] counts.
+struct ClientEntries {
+    entries: VecDeque<KeptAnswer>,
+    /// The value of [`DedupCache::inserts`] at its last insert.
     last: u64,
 }
 
-impl KeptAnswers {
-    /// Keeps an answer, in the place of an earlier one to the same call.
-    pub fn keep(&mut self, answer: KeptAnswer) {
-        // Writes that are refused make no group, however many there are.
-        self.unstored.retain(|other| answer.leaves(other));
-        self.unstored.push(answer.clone());
-        self.replay(answer);
+impl DedupCache {
+    /// Caches a response. It replaces an earlier one to the same request, and evicts those that the client has acknowledged.
+    pub fn insert(&mut self, answer: KeptAnswer) {
+        // Rejected writes produce no batch, so this list must be bounded too.
+        self.unpersisted.retain(|other| answer.leaves(other));
+        self.unpersisted.push(answer.clone());
+        self.load(answer);
     }
 
-    /// Takes in an answer that is stored.
-    pub fn replay(&mut self, answer: KeptAnswer) {
-        self.kept += 1;
-        let known = self.senders.get_or_insert_with(answer.sender, Answers::default);
-        known.last = self.kept;
-        known.answers.retain(|other| answer.leaves(other));
-        known.answers.push_back(answer);
+    /// Adds an entry that is already persisted.
+    pub(super) fn load(&mut self, answer: KeptAnswer) {
+        self.inserts += 1;
+        let client = self.senders.get_or_insert_with(answer.sender, ClientEntries::default);
+        client.last = self.inserts;
+        client.entries.retain(|other| answer.leaves(other));
+        client.entries.push_back(answer);
         if self.senders.len() > SENDERS_MAX {
-            let oldest = self.senders.iter().min_by_key(|(_, answers)| answers.last);
+            let oldest = self.senders.iter().min_by_key(|(_, client)| client.last);
             if let Some(sender) = oldest.map(|(sender, _)| *sender) {
                 self.senders.remove(&sender);
             }
         }
     }
 
-    /// What a call came to; `None` if it was not carried out, or has changed nothing.
+    /// The outcome of a request; `None` if it was not executed or changed nothing.
     pub fn get(&self, sender: Sender, number: u64) -> Option<&Outcome> {
-        let answers = &self.senders.get(&sender)?.answers;
+        let answers = &self.senders.get(&sender)?.entries;
         let answer = answers.iter().find(|answer| answer.number == number)?;
         Some(&answer.outcome)
     }
 
-    /// Writes those that no group has.
-    pub(super) fn take(&mut self, out: &mut RecordWriter) {
-        for answer in std::mem::take(&mut self.unstored) {
+    /// Writes the new entries to a commit batch.
+    pub(super) fn write_changes(&mut self, out: &mut RecordWriter) {
+        for answer in std::mem::take(&mut self.unpersisted) {
             out.answer(&answer);
         }
     }
 
-    /// Writes all of them, the oldest first.
-    pub(super) fn write(&self, out: &mut RecordWriter) {
-        let mut senders: Vec<&Answers> = self.senders.values().collect();
+    /// Writes all entries to a checkpoint, least recently active client first.
+    pub(super) fn write_all(&self, out: &mut RecordWriter) {
+        let mut senders: Vec<&ClientEntries> = self.senders.values().collect();
         crate::sort::by(&mut senders, |a, b| a.last.cmp(&b.last));
-        for answer in senders.iter().flat_map(|sender| &sender.answers) {
+        for answer in senders.iter().flat_map(|sender| &sender.entries) {
             out.answer(answer);
         }
     }
@@ -90,36 +89,36 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_kept_until_its_sender_has_it() {
-        let mut kept = KeptAnswers::default();
+    fn a_response_is_cached_until_its_client_acknowledges_it() {
+        let mut cache = DedupCache::default();
         for number in 1..=3 {
-            kept.keep(answer(7, number, 0));
+            cache.insert(answer(7, number, 0));
         }
-        kept.keep(answer(7, 4, 2));
-        assert_eq!(kept.get(Sender(7), 2), None);
-        assert_eq!(kept.get(Sender(7), 3), Some(&Outcome::Done(vec![3])));
-        assert_eq!(kept.get(Sender(8), 3), None);
+        cache.insert(answer(7, 4, 2));
+        assert_eq!(cache.get(Sender(7), 2), None);
+        assert_eq!(cache.get(Sender(7), 3), Some(&Outcome::Done(vec![3])));
+        assert_eq!(cache.get(Sender(8), 3), None);
     }
 
     #[test]
-    fn what_is_not_stored_is_forgotten_likewise() {
-        let mut kept = KeptAnswers::default();
+    fn acknowledged_responses_are_not_persisted() {
+        let mut cache = DedupCache::default();
         for number in 1..=1_000 {
-            kept.keep(answer(7, number, number - 1));
+            cache.insert(answer(7, number, number - 1));
         }
-        kept.keep(answer(8, 1, 0));
-        assert_eq!(kept.unstored, [answer(7, 1_000, 999), answer(8, 1, 0)]);
+        cache.insert(answer(8, 1, 0));
+        assert_eq!(cache.unpersisted, [answer(7, 1_000, 999), answer(8, 1, 0)]);
     }
 
     #[test]
-    fn those_who_are_silent_longest_are_forgotten() {
-        let mut kept = KeptAnswers::default();
+    fn the_least_recently_active_client_is_evicted() {
+        let mut cache = DedupCache::default();
         for sender in 0..=SENDERS_MAX as u64 {
-            kept.keep(answer(0, sender + 1, 0));
-            kept.keep(answer(sender, 1_000, 0));
+            cache.insert(answer(0, sender + 1, 0));
+            cache.insert(answer(sender, 1_000, 0));
         }
-        assert_eq!(kept.get(Sender(1), 1_000), None);
-        assert!(kept.get(Sender(0), 1_000).is_some());
-        assert!(kept.get(Sender(SENDERS_MAX as u64), 1_000).is_some());
+        assert_eq!(cache.get(Sender(1), 1_000), None);
+        assert!(cache.get(Sender(0), 1_000).is_some());
+        assert!(cache.get(Sender(SENDERS_MAX as u64), 1_000).is_some());
     }
 }

@@ -1,14 +1,15 @@
 //! Serves reads from the last stored state while the storage fails.
 //!
-//! The region keeps its unstored changes, because the failed group may have reached the storage and is retried. So reads go to a second,
-//! read-only region, which is built when the first of them arrives. A stored write only pays for a [`StoredState`].
+//! The region keeps its unpersisted changes, because the failed commit batch may have reached the storage and is retried. So reads go to a
+//! second, read-only region, which is built when the first of them arrives. A successful write only pays for a [`StoredState`].
 
 use super::Journal;
 use super::stored_state::StoredState;
 use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Request, Response};
 use crate::global;
-use crate::region::{LiveId, LiveNews, Region};
+use crate::live::{LiveId, LiveUpdate};
+use crate::region::Region;
 use crate::request::plan::Work;
 use crate::time::Time;
 use std::collections::VecDeque;
@@ -16,7 +17,7 @@ use std::collections::VecDeque;
 /// Decides which state the readers of a stored region see.
 #[derive(Debug, Default)]
 pub struct Fallback {
-    /// The stored state, then those of the groups in flight, each with its revision. Empty if reads never fall back.
+    /// The stored state, then those of the batches in flight, each with its revision. Empty if reads never fall back.
     states: VecDeque<(u32, StoredState)>,
     /// Present while requests do not go to the region itself.
     outage: Option<Box<Outage>>,
@@ -28,22 +29,22 @@ pub struct Fallback {
 enum Outage {
     /// The storage fails.
     Failing { reason: String, view: Option<Box<Region>> },
-    /// Another process has the database.
-    Taken { reason: String },
+    /// Another process owns the database.
+    Fenced { reason: String },
 }
 
 impl Fallback {
     /// A fallback for a region that is entirely stored.
     pub fn new(region: &Region, revision: u32) -> Self {
         let mut journal = Journal::new();
-        journal.adopt(region);
+        journal.mark_persisted(region);
         Fallback {
             states: VecDeque::from([(revision, StoredState::of(&journal, region))]),
             ..Fallback::default()
         }
     }
 
-    /// Records the state that the journal has just taken from the region, to be stored.
+    /// Records the state of the batch that the journal has just written.
     pub fn capture(&mut self, journal: &Journal, region: &Region, revision: u32) {
         if !self.states.is_empty() {
             self.states.push_back((revision, StoredState::of(journal, region)));
@@ -67,7 +68,7 @@ impl Fallback {
     /// Rejects every request from now on.
     pub fn set_taken(&mut self, region: &mut Region, reason: String) {
         region.executor.reject_writes(Some(reason.clone()));
-        self.switch(region, Some(Outage::Taken { reason }));
+        self.switch(region, Some(Outage::Fenced { reason }));
     }
 
     fn switch(&mut self, region: &mut Region, outage: Option<Outage>) {
@@ -93,10 +94,10 @@ impl Fallback {
     /// The region that readers see.
     ///
     /// # Errors
-    /// ServiceUnavailable if the database is taken, or if there is no memory for the indexes of the stored state.
+    /// ServiceUnavailable if another process owns the database, or if there is no memory for the indexes of the stored state.
     pub fn readable<'r>(&'r mut self, region: &'r mut Region) -> Result<&'r mut Region, Error> {
         match (self.outage.as_deref_mut(), self.states.front()) {
-            (Some(Outage::Taken { reason }), _) => {
+            (Some(Outage::Fenced { reason }), _) => {
                 Err(Error::ServiceUnavailable(Unavailable::Stale { reason: reason.clone() }))
             }
             (Some(Outage::Failing { reason, view }), Some((_, stored))) => match view {
@@ -115,7 +116,7 @@ impl Fallback {
     fn built_view(&mut self) -> Option<&mut Region> {
         match self.outage.as_deref_mut()? {
             Outage::Failing { view, .. } => view.as_deref_mut(),
-            Outage::Taken { .. } => None,
+            Outage::Fenced { .. } => None,
         }
     }
 
@@ -148,7 +149,7 @@ impl Fallback {
             region.executor.cluster.count_error(&measured, now, error);
         }
         CallResult {
-            // The view has no latency and no faults, and nobody would collect its ticket.
+            // The view has no latency and no faults, and no caller would collect its ticket.
             response: response.finished().unwrap_or(Err(Error::InternalServerError)).into(),
             is_write: false,
             may_be_stale,
@@ -156,19 +157,16 @@ impl Fallback {
     }
 
     /// The next update of a live query. During an outage, queries that were opened before it get none.
-    pub fn next_live(&mut self, region: &mut Region) -> Option<LiveNews> {
-        if self.is_active() {
-            self.built_view()?.next_live()
-        } else {
-            region.next_live()
-        }
+    pub fn next_live(&mut self, region: &mut Region) -> Option<LiveUpdate> {
+        let region = if self.is_active() { self.built_view()? } else { region };
+        region.live.next_update(&mut region.executor)
     }
 
     /// Ends a live query, in whichever region it was opened.
     pub fn close_live(&mut self, region: &mut Region, id: LiveId) {
-        region.close_live(id);
+        region.live.close(id);
         if let Some(view) = self.built_view() {
-            view.close_live(id);
+            view.live.close(id);
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Stores the PITR history of a table.
 //!
-//! The journal does not repeat that history: replay derives it from the row changes. So a group that spans several seconds, or the moment
-//! at which PITR was enabled, has its changes in that order, with a record at each boundary.
+//! The journal does not repeat that history: replay derives it from the row changes. So a commit batch that spans several seconds, or the
+//! moment at which PITR was enabled, has its changes in that order, with a record at each boundary.
 
-use super::StoredTable;
-use crate::cluster::Past;
+use super::journal::StoredTable;
+use crate::cluster::backup::PitrHistory;
 use crate::rows::TableSnapshot;
 use crate::store::page::PageEntry;
 use crate::store::records::RecordWriter;
@@ -13,23 +13,23 @@ use crate::time::Time;
 
 /// How much of a table's history is stored.
 #[derive(Clone, Debug, Default)]
-pub(super) struct StoredPast {
+pub(super) struct StoredHistory {
     pub pages: Vec<PageEntry>,
-    /// How many seconds of the history are in the pages.
-    pub noted: usize,
-    /// [`Past::epoch`] of the history.
+    /// The number of undo batches that are in the pages.
+    pub paged_batches: usize,
+    /// [`PitrHistory::epoch`] of the history.
     pub epoch: u64,
-    /// The second that was open when the last group was taken.
+    /// The second that was open at the last commit batch.
     pub second: u64,
 }
 
-impl StoredPast {
-    /// A history that the journal has up to now, and no page has.
-    pub fn of(past: &Past) -> Self {
-        StoredPast {
-            epoch: past.epoch(),
-            second: past.current(),
-            ..StoredPast::default()
+impl StoredHistory {
+    /// A history that is persisted up to now, but in no page.
+    pub fn of(history: &PitrHistory) -> Self {
+        StoredHistory {
+            epoch: history.epoch(),
+            second: history.current_second(),
+            ..StoredHistory::default()
         }
     }
 }
@@ -39,38 +39,38 @@ impl StoredTable {
     pub(super) fn write_history(
         &mut self,
         rows: TableSnapshot,
-        history: Option<(Recovery, &Past)>,
+        pitr: Option<(Recovery, &PitrHistory)>,
         now: Time,
         out: &mut RecordWriter,
     ) {
         let id = self.table.id;
-        if self.recovery.is_some() && history.is_none_or(|(_, past)| past.epoch() != self.past.epoch) {
+        if self.recovery.is_some() && pitr.is_none_or(|(_, history)| history.epoch() != self.history.epoch) {
             out.recovery(id, None);
             self.recovery = None;
-            self.past = StoredPast::default();
+            self.history = StoredHistory::default();
         }
-        let Some((recovery, past)) = history else {
+        let Some((recovery, history)) = pitr else {
             self.write_rows(rows, out);
             return;
         };
         let aligned = |state: TableSnapshot| state.partitioned_like(&rows);
         let earliest = recovery.earliest(now.whole_ms());
         if self.recovery.is_none() {
-            self.write_rows(aligned(past.at(earliest, &self.table)), out);
+            self.write_rows(aligned(history.at(earliest, &self.table)), out);
         }
         if self.recovery.replace(recovery) != Some(recovery) {
             out.recovery(id, Some(&recovery));
         }
-        for (second, state) in past.states_from(self.past.second.max(earliest), &self.table) {
+        for (second, state) in history.snapshots_from(self.history.second.max(earliest), &self.table) {
             if self.write_rows(aligned(state), out) {
                 out.second(id, second);
             }
         }
-        // Without a record, replay dates the remaining changes by the group's time.
-        if self.write_rows(rows, out) && past.current() < now.whole_ms() / 1000 {
-            out.second(id, past.current());
+        // Without a record, replay dates the remaining changes by the batch's time.
+        if self.write_rows(rows, out) && history.current_second() < now.whole_ms() / 1000 {
+            out.second(id, history.current_second());
         }
-        self.past.epoch = past.epoch();
-        self.past.second = past.current();
+        self.history.epoch = history.epoch();
+        self.history.second = history.current_second();
     }
 }

@@ -1,47 +1,57 @@
-//! The pages of a table's rows, in key order, with a mark on those whose rows have changed since.
+//! The stored pages of a table's rows, in key order, with dirty flags.
 
 use crate::store::page::PagePlace;
 use crate::value::key::OrderedBytes;
 
-/// Rows are gathered into pages of about this size.
+/// The target size of a page.
 pub const PAGE_BYTES: usize = 256 * 1024;
-/// Pages that have become smaller are joined with the next.
+/// A smaller run of dirty pages is merged with the next page.
 const PAGE_BYTES_MIN: u32 = 64 * 1024;
 
 /// A stored page.
 #[derive(Clone, Debug)]
 pub struct RowPage {
-    /// The key of its first row. It covers all keys up to the next page's, the first page those before it too.
+    /// Its first key. A page covers the keys up to the next page; the first page also covers all lower keys.
     pub first: OrderedBytes,
-    /// Where it is.
+    /// Its location in the storage.
     pub place: PagePlace,
-    /// True if a row of it has changed.
-    pub is_changed: bool,
+    /// Whether one of its rows has changed since it was written.
+    is_dirty: bool,
+}
+
+impl RowPage {
+    pub fn new(first: OrderedBytes, place: PagePlace) -> Self {
+        RowPage {
+            first,
+            place,
+            is_dirty: false,
+        }
+    }
 }
 
 /// All pages of a table.
 #[derive(Clone, Debug, Default)]
 pub struct Pages(Vec<RowPage>);
 
-/// What a checkpoint does with neighbouring pages.
+/// Adjacent pages that a checkpoint treats alike.
 #[derive(Clone, Debug)]
-pub enum Stretch {
-    /// They stay as they are stored.
+pub enum PageRun {
+    /// Clean pages, which stay as stored.
     Keep(Vec<RowPage>),
-    /// The rows of these keys are written anew: from the first key on, up to the second.
+    /// The rows in this half-open key range are rewritten.
     Write(Option<OrderedBytes>, Option<OrderedBytes>),
 }
 
 impl Pages {
-    /// Notes that a row has changed.
-    pub fn mark(&mut self, key: &[u8]) {
-        let behind = self.0.partition_point(|page| page.first.as_bytes() <= key);
-        if let Some(page) = self.0.get_mut(behind.saturating_sub(1)) {
-            page.is_changed = true;
+    /// Marks the page that covers `key`.
+    pub fn mark_dirty(&mut self, key: &[u8]) {
+        let above = self.0.partition_point(|page| page.first.as_bytes() <= key);
+        if let Some(page) = self.0.get_mut(above.saturating_sub(1)) {
+            page.is_dirty = true;
         }
     }
 
-    /// Adds the page that follows. False if it does not: its keys are not above those of the page before.
+    /// Appends a page. Returns false if it is out of key order.
     #[must_use]
     pub fn push(&mut self, page: RowPage) -> bool {
         let follows = self.0.last().is_none_or(|last| last.first < page.first);
@@ -49,23 +59,22 @@ impl Pages {
         follows
     }
 
-    /// All of them.
     pub fn all(&self) -> &[RowPage] {
         &self.0
     }
 
-    /// What a checkpoint has to do. Without pages, everything is to be written.
-    pub fn stretches(&self) -> Vec<Stretch> {
-        let mut stretches = Vec::new();
+    /// The plan of a checkpoint. Without pages, everything is written.
+    pub fn runs(&self) -> Vec<PageRun> {
+        let mut runs = Vec::new();
         let mut at = 0;
         while let Some(page) = self.0.get(at) {
             let from = at;
-            if !page.is_changed {
-                at += self.run(from, |page| !page.is_changed);
-                stretches.push(Stretch::Keep(self.0.get(from..at).unwrap_or_default().to_vec()));
+            if !page.is_dirty {
+                at += self.run_length(from, |page| !page.is_dirty);
+                runs.push(PageRun::Keep(self.0.get(from..at).unwrap_or_default().to_vec()));
                 continue;
             }
-            at += self.run(from, |page| page.is_changed);
+            at += self.run_length(from, |page| page.is_dirty);
             let bytes: u32 = self
                 .0
                 .get(from..at)
@@ -77,17 +86,16 @@ impl Pages {
                 at = (at + 1).min(self.0.len());
             }
             let first = (from > 0).then(|| page.first.clone());
-            stretches.push(Stretch::Write(first, self.0.get(at).map(|next| next.first.clone())));
+            runs.push(PageRun::Write(first, self.0.get(at).map(|next| next.first.clone())));
         }
-        if stretches.is_empty() {
-            stretches.push(Stretch::Write(None, None));
+        if runs.is_empty() {
+            runs.push(PageRun::Write(None, None));
         }
-        stretches
+        runs
     }
 
-    /// How many pages from `from` on are alike.
-    fn run(&self, from: usize, alike: impl Fn(&RowPage) -> bool) -> usize {
-        self.0.iter().skip(from).take_while(|page| alike(page)).count()
+    fn run_length(&self, from: usize, predicate: impl Fn(&RowPage) -> bool) -> usize {
+        self.0.iter().skip(from).take_while(|page| predicate(page)).count()
     }
 }
 
@@ -106,7 +114,7 @@ mod tests {
                     bytes: *bytes,
                     crc32c: 0,
                 },
-                is_changed: false,
+                is_dirty: false,
             });
             assert!(follows);
         }
@@ -115,10 +123,10 @@ mod tests {
 
     fn written(pages: &Pages) -> Vec<(Option<u8>, Option<u8>)> {
         let first = |key: &Option<OrderedBytes>| key.as_ref().and_then(|key| key.as_bytes().first().copied());
-        let stretches = pages.stretches();
-        let written = stretches.iter().filter_map(|stretch| match stretch {
-            Stretch::Keep(_) => None,
-            Stretch::Write(from, to) => Some((first(from), first(to))),
+        let runs = pages.runs();
+        let written = runs.iter().filter_map(|run| match run {
+            PageRun::Keep(_) => None,
+            PageRun::Write(from, to) => Some((first(from), first(to))),
         });
         written.collect()
     }
@@ -127,18 +135,18 @@ mod tests {
     fn only_pages_with_changes_are_written() {
         let mut pages = pages(&[100_000; 4]);
         assert_eq!(written(&pages), []);
-        pages.mark(&[25]);
+        pages.mark_dirty(&[25]);
         assert_eq!(written(&pages), [(Some(20), Some(30))]);
-        pages.mark(&[3]);
+        pages.mark_dirty(&[3]);
         assert_eq!(written(&pages), [(None, Some(30))]);
-        pages.mark(&[200]);
+        pages.mark_dirty(&[200]);
         assert_eq!(written(&pages), [(None, Some(30)), (Some(40), None)]);
     }
 
     #[test]
-    fn a_page_that_has_become_small_takes_in_the_next() {
+    fn a_small_page_is_merged_with_the_next() {
         let mut pages = pages(&[100_000, 9, 100_000, 100_000]);
-        pages.mark(&[20]);
+        pages.mark_dirty(&[20]);
         assert_eq!(written(&pages), [(Some(20), Some(40))]);
     }
 

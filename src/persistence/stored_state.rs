@@ -1,7 +1,8 @@
-//! The state of a region as of one group, and the read-only region that can be built from it.
+//! The state of a region as of one commit batch, and the read-only region that can be built from it.
 
 use super::Journal;
-use crate::cluster::Past;
+use crate::cluster::Restored;
+use crate::cluster::backup::{self, PitrHistory, jobs};
 use crate::error::Error;
 use crate::executor::MemoryEstimate;
 use crate::region::{Region, RegionOptions};
@@ -10,7 +11,7 @@ use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
 
-/// What an index entry or a stream record takes in the built region. Rows and items are shared.
+/// The memory of an index entry or a stream record in the built region. Rows and items are shared.
 const ENTRY_BYTES: usize = 256;
 /// Less than this fits in the memory that is reserved for responses.
 const RESERVED_BYTES: usize = 1024 * 1024;
@@ -28,23 +29,23 @@ pub(super) struct StoredState {
 #[derive(Debug)]
 struct TableState {
     table: Rc<Table>,
-    /// The backup, if these are the rows of one.
+    /// Present for a backup.
     backup: Option<Rc<Backup>>,
     rows: TableSnapshot,
     recovery: Option<Recovery>,
-    /// [`Past::epoch`] and [`Past::current`] of its PITR history.
-    history: (u64, u64),
+    /// [`PitrHistory::epoch`] and [`PitrHistory::current_second`] of its PITR history.
+    position: (u64, u64),
 }
 
 impl StoredState {
-    /// What the journal has just taken from the region.
+    /// The state of the batch that the journal has just written.
     pub fn of(journal: &Journal, region: &Region) -> Self {
         let tables = journal.tables.values().map(|stored| TableState {
             table: Rc::clone(&stored.table),
             backup: stored.backup.clone(),
             rows: stored.rows.clone(),
             recovery: stored.recovery,
-            history: (stored.past.epoch, stored.past.second),
+            position: (stored.history.epoch, stored.history.second),
         });
         let streams = journal.streams.values();
         StoredState {
@@ -57,18 +58,17 @@ impl StoredState {
         }
     }
 
-    /// Builds the region that opening the storage would give, except that no item expires in it. `live` is the region that has moved on.
+    /// Builds the region that recovery would give, except that no item expires in it. `live` is the region with the unpersisted changes.
     ///
     /// # Errors
     /// ServiceUnavailable if there is no memory for its indexes.
     pub fn region(&self, live: &Region) -> Result<Region, Error> {
         let bytes = self.memory_bytes(live);
-        let need = if bytes < RESERVED_BYTES {
+        live.executor.memory().check(if bytes < RESERVED_BYTES {
             MemoryEstimate::Read
         } else {
             MemoryEstimate::Grow(bytes)
-        };
-        live.executor.memory().check(need)?;
+        })?;
         let committed = live.executor.committed();
         let mut region = Region::new(RegionOptions {
             origin: live.executor.origin().clone(),
@@ -76,26 +76,26 @@ impl StoredState {
             memory: Rc::clone(live.executor.memory()),
             ..RegionOptions::default()
         });
-        let cluster = &mut region.executor.cluster;
+        let cluster = region.cluster_mut();
         cluster.resume(&committed.region, live.now());
-        cluster.freeze();
+        backup::pause_ttl(cluster);
         for state in &self.tables {
             if let Some(backup) = &state.backup {
-                cluster.restore_backup(Rc::clone(backup), state.rows.clone());
+                backup::load_backup(cluster, Rc::clone(backup), state.rows.clone());
                 continue;
             }
-            let restored = cluster.restore_rows(&state.table, state.rows.clone());
+            let restored = cluster.restore(Restored::with_rows(Table::clone(&state.table), state.rows.clone()));
             restored.map_err(|_| Error::InternalServerError)?;
-            if let Some((recovery, past)) = state.history(live, self.time) {
-                cluster.restore_past(state.table.id, recovery, past);
+            if let Some((recovery, history)) = state.history(live, self.time) {
+                backup::load_history(cluster, state.table.id, recovery, history);
             }
         }
         for transfer in &self.transfers {
-            cluster.note_transfer(Rc::clone(transfer));
+            jobs::publish(cluster, Rc::clone(transfer));
         }
         for (stream, histories) in &self.streams {
             let own = committed.streams.iter().filter(|(known, _)| known.id == stream.id);
-            let present: Vec<&History> = own.flat_map(|(_, seen)| seen).map(|seen| &seen.history).collect();
+            let present: Vec<&History> = own.flat_map(|(_, chains)| chains).map(|chain| &chain.history).collect();
             let histories = histories.iter().map(|stored| with_records(stored, &present));
             cluster.restore_stream(ChangeStream::clone(stream), histories.collect());
         }
@@ -108,11 +108,7 @@ impl StoredState {
             let indexes = table.local_indexes.len() + table.fed_indexes().count();
             indexes.saturating_mul(rows.count())
         });
-        let records = live
-            .executor
-            .cluster
-            .shard_chains()
-            .map(|shard_chain| shard_chain.history().records.len());
+        let records = live.cluster().shard_chains().map(|chain| chain.history().records.len());
         let count = entries.chain(records).fold(0, usize::saturating_add);
         count.saturating_mul(ENTRY_BYTES)
     }
@@ -120,26 +116,26 @@ impl StoredState {
 
 impl TableState {
     /// Its PITR history up to `time`. If an unstored change has discarded that history, it begins at `time`.
-    fn history(&self, live: &Region, time: Time) -> Option<(Recovery, Past)> {
+    fn history(&self, live: &Region, time: Time) -> Option<(Recovery, PitrHistory)> {
         let recovery = self.recovery?;
-        let (epoch, second) = self.history;
-        let past = live
-            .executor
-            .cluster
-            .past(self.table.id)
-            .filter(|past| past.epoch() == epoch);
-        Some(match past {
-            Some(past) => (recovery, past.before(second, &self.table)),
+        let (epoch, second) = self.position;
+        let history = live
+            .cluster()
+            .backups()
+            .history(self.table.id)
+            .filter(|history| history.epoch() == epoch);
+        Some(match history {
+            Some(history) => (recovery, history.truncated(second, &self.table)),
             None => {
                 let since_ms = time.whole_ms();
-                let past = Past::begin(epoch, since_ms / 1000, self.rows.clone());
-                (Recovery { since_ms, ..recovery }, past)
+                let history = PitrHistory::new(epoch, since_ms / 1000, self.rows.clone());
+                (Recovery { since_ms, ..recovery }, history)
             }
         })
     }
 }
 
-/// A stored shard chain with those of its present records that it had then.
+/// A stored shard chain, with those of its present records that it had then.
 fn with_records(stored: &History, present: &[&History]) -> History {
     let mut history = stored.clone();
     if let Some(present) = present.iter().find(|present| present.lane() == stored.lane()) {

@@ -3,8 +3,9 @@
 //! A subscription has a position in each shard that it has read or is to skip. It reads any other shard from the oldest record, so splits
 //! and new streams need no bookkeeping. Positions are in the same journal as the records, and therefore never ahead of them after a crash.
 
+use crate::executor::Executor;
+use crate::live::{ShardInfo, list_streams};
 use crate::ordered::OrderedMap;
-use crate::region::{FeedShard, Region};
 use crate::request::plan::{ShardIterator, ShardPlace};
 use crate::store::Corrupt;
 use crate::store::records::RecordWriter;
@@ -28,7 +29,7 @@ type Positions = OrderedMap<ShardId, RecordNumber>;
 #[derive(Debug, Default)]
 pub struct Subscriptions {
     current: OrderedMap<SubscriptionKey, Rc<Positions>>,
-    /// What the journal has.
+    /// The persisted positions.
     stored: OrderedMap<SubscriptionKey, Rc<Positions>>,
     /// Counts the changes of `current`.
     revision: u64,
@@ -58,8 +59,8 @@ impl Subscriptions {
     }
 
     /// An iterator for each shard in which a subscription has a position. They do not expire.
-    pub fn iterators(&self, key: &SubscriptionKey, region: &Region) -> Vec<(ShardId, String)> {
-        let resumed = |shard: FeedShard| {
+    pub fn iterators(&self, key: &SubscriptionKey, executor: &Executor) -> Vec<(ShardId, String)> {
+        let resumed = |shard: ShardInfo| {
             let oldest = ShardIterator::parse(&shard.oldest).ok()?;
             let place = ShardPlace {
                 next: *self.current.get(key)?.get(&oldest.shard)?,
@@ -68,12 +69,12 @@ impl Subscriptions {
             };
             Some((oldest.shard, ShardIterator { place, ..oldest }.write()))
         };
-        let shards = region.feeds().into_iter().flat_map(|feed| feed.shards);
+        let shards = list_streams(executor).into_iter().flat_map(|stream| stream.shards);
         shards.filter_map(resumed).collect()
     }
 
-    /// Notes that a shard's records up to `handled` were handled. A position never moves back, and a removed subscription stays removed.
-    pub fn advance(&mut self, key: &SubscriptionKey, shard: ShardId, handled: RecordNumber, region: &Region) {
+    /// Records that a shard's records up to `handled` were handled. A position never moves back, and a removed subscription stays removed.
+    pub fn advance(&mut self, key: &SubscriptionKey, shard: ShardId, handled: RecordNumber, executor: &Executor) {
         let Some(positions) = self.current.get_mut(key) else {
             return;
         };
@@ -84,11 +85,10 @@ impl Subscriptions {
         if positions.insert(shard, handled.next()).is_none() {
             // Only a new shard adds an entry, so this keeps their number at that of the shards.
             let shards = || {
-                region
-                    .executor
+                executor
                     .cluster
                     .shard_chains()
-                    .flat_map(|shard_chain| &shard_chain.history().shards)
+                    .flat_map(|chain| &chain.history().shards)
             };
             positions.retain(|id, _| shards().any(|shard| shard.id == *id));
         }
@@ -102,8 +102,8 @@ impl Subscriptions {
         is_removed
     }
 
-    /// Writes what has changed since the last group.
-    pub(super) fn take(&mut self, out: &mut RecordWriter) -> Result<(), Corrupt> {
+    /// Writes what has changed since the last commit batch.
+    pub(super) fn write_changes(&mut self, out: &mut RecordWriter) -> Result<(), Corrupt> {
         if self.stored_revision == self.revision {
             return Ok(());
         }
@@ -123,24 +123,24 @@ impl Subscriptions {
             };
             write(key, change, out)?;
         }
-        self.adopt();
+        self.mark_persisted();
         Ok(())
     }
 
     /// Marks the current state as stored.
-    pub(super) fn adopt(&mut self) {
+    pub(super) fn mark_persisted(&mut self) {
         self.stored.clone_from(&self.current);
         self.stored_revision = self.revision;
     }
 
-    /// Writes all that are stored, for a checkpoint.
-    pub(super) fn write(&self, out: &mut RecordWriter) -> Result<(), Corrupt> {
+    /// Writes all persisted positions to a checkpoint.
+    pub(super) fn write_all(&self, out: &mut RecordWriter) -> Result<(), Corrupt> {
         let mut all = self.stored.iter();
         all.try_for_each(|(key, positions)| write(key, whole(positions), out))
     }
 
-    /// Applies a stored change. [`Subscriptions::adopt`] follows on the last one.
-    pub(super) fn replay(&mut self, StoredSubscription { source, name, change }: StoredSubscription) {
+    /// Applies a stored change. [`Subscriptions::mark_persisted`] must follow the last one.
+    pub(super) fn load(&mut self, StoredSubscription { source, name, change }: StoredSubscription) {
         let key = SubscriptionKey { source, name };
         let position =
             |StoredPosition { shard, next }| (ShardId::from_parts(shard.0, shard.1), RecordNumber::from_u64(next));

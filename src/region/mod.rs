@@ -3,14 +3,11 @@
 //! Each feature owns its state and borrows the executor. A request passes through them in a fixed order: exploration, planning, the
 //! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch.
 
-mod feeds;
-mod live;
 mod restore;
 
-pub use feeds::{Feed, FeedShard};
-pub use live::{LiveId, LiveNews, LiveQueries};
 pub use restore::{ClockStart, Restore};
 
+use crate::cluster::backup;
 use crate::cluster::{
     AdminOptions, Cluster, ClusterOptions, Contributions, Description, EventLog, ImageVersion, InvalidNetwork, Network,
     Ticket, Trace,
@@ -20,6 +17,7 @@ use crate::executor::{CallResult, Executor, HostMemory, Request, Response, Unlim
 use crate::global::{self, Batch, GlobalTables, Site};
 use crate::lab::explore::{Explorer, Target};
 use crate::lab::inject::FaultInjector;
+use crate::live::LiveQueries;
 use crate::replica::HEARTBEAT;
 use crate::request::Operation;
 use crate::request::plan::Plan;
@@ -133,7 +131,7 @@ impl Region {
     pub fn at(&self, second: u64) -> Option<Region> {
         let mut past = self.executor.fork();
         past.reject_writes(Some("this is a view of the past".to_owned()));
-        let is_covered = past.cluster.without_latency(|cluster| cluster.rewind(second));
+        let is_covered = past.cluster.without_latency(|cluster| backup::rewind(cluster, second));
         is_covered.then(|| Region::around(past))
     }
 

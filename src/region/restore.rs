@@ -4,12 +4,9 @@
 //! distance.
 
 use super::{Region, RegionOptions};
-use crate::cluster::{Misfit, Network, Past, Restored};
-use crate::rows::TableSnapshot;
+use crate::cluster::{Cluster, Misfit, Network, Restored};
 use crate::store::snapshot::{RegionRecord, Sink};
-use crate::table::{
-    Backup, ChangeStream, History, Recovery, Scaling, StreamRecord, StreamStatus, Table, TableId, Transfer,
-};
+use crate::table::{ChangeStream, History, Scaling, StreamRecord, StreamStatus, Table};
 use crate::time::{CallersClock, FormerClock, Time};
 use crate::value::Item;
 use std::rc::Rc;
@@ -148,22 +145,10 @@ impl Restore {
         self.table = Some(restored);
     }
 
-    /// Adds a backup, after all tables.
-    pub(crate) fn backup(&mut self, backup: Rc<Backup>, rows: TableSnapshot) {
+    /// The cluster with all tables so far, for adding backups, PITR histories and jobs.
+    pub(crate) fn cluster(&mut self) -> &mut Cluster {
         self.close_table();
-        self.region.executor.cluster.restore_backup(backup, rows);
-    }
-
-    /// Adds a table's PITR history, after all tables.
-    pub(crate) fn recovery(&mut self, table: TableId, recovery: Recovery, past: Past) {
-        self.close_table();
-        self.region.executor.cluster.restore_past(table, recovery, past);
-    }
-
-    /// Adds an export or an import, after all tables.
-    pub(crate) fn transfer(&mut self, transfer: &Rc<Transfer>) {
-        self.close_table();
-        self.region.executor.cluster.restore_transfer(transfer);
+        self.region.cluster_mut()
     }
 
     /// Clamps a past time to now.

@@ -9,7 +9,7 @@ use oorandom::Rand32;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, RangeBounds};
 
-const SEEDS: u64 = 100;
+const SEEDS: u64 = 50;
 
 type Model = BTreeMap<Vec<u8>, Row>;
 

@@ -1,28 +1,52 @@
-//! Lines of a bulk operation's objects as requests of PutItem.
+//! Bulk puts: each line of the input objects becomes a PutItem request.
 
 use super::ion;
+use crate::error::{Error, SerializationFault};
+use crate::executor::{CallResult, Request, Response};
+use crate::region::Region;
 use crate::request::inputs::{InputFormat, StartBulkPutItems};
 use crate::request::{Operation, tree, wire};
-use crate::table::Transfer;
+use crate::table::{Transfer, TransferId};
+use crate::time::Time;
 use crate::value::flat::{Map, Tag, Writer};
 
-/// What a line may have.
-pub const MEMBERS: [&[u8]; 4] = [
+/// The fields that a line may have.
+pub const FIELDS: [&[u8]; 4] = [
     b"Item",
     b"ConditionExpression",
     b"ExpressionAttributeNames",
     b"ExpressionAttributeValues",
 ];
 
-/// The request that puts the item of a line; nothing for a line that is none.
-pub fn request(transfer: &Transfer, line: &[u8]) -> Option<Vec<u8>> {
-    let asked = tree::decode::<StartBulkPutItems<'_>>(&transfer.request).ok()?;
-    let given = match asked.input_s3_configuration.input_format {
-        InputFormat::Ion => ion::read_members(line).ok()??,
+/// Executes a line of a bulk put as a PutItem, and counts it in the job's progress. A malformed line is a SerializationException.
+pub fn put_line(region: &mut Region, now: Time, id: TransferId, line: &[u8]) -> CallResult {
+    let job = region.catalog().transfer(id).cloned();
+    let result = match job.as_ref().and_then(|job| put_request(job, line)) {
+        Some(tree) => region.handle(now, Request::new(Operation::PutItem, &tree)),
+        None => CallResult::rejected(Error::SerializationException(SerializationFault::NotJson)),
+    };
+    if let Some(job) = job {
+        let mut counts = job.moved.get();
+        counts.read += 1;
+        counts.bytes += line.len() as u64 + 1;
+        counts.errors += u64::from(matches!(
+            result.response,
+            Response::Failed(Error::ValidationException(_))
+        ));
+        job.moved.set(counts);
+    }
+    result
+}
+
+/// The PutItem request of a line; `None` if the line is malformed.
+fn put_request(transfer: &Transfer, line: &[u8]) -> Option<Vec<u8>> {
+    let input = tree::decode::<StartBulkPutItems<'_>>(&transfer.request).ok()?;
+    let tree = match input.input_s3_configuration.input_format {
+        InputFormat::Ion => ion::read_fields(line).ok()??,
         InputFormat::DynamodbJson | InputFormat::Csv => wire::read_body(Operation::PutItem, line).ok()?,
     };
-    let members = Map::read(&given).ok()?;
-    members.get(b"Item")?;
+    let fields = Map::read(&tree).ok()?;
+    fields.get(b"Item")?;
     let mut request = Writer::new();
     let open = request.open_uncounted(Tag::M);
     request.text(b"TableName");
@@ -30,8 +54,8 @@ pub fn request(transfer: &Transfer, line: &[u8]) -> Option<Vec<u8>> {
     request.text(b"ReturnValuesOnConditionCheckFailure");
     request.scalar(Tag::S, b"ALL_OLD");
     let mut count = 2;
-    for (name, value) in members.iter() {
-        if !MEMBERS.contains(&name) {
+    for (name, value) in fields.iter() {
+        if !FIELDS.contains(&name) {
             return None;
         }
         request.text(name);

@@ -1,83 +1,87 @@
-//! Items as lines of an export's files.
+//! Writes the lines of a full or incremental export.
 
-use super::ion;
-use crate::cluster::{Changed, ExportRows};
-use crate::executor::Reading;
-use crate::replica::Row;
+use super::{catalog_of, ion};
+use crate::cluster::Cluster;
+use crate::cluster::backup::{ExportRows, NetChange, jobs};
+use crate::executor::SnapshotQuery;
+use crate::expression::ExpressionCache;
 use crate::request::inputs::{ExportFormat, ExportTableToPointInTime, ExportViewType};
+use crate::request::plan::export_query;
 use crate::request::respond::manifest;
-use crate::request::{tree, wire};
-use crate::rows::TableSnapshot;
-use crate::table::{Table, Transfer};
+use crate::request::{Context, dispatch, tree, wire};
+use crate::rows::{Row, TableSnapshot};
+use crate::table::{Table, Transfer, TransferId};
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
 
-/// The lines of an export, in the order of the rows.
+/// An export in progress. It writes the rows in key order.
 #[derive(Debug)]
-pub struct ExportLines {
+pub struct ExportWriter {
     table: Rc<Table>,
     content: Content,
-    /// What is left of the table, and of each item.
-    filter: Option<Reading>,
+    /// The filter and the projection.
+    filter: Option<SnapshotQuery>,
     is_ion: bool,
     manifest: String,
-    /// How many items have been written.
     items: u64,
 }
 
 #[derive(Debug)]
 enum Content {
-    /// Rows, after the last that was written.
-    Whole(TableSnapshot, Option<OrderedBytes>),
-    /// Changes, the next one last.
-    Changed(Vec<Changed>, ExportViewType),
+    /// The rows, and the last key written.
+    Full(TableSnapshot, Option<OrderedBytes>),
+    /// The remaining changes, in reverse order.
+    Incremental(Vec<NetChange>, ExportViewType),
 }
 
-impl ExportLines {
-    pub(super) fn new(transfer: &Transfer, table: Rc<Table>, rows: ExportRows, filter: Option<Reading>) -> Self {
-        let asked = tree::decode::<ExportTableToPointInTime<'_>>(&transfer.request).ok();
-        let format = asked.as_ref().and_then(|asked| asked.export_format);
+impl ExportWriter {
+    /// Starts an export. `None` if there is no such job, or it was started before.
+    pub fn start(cluster: &mut Cluster, id: TransferId) -> Option<Self> {
+        let transfer = Rc::clone(cluster.catalog().transfer(id)?);
+        let (table, rows) = jobs::take_export(cluster, id)?;
+        let input = tree::decode::<ExportTableToPointInTime<'_>>(&transfer.request).ok();
+        let format = input.as_ref().and_then(|input| input.export_format);
         let content = match rows {
-            ExportRows::Whole(rows) => Content::Whole(rows, None),
-            ExportRows::Changed(mut changes) => {
+            ExportRows::Full(rows) => Content::Full(rows, None),
+            ExportRows::Incremental(mut changes) => {
                 changes.reverse();
-                let view = asked.and_then(|asked| asked.incremental_export_specification?.export_view_type);
-                Content::Changed(changes, view.unwrap_or(ExportViewType::NewAndOldImages))
+                let view = input.and_then(|input| input.incremental_export_specification?.export_view_type);
+                Content::Incremental(changes, view.unwrap_or(ExportViewType::NewAndOldImages))
             }
         };
-        ExportLines {
+        Some(ExportWriter {
+            filter: plan_filter(&transfer, &table),
             table,
             content,
-            filter,
             is_ion: format == Some(ExportFormat::Ion),
-            manifest: manifest(transfer),
+            manifest: manifest(&transfer),
             items: 0,
-        }
+        })
     }
 
-    /// The key of the object that says what was written.
+    /// The S3 key of the manifest.
     pub fn manifest(&self) -> &str {
         &self.manifest
     }
 
-    /// How many items have been written so far.
+    /// The number of items written so far.
     pub fn items(&self) -> u64 {
         self.items
     }
 
-    /// The next lines, about so many bytes; nothing after the last.
-    pub fn next(&mut self, bytes: usize) -> Vec<u8> {
+    /// The next lines, about `bytes` long; empty after the last.
+    pub fn next_chunk(&mut self, bytes: usize) -> Vec<u8> {
         let mut lines = Vec::with_capacity(bytes + bytes / 4);
         let filter = self.filter.as_ref();
         match &mut self.content {
-            Content::Whole(rows, last) => {
+            Content::Full(rows, last) => {
                 let after = last.clone();
                 for row in rows.after(after.as_ref()) {
-                    if filter.is_some_and(|filter| !filter.has(row)) {
+                    if filter.is_some_and(|filter| !filter.matches(row)) {
                         continue;
                     }
-                    write_row(&shown(filter, row), self.is_ion, &mut lines);
+                    write_row(&project(filter, row), self.is_ion, &mut lines);
                     self.items += 1;
                     if lines.len() >= bytes {
                         *last = Some(OrderedBytes::new(row.key()));
@@ -86,13 +90,13 @@ impl ExportLines {
                 }
                 *rows = TableSnapshot::default();
             }
-            Content::Changed(changes, view) => {
+            Content::Incremental(changes, view) => {
                 while lines.len() < bytes
                     && let Some(change) = changes.pop()
                 {
-                    // What it is decides, or what it was if it is gone.
+                    // The filter applies to the new image, or to the old image of a deleted item.
                     let row = change.after.as_ref().or(change.before.as_ref());
-                    if row.is_some_and(|row| filter.is_some_and(|filter| !filter.has(row))) {
+                    if row.is_some_and(|row| filter.is_some_and(|filter| !filter.matches(row))) {
                         continue;
                     }
                     write_change(&self.table, &change, *view, filter, self.is_ion, &mut lines);
@@ -104,8 +108,18 @@ impl ExportLines {
     }
 }
 
-/// What a projection leaves of a row.
-fn shown(filter: Option<&Reading>, row: &Row) -> Item {
+/// Plans the export's filter and projection, if it has any. They were validated when the export was requested.
+fn plan_filter(transfer: &Transfer, table: &Table) -> Option<SnapshotQuery> {
+    let (operation, request) = export_query(&transfer.request, table.name.as_str())?;
+    let context = Context {
+        expressions: &mut ExpressionCache::default(),
+        catalog: &catalog_of(table),
+        origin: &transfer.origin,
+    };
+    dispatch(operation, &request, context).and_then(SnapshotQuery::new).ok()
+}
+
+fn project(filter: Option<&SnapshotQuery>, row: &Row) -> Item {
     filter.map_or_else(|| row.item().clone(), |filter| filter.view.show(row.item()))
 }
 
@@ -122,9 +136,9 @@ fn write_row(item: &Item, is_ion: bool, line: &mut Vec<u8>) {
 
 fn write_change(
     table: &Table,
-    change: &Changed,
+    change: &NetChange,
     view: ExportViewType,
-    filter: Option<&Reading>,
+    filter: Option<&SnapshotQuery>,
     is_ion: bool,
     line: &mut Vec<u8>,
 ) {
@@ -136,19 +150,19 @@ fn write_change(
         .before
         .as_ref()
         .filter(|_| view == ExportViewType::NewAndOldImages);
-    let members = [
+    let fields = [
         ("Keys", Some(keys)),
-        ("OldImage", before.map(|row| shown(filter, row))),
-        ("NewImage", change.after.as_ref().map(|row| shown(filter, row))),
+        ("OldImage", before.map(|row| project(filter, row))),
+        ("NewImage", change.after.as_ref().map(|row| project(filter, row))),
     ];
-    let micros = change.at * 1_000_000;
-    let beginning = if is_ion {
+    let micros = change.second * 1_000_000;
+    let prefix = if is_ion {
         format!("$ion_1_0 {{Record:{{Metadata:{{WriteTimestampMicros:{micros}.}}")
     } else {
         format!("{{\"Metadata\":{{\"WriteTimestampMicros\":{{\"N\":\"{micros}\"}}}}")
     };
-    line.extend_from_slice(beginning.as_bytes());
-    for (name, item) in members {
+    line.extend_from_slice(prefix.as_bytes());
+    for (name, item) in fields {
         let Some(item) = item else { continue };
         if is_ion {
             line.extend_from_slice(format!(",{name}:").as_bytes());

@@ -1,201 +1,195 @@
-//! Lines of an import's objects as items of a table to be.
+//! Reads the lines of an import into a new table.
 
-use super::ion;
+use super::{catalog_of, ion};
 use crate::cluster::Restored;
-use crate::error::{Error, Unavailable};
-use crate::executor::{HostMemory, MemoryEstimate};
+use crate::cluster::backup::jobs;
+use crate::error::Error;
+use crate::executor::{Executor, HostMemory, MemoryEstimate};
 use crate::expression::ExpressionCache;
+use crate::region::Region;
 use crate::request::inputs::{ImportTable, InputFormat};
 use crate::request::plan::{Action, Work};
 use crate::request::{Context, Operation, dispatch, tree, wire};
-use crate::table::{Catalog, Origin, Transfer, TransferCounts, settled};
+use crate::table::{Catalog, Ending, Origin, TransferCounts, TransferId};
+use crate::time::Time;
 use crate::value::Item;
 use crate::value::flat::{Map, Tag, Writer};
 use std::cell::Cell;
 use std::rc::Rc;
 
-/// An item takes so much more in memory than in its line, at most.
+/// The memory of an item is at most this multiple of its line.
 const GROWTH_MAX: usize = 2;
-/// What is said of a line that DynamoDB refuses without a word.
-const NO_OBJECT: &str = r#"this line is no object of JSON, such as {"Item": {"id": {"S": "a"}}}"#;
+/// The message for a line that DynamoDB rejects without one.
+const NOT_AN_OBJECT: &str = r#"this line is no object of JSON, such as {"Item": {"id": {"S": "a"}}}"#;
 
-/// A table that is being filled from lines of `{"Item": {...}}`, in JSON or Ion.
+/// An import in progress. It reads lines of `{"Item": {...}}`, in DynamoDB JSON or Ion.
 #[derive(Debug)]
-pub struct ImportLines {
+pub struct ImportReader {
     restored: Restored,
     is_ion: bool,
-    /// The table as it will be: items are checked as PutItem checks them.
+    /// Has the new table, so that items are validated as by PutItem.
     catalog: Catalog,
     expressions: ExpressionCache,
     origin: Origin,
-    room: Rc<dyn HostMemory>,
-    /// Where callers see the counts while the import goes on.
-    moved: Rc<Cell<TransferCounts>>,
-    /// The beginning of a line whose end has not come.
-    rest: Vec<u8>,
+    memory: Rc<dyn HostMemory>,
+    /// The counts that DescribeImport reports meanwhile.
+    progress: Rc<Cell<TransferCounts>>,
+    /// The start of a line that continues in the next chunk.
+    partial_line: Vec<u8>,
     counts: TransferCounts,
-    /// Lines of this object so far.
+    /// The lines read from the current object.
     lines: u64,
-    /// The first thing that was wrong: the line's place in its object, and what.
-    fault: Option<(u64, String)>,
+    /// See [`ImportReader::take_error`].
+    first_error: Option<(u64, String)>,
 }
 
-/// Why a line is no item.
-enum Fault {
-    /// It cannot be read, and so nothing behind it.
-    Line(String),
-    /// What it says cannot be in the table.
-    Item(String),
+enum LineError {
+    /// The rest of the object is skipped.
+    Malformed(String),
+    /// Only this item is skipped.
+    InvalidItem(String),
 }
 
-fn said(error: &Error) -> String {
+fn message_of(error: &Error) -> String {
     error.message().unwrap_or_default().into_owned()
 }
 
-impl ImportLines {
-    pub(super) fn new(transfer: &Transfer, restored: Restored, room: Rc<dyn HostMemory>) -> Self {
-        let asked = tree::decode::<ImportTable<'_>>(&transfer.request);
-        let mut catalog = Catalog::new();
-        catalog.insert(Rc::new(settled(restored.table())));
-        ImportLines {
+impl ImportReader {
+    /// Starts an import. `None` if there is no such job.
+    pub fn start(executor: &mut Executor, id: TransferId) -> Option<Self> {
+        let job = Rc::clone(executor.catalog().transfer(id)?);
+        let restored = jobs::begin_import(&mut executor.cluster, id)?;
+        let input = tree::decode::<ImportTable<'_>>(&job.request);
+        Some(ImportReader {
+            catalog: catalog_of(restored.table()),
             restored,
-            is_ion: asked.is_ok_and(|asked| asked.input_format == InputFormat::Ion),
-            catalog,
+            is_ion: input.is_ok_and(|input| input.input_format == InputFormat::Ion),
             expressions: ExpressionCache::new(),
             origin: Origin::new("", ""),
-            room,
-            moved: Rc::clone(&transfer.moved),
-            rest: Vec::new(),
+            memory: Rc::clone(executor.memory()),
+            progress: Rc::clone(&job.moved),
+            partial_line: Vec::new(),
             counts: TransferCounts::default(),
             lines: 0,
-            fault: None,
-        }
+            first_error: None,
+        })
     }
 
-    /// What has come of the lines so far.
+    /// The counts so far.
     pub fn counts(&self) -> TransferCounts {
         self.counts
     }
 
-    /// The first thing that was wrong since this was asked last: where in its object, and what.
-    pub fn take_fault(&mut self) -> Option<(u64, String)> {
-        self.fault.take()
+    /// The first error since the last call: the index of the line in its object, and the message.
+    pub fn take_error(&mut self) -> Option<(u64, String)> {
+        self.first_error.take()
     }
 
-    /// About how many bytes the items have.
-    pub(super) fn bytes(&self) -> usize {
+    /// The approximate size of the items.
+    fn bytes(&self) -> usize {
         usize::try_from(self.counts.bytes).unwrap_or(usize::MAX)
     }
 
-    pub(super) fn into_table(self) -> Restored {
-        self.restored
+    /// Ends the import at `now`. Its table appears with all valid items.
+    pub fn finish(self, region: &mut Region, now: Time, id: TransferId, ending: Ending) {
+        region.step(now);
+        region.executor.add_unpersisted(MemoryEstimate::Grow(self.bytes()));
+        let at_ms = now.whole_ms();
+        jobs::finish_import(region.cluster_mut(), id, self.restored, Ending { at_ms, ..ending });
     }
 
-    /// Takes in the next piece of an object. Returns false if the rest of it is not to be read.
+    /// Reads the next chunk of an object. Returns false if the rest of the object must be skipped.
     ///
     /// # Errors
     /// ServiceUnavailable if memory is full.
-    pub fn feed(&mut self, piece: &[u8]) -> Result<bool, Error> {
-        let gathered = self.bytes().saturating_mul(GROWTH_MAX);
-        let growth = piece.len().saturating_mul(GROWTH_MAX);
-        if !self.room.has_free(MemoryEstimate::GrowWithBuffer {
-            growth,
-            buffer: gathered,
-        }) {
-            return Err(Error::ServiceUnavailable(Unavailable::Memory {
-                limit_bytes: self.room.limit_bytes(),
-            }));
-        }
-        self.counts.bytes += piece.len() as u64;
-        self.moved.set(self.counts);
-        let mut rest = piece;
+    pub fn feed(&mut self, chunk: &[u8]) -> Result<bool, Error> {
+        let buffer = self.bytes().saturating_mul(GROWTH_MAX);
+        let growth = chunk.len().saturating_mul(GROWTH_MAX);
+        self.memory.check(MemoryEstimate::GrowWithBuffer { growth, buffer })?;
+        self.counts.bytes += chunk.len() as u64;
+        self.progress.set(self.counts);
+        let mut rest = chunk;
         while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
-            let (line, behind) = rest.split_at(end);
-            rest = behind.get(1..).unwrap_or_default();
-            let goes_on = if self.rest.is_empty() {
-                self.line(line)
+            let (line, tail) = rest.split_at(end);
+            rest = tail.get(1..).unwrap_or_default();
+            let can_continue = if self.partial_line.is_empty() {
+                self.read_line(line)
             } else {
-                let mut whole = std::mem::take(&mut self.rest);
+                let mut whole = std::mem::take(&mut self.partial_line);
                 whole.extend_from_slice(line);
-                self.line(&whole)
+                self.read_line(&whole)
             };
-            if !goes_on {
+            if !can_continue {
                 return Ok(false);
             }
         }
-        self.rest.extend_from_slice(rest);
+        self.partial_line.extend_from_slice(rest);
         // No item is that long.
-        if self.rest.len() <= wire::BODY_BYTES_MAX {
+        if self.partial_line.len() <= wire::BODY_BYTES_MAX {
             return Ok(true);
         }
-        let endless = std::mem::take(&mut self.rest);
-        Ok(self.line(&endless))
+        let oversized = std::mem::take(&mut self.partial_line);
+        Ok(self.read_line(&oversized))
     }
 
-    /// Takes in the last line of an object, which needs no newline.
+    /// Reads the last line of an object, which needs no newline.
     pub fn end_object(&mut self) {
-        let last = std::mem::take(&mut self.rest);
-        self.line(&last);
+        let last = std::mem::take(&mut self.partial_line);
+        self.read_line(&last);
         self.lines = 0;
-        self.moved.set(self.counts);
+        self.progress.set(self.counts);
     }
 
-    /// Leaves an object that cannot be read, for this reason.
-    pub fn refuse_object(&mut self, reason: String) {
-        self.rest.clear();
+    /// Skips an object that the host cannot read.
+    pub fn reject_object(&mut self, reason: String) {
+        self.partial_line.clear();
         self.counts.read += 1;
-        self.note(reason);
+        self.record_error(reason);
         self.lines = 0;
     }
 
-    fn note(&mut self, reason: String) {
+    fn record_error(&mut self, reason: String) {
         self.counts.errors += 1;
-        self.fault.get_or_insert((self.lines, reason));
+        self.first_error.get_or_insert((self.lines, reason));
     }
 
-    fn line(&mut self, line: &[u8]) -> bool {
+    fn read_line(&mut self, line: &[u8]) -> bool {
         if line.trim_ascii().is_empty() {
             return true;
         }
         self.counts.read += 1;
         let added = self.item(line).and_then(|item| {
-            // It has the table's key: that was checked.
+            // Cannot fail: the key was validated.
             let added = self.restored.add(item);
-            added.map_err(|_| Fault::Item(said(&Error::InternalServerError)))
+            added.map_err(|_| LineError::InvalidItem(message_of(&Error::InternalServerError)))
         });
-        let goes_on = match added {
-            Ok(_) => {
-                self.counts.written += 1;
-                true
-            }
-            Err(Fault::Item(reason)) => {
-                self.note(reason);
-                true
-            }
-            Err(Fault::Line(reason)) => {
-                self.note(reason);
-                false
-            }
-        };
+        let can_continue = !matches!(added, Err(LineError::Malformed(_)));
+        match added {
+            Ok(_) => self.counts.written += 1,
+            Err(LineError::InvalidItem(reason) | LineError::Malformed(reason)) => self.record_error(reason),
+        }
         self.lines += 1;
-        goes_on
+        can_continue
     }
 
-    /// The item of a line, as PutItem takes it.
-    fn item(&mut self, line: &[u8]) -> Result<Item, Fault> {
+    /// The item of a line, validated as by PutItem.
+    fn item(&mut self, line: &[u8]) -> Result<Item, LineError> {
         let mut request = Writer::new();
         let open = request.open_uncounted(Tag::M);
         request.text(b"TableName");
         request.scalar(Tag::S, self.restored.table().name.as_str().as_bytes());
-        let members = 1 + usize::from(self.copy_item(line, &mut request).map_err(Fault::Line)?);
-        request.close_counted(open, members);
+        let fields = 1 + usize::from(self.copy_item(line, &mut request).map_err(LineError::Malformed)?);
+        request.close_counted(open, fields);
         let context = Context {
             expressions: &mut self.expressions,
             catalog: &self.catalog,
             origin: &self.origin,
         };
         let planned = dispatch(Operation::PutItem, request.bytes(), context);
-        let put = match planned.map_err(|error| Fault::Item(said(&error)))?.work {
+        let put = match planned
+            .map_err(|error| LineError::InvalidItem(message_of(&error)))?
+            .work
+        {
             Work::Write(write) => write,
             _ => unreachable!("PutItem writes"),
         };
@@ -205,7 +199,7 @@ impl ImportLines {
         }
     }
 
-    /// Writes the item of a line as a member of a request. Returns false if there is none.
+    /// Copies the `Item` field of a line into a request. Returns false if there is none.
     fn copy_item(&self, line: &[u8], request: &mut Writer) -> Result<bool, String> {
         let name = b"Item";
         if self.is_ion {
@@ -217,14 +211,14 @@ impl ImportLines {
             return Ok(item.is_some());
         }
         let tree = wire::read_body(Operation::PutItem, line).map_err(|error| {
-            let reason = said(&error);
+            let reason = message_of(&error);
             if reason.is_empty() {
-                NO_OBJECT.to_owned()
+                NOT_AN_OBJECT.to_owned()
             } else {
                 reason
             }
         })?;
-        let item = Map::read(&tree).ok().and_then(|members| members.get(name));
+        let item = Map::read(&tree).ok().and_then(|fields| fields.get(name));
         if let Some(item) = item {
             request.text(name);
             request.copy(item);

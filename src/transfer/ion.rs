@@ -1,4 +1,4 @@
-//! Amazon Ion's text, as far as items need it: written as AWS exports tables, and read as ImportTable takes it.
+//! The subset of Amazon Ion's text format that items need: written as AWS exports tables, and read as ImportTable accepts it.
 //!
 //! | Attribute | In Ion |
 //! |---|---|
@@ -14,7 +14,7 @@ use crate::value::flat::{Malformed, Map, Tag, Texts, ValueRef, View, Writer};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// Levels of a value: more than an item may have.
+/// The nesting limit, which is above that of an item.
 const LEVELS_MAX: usize = 40;
 
 /// Writes an item as a struct.
@@ -75,7 +75,7 @@ fn write_set(annotation: &[u8], set: Texts<'_>, write: fn(&[u8], &mut Vec<u8>), 
     out.push(b']');
 }
 
-/// A whole number needs a point to be a decimal, and has no zeros at its end.
+/// An integer needs a point to be a decimal, and is written without trailing zeros.
 fn write_decimal(text: &[u8], out: &mut Vec<u8>) {
     if text.iter().any(|byte| matches!(byte, b'.' | b'e' | b'E')) {
         out.extend(text.iter().map(|byte| match byte {
@@ -101,7 +101,7 @@ fn write_blob(bytes: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(b"}}");
 }
 
-/// Names are bare where that cannot be taken for something else.
+/// Field names are unquoted where that is unambiguous.
 fn write_name(name: &[u8], out: &mut Vec<u8>) {
     let is_word = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_';
     let is_bare = name.iter().all(is_word) && name.first().is_some_and(|byte| !byte.is_ascii_digit());
@@ -112,25 +112,25 @@ fn write_name(name: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// Reads a line `$ion_1_0 {Item: {...}}`. Returns the item as a request has it; nothing for a line without one.
+/// Reads a line `$ion_1_0 {Item: {...}}`. Returns the item in the form of a request; `None` if the line has none.
 ///
 /// # Errors
-/// What is wrong, with the byte where.
+/// A message with the byte offset.
 pub fn read_line(line: &[u8]) -> Result<Option<Vec<u8>>, String> {
-    let Some(members) = read_members(line)? else {
+    let Some(fields) = read_fields(line)? else {
         return Ok(None);
     };
-    let members = Map::read(&members).map_err(|Malformed| "malformed")?;
-    let item = members.get(b"Item").filter(|_| members.len() == 1);
+    let fields = Map::read(&fields).map_err(|Malformed| "malformed")?;
+    let item = fields.get(b"Item").filter(|_| fields.len() == 1);
     let item = item.ok_or("a line has an Item, and nothing else")?;
     Ok(Some(item.bytes().to_vec()))
 }
 
-/// Reads a line with an item and perhaps a condition. Returns them as members of a request; nothing for a line without anything.
+/// Reads a line with an item and an optional condition. Returns them as the fields of a request; `None` for an empty line.
 ///
 /// # Errors
 /// As [`read_line`].
-pub fn read_members(line: &[u8]) -> Result<Option<Vec<u8>>, String> {
+pub fn read_fields(line: &[u8]) -> Result<Option<Vec<u8>>, String> {
     let mut reader = Reader { text: line, at: 0 };
     let read = reader.line();
     read.map_err(|cause| format!("{cause} at byte {} of the line", reader.at))
@@ -141,10 +141,10 @@ struct Reader<'a> {
     at: usize,
 }
 
-type Fault = &'static str;
+type SyntaxError = &'static str;
 
 impl<'a> Reader<'a> {
-    fn line(&mut self) -> Result<Option<Vec<u8>>, Fault> {
+    fn line(&mut self) -> Result<Option<Vec<u8>>, SyntaxError> {
         if self.rest().starts_with(b"$ion_1_0") {
             self.at += b"$ion_1_0".len();
         }
@@ -155,7 +155,7 @@ impl<'a> Reader<'a> {
         let mut writer = Writer::new();
         let open = writer.open_uncounted(Tag::M);
         let mut count = 0;
-        while !self.takes(b'}') {
+        while !self.accept(b'}') {
             let name = self.name()?;
             self.expect(b':')?;
             writer.text(&name);
@@ -181,20 +181,20 @@ impl<'a> Reader<'a> {
         self.text.get(self.at..).unwrap_or_default()
     }
 
-    /// The next byte that is no blank.
+    /// The next byte that is not whitespace.
     fn peek(&mut self) -> Option<u8> {
         self.at += self.rest().iter().take_while(|byte| byte.is_ascii_whitespace()).count();
         self.rest().first().copied()
     }
 
-    fn takes(&mut self, byte: u8) -> bool {
+    fn accept(&mut self, byte: u8) -> bool {
         let is_there = self.peek() == Some(byte);
         self.at += usize::from(is_there);
         is_there
     }
 
-    fn expect(&mut self, byte: u8) -> Result<(), Fault> {
-        match (self.takes(byte), byte) {
+    fn expect(&mut self, byte: u8) -> Result<(), SyntaxError> {
+        match (self.accept(byte), byte) {
             (true, _) => Ok(()),
             (false, b':') => Err("a colon is missing"),
             (false, b'{') => Err("this is no struct"),
@@ -202,19 +202,19 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Passes a comma, which may stand before the closing bracket.
-    fn comma(&mut self, closing: u8) -> Result<(), Fault> {
-        if self.takes(b',') || self.peek() == Some(closing) {
+    /// Skips a comma. A trailing comma is allowed.
+    fn comma(&mut self, closing: u8) -> Result<(), SyntaxError> {
+        if self.accept(b',') || self.peek() == Some(closing) {
             Ok(())
         } else {
             Err("a comma is missing")
         }
     }
 
-    fn fields(&mut self, tag: Tag, writer: &mut Writer, levels: usize) -> Result<(), Fault> {
+    fn fields(&mut self, tag: Tag, writer: &mut Writer, levels: usize) -> Result<(), SyntaxError> {
         let open = writer.open_uncounted(tag);
         let mut count = 0;
-        while !self.takes(b'}') {
+        while !self.accept(b'}') {
             let name = self.name()?;
             self.expect(b':')?;
             writer.text(&name);
@@ -226,7 +226,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn value(&mut self, writer: &mut Writer, levels: usize) -> Result<(), Fault> {
+    fn value(&mut self, writer: &mut Writer, levels: usize) -> Result<(), SyntaxError> {
         let levels = levels.checked_sub(1).ok_or("this is nested too deep")?;
         match self.peek().ok_or("a value is missing")? {
             b'{' if self.rest().starts_with(b"{{") => writer.scalar(Tag::B, &self.blob()?),
@@ -238,7 +238,7 @@ impl<'a> Reader<'a> {
                 self.at += 1;
                 let open = writer.open_uncounted(Tag::L);
                 let mut count = 0;
-                while !self.takes(b']') {
+                while !self.accept(b']') {
                     self.value(writer, levels)?;
                     count += 1;
                     self.comma(b']')?;
@@ -251,7 +251,7 @@ impl<'a> Reader<'a> {
                 b"true" => writer.tag(Tag::True),
                 b"false" => writer.tag(Tag::False),
                 b"null" => {
-                    // It may name a type.
+                    // It may be a typed null.
                     if self.rest().starts_with(b".") {
                         self.at += 1;
                         self.word()?;
@@ -270,15 +270,15 @@ impl<'a> Reader<'a> {
     fn set(
         &mut self,
         tag: Tag,
-        member: fn(&mut Reader<'a>) -> Result<Vec<u8>, Fault>,
+        member: fn(&mut Reader<'a>) -> Result<Vec<u8>, SyntaxError>,
         writer: &mut Writer,
-    ) -> Result<(), Fault> {
-        if !self.takes(b':') || !self.takes(b':') || !self.takes(b'[') {
+    ) -> Result<(), SyntaxError> {
+        if !self.accept(b':') || !self.accept(b':') || !self.accept(b'[') {
             return Err("a set is a list behind two colons");
         }
         let open = writer.open_uncounted(tag);
         let mut count = 0;
-        while !self.takes(b']') {
+        while !self.accept(b']') {
             self.peek();
             writer.text(&member(self)?);
             count += 1;
@@ -288,14 +288,14 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn name(&mut self) -> Result<Vec<u8>, Fault> {
+    fn name(&mut self) -> Result<Vec<u8>, SyntaxError> {
         match self.peek() {
             Some(b'"' | b'\'') => self.quoted(),
             _ => self.word().map(<[u8]>::to_vec),
         }
     }
 
-    fn word(&mut self) -> Result<&'a [u8], Fault> {
+    fn word(&mut self) -> Result<&'a [u8], SyntaxError> {
         let is_word = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'$');
         let length = self.rest().iter().take_while(is_word).count();
         let word = self.rest().get(..length).unwrap_or_default();
@@ -308,7 +308,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A decimal, an integer or a float, as DynamoDB writes numbers.
-    fn number(&mut self) -> Result<Vec<u8>, Fault> {
+    fn number(&mut self) -> Result<Vec<u8>, SyntaxError> {
         let is_of_number =
             |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'+' | b'.' | b'_' | b':');
         let length = self.rest().iter().take_while(is_of_number).count();
@@ -331,7 +331,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn blob(&mut self) -> Result<Vec<u8>, Fault> {
+    fn blob(&mut self) -> Result<Vec<u8>, SyntaxError> {
         let inside = self.rest().strip_prefix(b"{{").ok_or("this is no blob")?;
         let length = inside
             .iter()
@@ -353,7 +353,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A string, or a symbol in quotes.
-    fn quoted(&mut self) -> Result<Vec<u8>, Fault> {
+    fn quoted(&mut self) -> Result<Vec<u8>, SyntaxError> {
         let quote = match self.rest().first() {
             Some(quote @ (b'"' | b'\'')) => *quote,
             _ => return Err("this is no string"),
@@ -379,8 +379,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn escape(&mut self, text: &mut Vec<u8>) -> Result<(), Fault> {
-        const UNKNOWN: Fault = "there is an escape that Ion does not have";
+    fn escape(&mut self, text: &mut Vec<u8>) -> Result<(), SyntaxError> {
+        const UNKNOWN: SyntaxError = "there is an escape that Ion does not have";
         let escaped = *self.rest().get(1).ok_or(UNKNOWN)?;
         self.at += 2;
         let digits = match escaped {
@@ -441,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn items_round_trip() {
         let item = r#"{"a b":{"S":"x\n\"é"},"n":{"N":"103"},"k":{"N":"-200"},"f":{"N":"0.5"},"z":{"N":"0"},"b":{"B":"AQI="},"l":{"L":[{"NULL":true},{"BOOL":false}]},"m":{"M":{"null":{"S":""}}},"ss":{"SS":["a","b"]},"ns":{"NS":["1","20"]},"bs":{"BS":["AQ=="]}}"#;
         let request = format!(r#"{{"TableName":"t","Item":{item}}}"#);
         let tree = wire::read_body(Operation::PutItem, request.as_bytes()).unwrap();
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn other_ways_of_writing_are_read_too() {
+    fn alternative_syntax_is_accepted() {
         let item = read(
             r"{ 'Item' : { id : 'a' , n : 1_000 , e : 1e3 , t : null.string , s : word , u : '\u00e9\ud83d\ude00' , } }",
         );
@@ -477,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_ion_is_told_with_its_place() {
+    fn syntax_errors_report_their_offset() {
         for (line, told) in [
             ("{Item:{a:2020-01-01T}}", "this is no number at byte 9"),
             ("{Item:{a:\"b}}", "a string has no end at byte 13"),

@@ -4,8 +4,10 @@ use super::capacity::INDEXED;
 use serde_json::{Value, json};
 use snowglobe::cluster::{Purpose, Random};
 use snowglobe::error::Error;
+use snowglobe::executor::Request;
 use snowglobe::executor::Response;
-use snowglobe::region::{LiveId, Region, RegionOptions};
+use snowglobe::live::LiveId;
+use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::wire;
 use snowglobe::time::Time;
@@ -57,7 +59,10 @@ impl Live {
 
     fn open(&mut self, operation: Operation, body: Value) -> Result<(), Error> {
         let tree = wire::read_body(operation, body.to_string().as_bytes())?;
-        let id = self.region.open_live(operation, &tree)?;
+        let id = self
+            .region
+            .live
+            .open(&mut self.region.executor, Request::new(operation, &tree))?;
         self.readers.push(Reader {
             id,
             operation,
@@ -72,7 +77,7 @@ impl Live {
     /// Takes in all news; returns the errors among them.
     fn listen(&mut self) -> Vec<Error> {
         let mut errors = Vec::new();
-        while let Some((id, news)) = self.region.next_live() {
+        while let Some((id, news)) = self.region.live.next_update(&mut self.region.executor) {
             let reader = self.readers.iter_mut().find(|reader| reader.id == id).unwrap();
             match news {
                 Ok(tree) => reader.take(&json_of(&tree)),
@@ -246,7 +251,7 @@ fn only_those_are_told_who_see_the_change() {
         [1, 2]
     );
     let id = live.readers[1].id;
-    live.region.close_live(id);
+    live.region.live.close(id);
     live.call(PutItem, &json!({"TableName": "indexed", "Item": item(1, 3, 0)}))
         .unwrap();
     live.listen();

@@ -211,10 +211,10 @@ fn a_stored_table_goes_on_moving() {
         json!({"TableName": "Movies", "ProvisionedThroughput": {"ReadCapacityUnits": 5, "WriteCapacityUnits": 9}});
     scaled.call(UpdateTable, &by_hand).unwrap();
     let mut group = RecordWriter::new();
-    assert_eq!(Journal::new().take(&scaled.region, &mut group), Ok(true));
+    assert_eq!(Journal::new().write_batch(&scaled.region, &mut group), Ok(true));
     assert_eq!(group.version(), 6);
     let mut replay = Replay::new(RegionOptions::default());
-    replay.group(&group.into_bytes()).unwrap();
+    replay.batch(&group.into_bytes()).unwrap();
     let (region, _) = replay.finish().unwrap();
     assert_eq!(
         region.catalog().get("Movies").unwrap().scaling,

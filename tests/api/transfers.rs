@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use serde_json::{Value, json};
+use snowglobe::cluster::backup::jobs;
 use snowglobe::request::Operation::*;
 use snowglobe::table::Ending;
 use snowglobe::time::Span;
@@ -65,10 +66,10 @@ fn an_export_is_described_as_it_was_asked_for() {
     );
     let id = arn.as_str().unwrap().rsplit('/').next().unwrap().to_owned();
     assert_eq!(arn, format!("{ARN}/export/{id}"));
-    let taken = engine.cluster.take_transfer().unwrap();
+    let taken = jobs::start_next(&mut engine.cluster).unwrap();
     assert_eq!(taken.id.to_string(), id);
-    assert!(engine.cluster.take_transfer().is_none());
-    engine.cluster.end_transfer(taken.id, Ending::default());
+    assert!(jobs::start_next(&mut engine.cluster,).is_none());
+    jobs::finish(&mut engine.cluster, taken.id, Ending::default());
     let described = engine.ok(DescribeExport, &json!({"ExportArn": arn}).to_string());
     let description = &described["ExportDescription"];
     assert_eq!(description["ExportStatus"], "COMPLETED");
@@ -332,9 +333,9 @@ fn an_import_makes_a_new_table() {
     );
     engine.refusal(DescribeTable, r#"{"TableName":"copy"}"#);
 
-    let taken = engine.cluster.take_transfer().unwrap();
-    let table = engine.cluster.begin_import(taken.id).unwrap();
-    engine.cluster.end_import(taken.id, table, Ending::default());
+    let taken = jobs::start_next(&mut engine.cluster).unwrap();
+    let table = jobs::begin_import(&mut engine.cluster, taken.id).unwrap();
+    jobs::finish_import(&mut engine.cluster, taken.id, table, Ending::default());
     let made = engine.ok(DescribeTable, r#"{"TableName":"copy"}"#);
     assert_eq!(made["Table"]["TableStatus"], "ACTIVE");
     assert_eq!(made["Table"]["TableId"], begun["TableId"]);

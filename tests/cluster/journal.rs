@@ -4,7 +4,7 @@ use super::door::{Door, network};
 use super::storage::snapshot;
 use oorandom::Rand64;
 use snowglobe::cluster::{Network, Target};
-use snowglobe::persistence::{Groups, Journal, Order, Replay};
+use snowglobe::persistence::{BatchSequencer, Journal, Replay};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
 use snowglobe::store::page::PagePlace;
@@ -55,7 +55,7 @@ impl Owner {
     /// What has changed; nothing if nothing has.
     fn take(&mut self) -> Vec<u8> {
         let mut records = RecordWriter::new();
-        let has_changed = self.journal.take(&self.door.region, &mut records).unwrap();
+        let has_changed = self.journal.write_batch(&self.door.region, &mut records).unwrap();
         assert_eq!(has_changed, !records.is_empty());
         records.into_bytes()
     }
@@ -81,7 +81,7 @@ impl Owner {
         let (group, mut written) = (self.groups, 0);
         let mut checkpoint = self
             .journal
-            .checkpoint(&self.door.region, self.term, self.pages)
+            .begin_checkpoint(&self.door.region, self.term, self.pages)
             .unwrap();
         while let Some((number, value)) = checkpoint.next_page().unwrap() {
             assert!(
@@ -98,7 +98,7 @@ impl Owner {
         let is_needed = |key: &(u64, u64)| needed.iter().any(|page| (page.term, page.number) == *key);
         self.store.pages.retain(|key, _| is_needed(key));
         self.store.journal.retain(|(_, first), _| first + 2 > group);
-        self.journal.checkpointed(checkpoint);
+        self.journal.finish_checkpoint(checkpoint);
         written
     }
 
@@ -123,16 +123,13 @@ impl Store {
             }
             after = root.group;
         }
-        let mut groups = Groups::default();
+        let mut groups = BatchSequencer::default();
         for ((term, first), value) in &self.journal {
             groups.add(*term, *first, value)?;
         }
-        let (contents, last) = match groups.order(after) {
-            Order::Whole(contents, last) => (contents, last),
-            Order::Missing(number) => return Err(Corrupt::MissingGroup { number }),
-        };
+        let (contents, last) = groups.order(after)?;
         for content in contents {
-            replay.group(&content)?;
+            replay.batch(&content)?;
         }
         let (region, journal) = replay.finish()?;
         Ok(Owner {
@@ -438,7 +435,7 @@ fn a_checkpoint_writes_the_pages_that_have_changed_also_while_writes_go_on() {
 
 #[test]
 fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on() {
-    let mut groups = Groups::default();
+    let mut groups = BatchSequencer::default();
     let value = |term, first: u64, contents: &[&[u8]]| {
         let mut value = Vec::new();
         for (number, content) in (first..).zip(contents) {
@@ -453,17 +450,15 @@ fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on
     };
     groups.add(1, 1, &value(1, 1, &[b"a", b"b", b"void"])).unwrap();
     groups.add(2, 3, &value(2, 3, &[&opened(2), b"c"])).unwrap();
-    let Order::Whole(contents, last) = groups.order(1) else {
-        panic!()
-    };
+    let (contents, last) = groups.order(1).unwrap();
     assert_eq!((contents, last), (vec![b"b".to_vec(), opened(2), b"c".to_vec()], 4));
 
     // A later value tells that there was a group, also if nothing in it can be read.
     for later in [value(1, 3, &[b"c"]), b"SNOWGLOB".to_vec()] {
-        let mut groups = Groups::default();
+        let mut groups = BatchSequencer::default();
         groups.add(1, 1, &value(1, 1, &[b"a"])).unwrap();
         groups.add(1, 3, &later).unwrap();
-        assert_eq!(groups.order(0), Order::Missing(2));
+        assert_eq!(groups.order(0), Err(Corrupt::MissingGroup { number: 2 }));
     }
 }
 
@@ -548,7 +543,7 @@ fn a_table_whose_key_has_changed_is_refused() {
         groups.push(owner.take());
     }
     let mut replay = Replay::new(RegionOptions::default());
-    assert_eq!(replay.group(&groups[0]), Ok(()));
-    assert_eq!(replay.group(&groups[0]), Ok(()));
-    assert_eq!(replay.group(&groups[1]), Err(Corrupt::Undecodable));
+    assert_eq!(replay.batch(&groups[0]), Ok(()));
+    assert_eq!(replay.batch(&groups[0]), Ok(()));
+    assert_eq!(replay.batch(&groups[1]), Err(Corrupt::Undecodable));
 }

@@ -1,7 +1,8 @@
 //! Backups, point-in-time recovery and restores, as far as they are definitions: which there are, what may be asked of them, and when
-//! they go. The cluster's archive keeps the rows.
+//! they go. `cluster::backup` keeps the rows.
 
 use super::{Admin, CREATING, Effect, Output, Step, take};
+use crate::cluster::backup::BackupEffect;
 use crate::cluster::message::{ActorId, ControlMessage, RequestId};
 use crate::error::Error;
 use crate::error::backup::NoBackup;
@@ -38,12 +39,12 @@ impl Admin {
         if !self.is_ready(table, out.runtime.now()) {
             return out.fail(request, unavailable(table));
         }
-        out.effects.push(Effect::BackUp(Box::new(BackUp {
+        out.effects.push(Effect::Backup(BackupEffect::Create(Box::new(BackUp {
             request: Some(request),
             table: Rc::clone(table),
             name,
             kind: BackupKind::User,
-        })));
+        }))));
     }
 
     /// Whether a table can be backed up yet.
@@ -102,7 +103,7 @@ impl Admin {
 
     pub(super) fn forget_backup(&mut self, rows: TableId, out: &mut Output<'_>) {
         if self.catalog.remove_backup(rows).is_some() {
-            out.effects.push(Effect::DropBackup(rows));
+            out.effects.push(Effect::Backup(BackupEffect::Delete(rows)));
             self.tell_router(out);
         }
     }
@@ -112,12 +113,12 @@ impl Admin {
         if self.catalog.recovery(table.id).is_none() {
             return;
         }
-        out.effects.push(Effect::BackUp(Box::new(BackUp {
+        out.effects.push(Effect::Backup(BackupEffect::Create(Box::new(BackUp {
             request: None,
             table: Rc::clone(table),
             name: format!("{}$DeletedTableBackup", table.name).into(),
             kind: BackupKind::System,
-        })));
+        }))));
         self.switch_recovery(table.id, None, out);
     }
 
@@ -171,7 +172,7 @@ impl Admin {
             return;
         }
         self.catalog.set_recovery(table, recovery);
-        out.effects.push(Effect::Recover(table, recovery));
+        out.effects.push(Effect::Backup(BackupEffect::SetPitr(table, recovery)));
         self.tell_router(out);
     }
 
@@ -199,7 +200,8 @@ impl Admin {
                 if let RestoreSource::Table(_, asked) = &mut restore.source {
                     *asked = second;
                 }
-                out.effects.push(Effect::Restore(request, Box::new(restore)));
+                out.effects
+                    .push(Effect::Backup(BackupEffect::Restore(request, Box::new(restore))));
             }
         }
     }

@@ -1,6 +1,7 @@
 //! The admin actor's output: messages to other actors, and which actors to start or stop.
 
-use super::{BackUp, Exported, Step};
+use super::Step;
+use crate::cluster::backup::BackupEffect;
 use crate::cluster::consumers::stream::boundary::ShardChainEnd;
 use crate::cluster::consumers::stream::{ShardChain, StreamMessage};
 use crate::cluster::consumers::ttl::Sweeper;
@@ -11,10 +12,7 @@ use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Route;
 use crate::error::Error;
 use crate::replica::{Replica, Reply};
-use crate::request::plan::Restore;
-use crate::table::{Recovery, Table, TableId, TransferId};
 use crate::time::Span;
-use std::rc::Rc;
 
 /// What the admin actor has the cluster do: actors come and go.
 #[derive(Debug)]
@@ -37,16 +35,8 @@ pub enum Effect {
     Forget(ShardChainId),
     /// A sweeper comes to life.
     Sweeper(Box<Sweeper>),
-    /// The rows of a table are backed up.
-    BackUp(Box<BackUp>),
-    /// The rows of a backup are dropped.
-    DropBackup(TableId),
-    /// What a table was is remembered from now on, or forgotten.
-    Recover(TableId, Option<Recovery>),
-    /// A table is made of rows that were.
-    Restore(RequestId, Box<Restore>),
-    /// The rows of a table's past are kept until the host has them.
-    Export(TransferId, Rc<Table>, Exported),
+    /// Work on the rows of backups, PITR histories and exports.
+    Backup(BackupEffect),
 }
 
 /// Where the admin actor's effects go.

@@ -1,6 +1,7 @@
 //! Exports and imports, as far as they are records: which there are, what may be begun, and how they end. The host moves the data.
 
 use super::{Admin, Effect, Output};
+use crate::cluster::backup::BackupEffect;
 use crate::cluster::message::{ActorId, ControlMessage, RequestId};
 use crate::error::Error;
 use crate::error::backup::NoBackup;
@@ -61,8 +62,11 @@ impl Admin {
             Ok((exported, until_ms)) => {
                 let of = (table.name.clone(), table.uuid);
                 let transfer = self.begin(TransferKind::Export, of, asked, until_ms, out);
-                out.effects
-                    .push(Effect::Export(transfer.id, Rc::clone(table), exported));
+                out.effects.push(Effect::Backup(BackupEffect::Export(
+                    transfer.id,
+                    Rc::clone(table),
+                    exported,
+                )));
                 answer(request, transfer, out);
             }
         }

@@ -1,4 +1,4 @@
-//! What a table was at each second: its rows, and what the changes of each second have replaced.
+//! The PITR history of a table: its current rows, and an undo log with one batch of before-images per second.
 
 use crate::rows::{Row, TableSnapshot};
 use crate::sort;
@@ -7,117 +7,118 @@ use crate::value::Item;
 use crate::value::key::OrderedBytes;
 use std::collections::VecDeque;
 
-/// The past of a table. It holds the rows as they are, shared with the table, and the rows that are no more.
+/// The PITR history of a table. Current rows are shared with the table, so it costs only the rows that were replaced or deleted.
+///
+/// Seconds count from the Unix epoch.
 #[derive(Clone, Debug)]
-pub struct Past {
+pub struct PitrHistory {
     epoch: u64,
-    /// The rows at the end of the last second that was noted.
+    /// The rows at the end of the last recorded second.
     rows: TableSnapshot,
-    /// The second that has not been noted, counted from the epoch.
+    /// The open second, whose changes are not recorded yet.
     current: u64,
-    /// What was replaced, in the order of the seconds. Seconds without changes are not among them.
-    seconds: VecDeque<Second>,
-    /// How many of them have been forgotten.
-    forgotten: usize,
+    /// Oldest first. A second without changes has no batch.
+    undo_log: VecDeque<UndoBatch>,
+    /// The number of batches that have left the retention period.
+    expired: usize,
 }
 
-/// What the changes of one second have replaced.
+/// The before-images of the rows that changed in one second.
 #[derive(Clone, Debug)]
-pub struct Second {
-    /// The second, counted from the epoch.
-    pub at: u64,
-    /// A row as it was before, or the key of one that was not there.
-    pub replaced: Vec<Replaced>,
+pub struct UndoBatch {
+    /// When the changes happened.
+    pub second: u64,
+    /// In the order of the changes: a second may have been stored in parts.
+    pub images: Vec<BeforeImage>,
 }
 
-/// What was in the place of a row.
+/// A row before a change.
 #[derive(Clone, Debug)]
-pub enum Replaced {
-    /// This row.
+pub enum BeforeImage {
+    /// The row that was replaced or deleted.
     Row(Row),
-    /// Nothing with these key attributes.
-    Nothing(Item),
+    /// The key attributes of a row that did not exist.
+    Absent(Item),
 }
 
-/// A row that has changed between two seconds.
+/// The net change of a row over a period, for incremental exports.
 #[derive(Clone, Debug)]
-pub struct Changed {
-    /// The second in which it was last written, counted from the epoch.
-    pub at: u64,
-    /// The row before.
+pub struct NetChange {
+    /// The second of its last write.
+    pub second: u64,
+    /// The old image.
     pub before: Option<Row>,
-    /// The row after.
+    /// The new image.
     pub after: Option<Row>,
 }
 
-impl Past {
-    /// Begins in the middle of a second with these rows. What follows in that second counts as the next one's: so the rows of this moment
-    /// can be had.
-    pub fn begin(epoch: u64, second: u64, rows: TableSnapshot) -> Self {
-        Past {
+impl PitrHistory {
+    /// Starts with `rows`, in the middle of `second`. Later changes in that second are dated to the next one, so that `rows` can be
+    /// restored.
+    pub fn new(epoch: u64, second: u64, rows: TableSnapshot) -> Self {
+        PitrHistory {
             epoch,
             rows,
             current: second + 1,
-            seconds: VecDeque::new(),
-            forgotten: 0,
+            undo_log: VecDeque::new(),
+            expired: 0,
         }
     }
 
-    /// Takes in the rows as they are at the beginning of a second.
-    pub fn note(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
+    /// Closes the open second and opens `second`, at whose start the table has `rows`.
+    pub fn advance(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
         if second > self.current {
-            self.change(self.current, table, rows);
+            self.record(self.current, table, rows);
             self.current = second;
         }
     }
 
-    /// Takes in the rows as the changes of a second have left them.
-    pub fn change(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
+    /// Records the changes that lead to `rows`, dated to `second` or to the open second if that is later.
+    pub fn record(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
         self.current = self.current.max(second);
-        self.seconds.extend(self.pending(table, &rows));
+        self.undo_log.extend(self.pending(table, &rows));
         self.rows = rows;
     }
 
-    /// What the second that has not ended has replaced so far.
-    pub fn pending(&self, table: &Table, rows: &TableSnapshot) -> Option<Second> {
-        let replaced: Vec<Replaced> = (rows.changes_since(&self.rows).iter())
-            .map(|change| match change.before {
-                Some(row) => Replaced::Row(row.clone()),
-                None => Replaced::Nothing(table.key_of(change.row.item().attributes())),
-            })
-            .collect();
-        let at = self.current;
-        (!replaced.is_empty()).then_some(Second { at, replaced })
+    /// The batch of the open second so far, given the table's present `rows`.
+    pub fn pending(&self, table: &Table, rows: &TableSnapshot) -> Option<UndoBatch> {
+        let changes = rows.changes_since(&self.rows);
+        let images = changes.iter().map(|change| match change.before {
+            Some(row) => BeforeImage::Row(row.clone()),
+            None => BeforeImage::Absent(table.key_of(change.row.item().attributes())),
+        });
+        let (second, images): (_, Vec<_>) = (self.current, images.collect());
+        (!images.is_empty()).then_some(UndoBatch { second, images })
     }
 
-    /// Adds what was replaced in a second that is not earlier than those before: reading what was stored.
-    pub fn push(&mut self, second: u64, replaced: Replaced) {
-        match self.seconds.back_mut().filter(|last| last.at == second) {
-            Some(last) => last.replaced.push(replaced),
-            None => self.seconds.push_back(Second {
-                at: second,
-                replaced: vec![replaced],
+    /// Appends a stored before-image. `second` must not be earlier than the last batch.
+    pub fn push(&mut self, second: u64, image: BeforeImage) {
+        match self.undo_log.back_mut().filter(|last| last.second == second) {
+            Some(last) => last.images.push(image),
+            None => self.undo_log.push_back(UndoBatch {
+                second,
+                images: vec![image],
             }),
         }
     }
 
-    /// The rows and the time with which it goes on, once everything that was stored is read.
-    pub fn go_on(&mut self, second: u64, rows: TableSnapshot) {
+    /// Continues from `rows` and `second` once the stored history is loaded.
+    pub fn resume(&mut self, second: u64, rows: TableSnapshot) {
         self.rows = rows;
         self.current = self.current.max(second);
     }
 
-    /// Dates all later changes to this second, and continues with it: the clock was set back.
+    /// Dates all later changes to `second`, and reopens it: the clock was set back.
     pub fn set_back(&mut self, second: u64) {
         self.current = self.current.min(second);
-        let later = self.seconds.partition_point(|noted| noted.at <= second);
-        for replaced in self
-            .seconds
+        let later = self.undo_log.partition_point(|batch| batch.second <= second);
+        for image in self
+            .undo_log
             .split_off(later)
             .into_iter()
-            .flat_map(|noted| noted.replaced)
+            .flat_map(|batch| batch.images)
         {
-            self.push(second, replaced);
+            self.push(second, image);
         }
     }
 
@@ -126,115 +127,120 @@ impl Past {
         self.epoch
     }
 
-    /// The second to which changes that are not noted yet belong.
-    pub fn current(&self) -> u64 {
+    /// The open second, to which unrecorded changes belong.
+    pub fn current_second(&self) -> u64 {
         self.current
     }
 
-    /// How many seconds have been noted, those that are forgotten among them.
-    pub fn noted(&self) -> usize {
-        self.forgotten + self.seconds.len()
+    /// The number of batches ever recorded, including expired ones.
+    pub fn batch_count(&self) -> usize {
+        self.expired + self.undo_log.len()
     }
 
-    /// The seconds after the first so many, as far as they are not forgotten.
-    pub fn after(&self, noted: usize) -> impl Iterator<Item = &Second> {
-        self.seconds.iter().skip(noted.saturating_sub(self.forgotten))
+    /// The retained batches after the first `count` ever recorded.
+    pub fn batches_after(&self, count: usize) -> impl Iterator<Item = &UndoBatch> {
+        self.undo_log.iter().skip(count.saturating_sub(self.expired))
     }
 
-    /// Whether a second has ended, and all its changes are noted.
-    pub fn is_over(&self, second: u64) -> bool {
+    /// Whether `second` has ended and all its changes are recorded.
+    pub fn is_closed(&self, second: u64) -> bool {
         second < self.current
     }
 
-    /// Forgets what only earlier seconds need.
-    pub fn forget_before(&mut self, second: u64) {
-        while self.seconds.front().is_some_and(|oldest| oldest.at <= second) {
-            self.seconds.pop_front();
-            self.forgotten += 1;
+    /// Drops the batches that are only needed to restore seconds before `second`.
+    pub fn expire_before(&mut self, second: u64) {
+        while self.undo_log.front().is_some_and(|oldest| oldest.second <= second) {
+            self.undo_log.pop_front();
+            self.expired += 1;
         }
     }
 
-    /// The rows at the end of a second.
+    /// The rows at the end of `second`.
     pub fn at(&self, second: u64, table: &Table) -> TableSnapshot {
-        let mut shares = self.rows.clone();
-        let later = self.seconds.iter().rev().take_while(|noted| noted.at > second);
-        for noted in later {
-            noted.undo(&mut shares, table);
+        let mut rows = self.rows.clone();
+        for batch in self.undo_order(second) {
+            batch.undo(&mut rows, table);
         }
-        shares
+        rows
     }
 
-    /// The rows at the end of second `first` and of each later one with changes, oldest first, as far as these seconds have ended.
-    pub fn states_from(&self, first: u64, table: &Table) -> Vec<(u64, TableSnapshot)> {
-        if !self.is_over(first) {
+    /// The rows at the end of second `first` and of each later second with changes, oldest first. Only closed seconds are included.
+    pub fn snapshots_from(&self, first: u64, table: &Table) -> Vec<(u64, TableSnapshot)> {
+        if !self.is_closed(first) {
             return Vec::new();
         }
-        let mut shares = self.rows.clone();
-        let mut states = Vec::new();
-        for noted in self.seconds.iter().rev().take_while(|noted| noted.at > first) {
-            states.push((noted.at, shares.clone()));
-            noted.undo(&mut shares, table);
+        let mut rows = self.rows.clone();
+        let mut snapshots = Vec::new();
+        for batch in self.undo_order(first) {
+            snapshots.push((batch.second, rows.clone()));
+            batch.undo(&mut rows, table);
         }
-        states.push((first, shares));
-        states.reverse();
-        states
+        snapshots.push((first, rows));
+        snapshots.reverse();
+        snapshots
+    }
+
+    /// The batches after `second`, newest first.
+    fn undo_order(&self, second: u64) -> impl Iterator<Item = &UndoBatch> {
+        self.undo_log
+            .iter()
+            .rev()
+            .take_while(move |batch| batch.second > second)
     }
 
     /// The history without the changes of `second` and later ones.
-    pub fn before(&self, second: u64, table: &Table) -> Past {
-        if !self.is_over(second) {
+    pub fn truncated(&self, second: u64, table: &Table) -> PitrHistory {
+        if !self.is_closed(second) {
             return self.clone();
         }
-        let earlier = self.seconds.iter().take_while(|noted| noted.at < second);
-        Past {
+        let earlier = self.undo_log.iter().take_while(|batch| batch.second < second);
+        PitrHistory {
             rows: self.at(second.saturating_sub(1), table),
             current: second,
-            seconds: earlier.cloned().collect(),
+            undo_log: earlier.cloned().collect(),
             ..*self
         }
     }
 
-    /// The rows that have changed from the beginning of one second to that of another, each with its last state.
-    pub fn between(&self, from: u64, to: u64, table: &Table) -> Vec<Changed> {
-        let after = self.at(to.saturating_sub(1), table);
+    /// The net changes from the start of second `from` to the start of second `to`, in key order.
+    pub fn changes_between(&self, from: u64, to: u64, table: &Table) -> Vec<NetChange> {
         let before = self.at(from.saturating_sub(1), table);
-        let within = self.seconds.iter().filter(|noted| (from..to).contains(&noted.at));
-        let mut written: Vec<(OrderedBytes, u64)> = within
-            .flat_map(|noted| noted.replaced.iter().map(|replaced| (replaced.key(table), noted.at)))
+        let after = self.at(to.saturating_sub(1), table);
+        let batches = self.undo_log.iter().filter(|batch| (from..to).contains(&batch.second));
+        let mut writes: Vec<(OrderedBytes, u64)> = batches
+            .flat_map(|batch| batch.images.iter().map(|image| (image.key(table), batch.second)))
             .collect();
-        sort::by(&mut written, |a, b| a.cmp(b));
-        let last_written = |key: &[u8]| {
-            let behind = written.partition_point(|(known, _)| known.as_bytes() <= key);
-            written.get(behind.saturating_sub(1)).map_or(from, |(_, at)| *at)
+        sort::by(&mut writes, |a, b| a.cmp(b));
+        let last_write = |key: &[u8]| {
+            let end = writes.partition_point(|(written, _)| written.as_bytes() <= key);
+            writes.get(end.saturating_sub(1)).map_or(from, |(_, second)| *second)
         };
         let changes = after.changes_since(&before);
-        let changed = changes.iter().map(|change| Changed {
-            at: last_written(change.row.key()),
+        let changes = changes.iter().map(|change| NetChange {
+            second: last_write(change.row.key()),
             before: change.before.cloned(),
             after: change.after.cloned(),
         });
-        changed.collect()
+        changes.collect()
     }
 }
 
-impl Second {
-    /// Reverts its changes, the last first: a second may have been stored in parts.
-    fn undo(&self, shares: &mut TableSnapshot, table: &Table) {
-        for replaced in self.replaced.iter().rev() {
-            match replaced {
-                Replaced::Row(row) => shares.set(row.key(), Some(row)),
-                Replaced::Nothing(_) => shares.set(replaced.key(table).as_bytes(), None),
+impl UndoBatch {
+    fn undo(&self, rows: &mut TableSnapshot, table: &Table) {
+        for image in self.images.iter().rev() {
+            match image {
+                BeforeImage::Row(row) => rows.set(row.key(), Some(row)),
+                BeforeImage::Absent(_) => rows.set(image.key(table).as_bytes(), None),
             }
         }
     }
 }
 
-impl Replaced {
-    /// Where it sorts.
+impl BeforeImage {
     fn key(&self, table: &Table) -> OrderedBytes {
         match self {
-            Replaced::Row(row) => OrderedBytes::new(row.key()),
-            Replaced::Nothing(key) => match table.row_key(key.attributes()) {
+            BeforeImage::Row(row) => OrderedBytes::new(row.key()),
+            BeforeImage::Absent(key) => match table.row_key(key.attributes()) {
                 Some(key) => key.bytes,
                 None => unreachable!("a row has its table's key"),
             },

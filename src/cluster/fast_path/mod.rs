@@ -39,7 +39,7 @@ impl Cluster {
 
     fn write_at_once(&mut self, write: &Write) -> Option<Ticket> {
         let now = self.runtime.now();
-        if self.archive.is_due(now) {
+        if self.backups.is_due(now) {
             return None;
         }
         let route = self.router.writer_of(write)?;

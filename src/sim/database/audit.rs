@@ -10,6 +10,7 @@ use super::run::Run;
 use super::streams;
 use super::timeline::{Tick, Window, seconds};
 use crate::cluster::SWEEP_STEP;
+use crate::cluster::backup;
 use crate::request::Operation;
 use serde_json::{Value, json};
 
@@ -397,8 +398,9 @@ pub(super) fn check_storage_size(run: &mut Run<'_>, mut probe: Probe) -> Checked
     /// Definitions, shard lists and page entries of a table, a backup or an import.
     const OVERHEAD_BYTES: usize = 1_000;
     let cluster = probe.region.cluster();
-    let backups = (cluster.backups()).map(|(backup, _)| backup.counts.bytes as usize * 2 + OVERHEAD_BYTES);
-    let mut live = backups.sum::<usize>() + (cluster.catalog().len() + cluster.transfers().len()) * OVERHEAD_BYTES;
+    let backups = backup::list(cluster).map(|(backup, _)| backup.counts.bytes as usize * 2 + OVERHEAD_BYTES);
+    let mut live = backups.sum::<usize>()
+        + (cluster.catalog().len() + cluster.latest_catalog().transfers().len()) * OVERHEAD_BYTES;
     for number in run.model.existing() {
         let table = &run.model.tables[number];
         live += json!(probe.scan(table.name, None)?).to_string().len();

@@ -8,10 +8,12 @@ use super::register::{Outcome, Register, WriteId};
 use super::report::{Checked, ensure, finding};
 use super::run::{Request, Run};
 use super::timeline::{Tick, Window, seconds};
+use crate::cluster::backup::jobs;
 use crate::error::Error;
 use crate::request::Operation;
 use crate::table::Ending;
 use crate::time::Span;
+use crate::transfer::ImportReader;
 use serde_json::{Value, json};
 
 const BACKUPS_MAX: usize = 2;
@@ -260,8 +262,8 @@ pub(super) fn import(run: &mut Run<'_>) -> Checked {
 fn complete_import(run: &mut Run<'_>, id: WriteId, table: TableNumber) -> Checked {
     let (tick, now) = (run.timeline.tick(), run.timeline.now());
     let (region, table) = (&mut run.node.region, &mut run.model.tables[table]);
-    let job = region.take_transfer();
-    let job = job.and_then(|job| Some((job.id, region.import_lines(job.id)?)));
+    let job = jobs::start_next(region.cluster_mut());
+    let job = job.and_then(|job| Some((job.id, ImportReader::start(&mut region.executor, job.id)?)));
     let (job, mut lines) = job.ok_or_else(|| finding!("an import does not start", "{}", table.name))?;
     for key in (0..KEYS).filter(|_| run.dice.one_in(2)) {
         let item = Item {
@@ -279,7 +281,7 @@ fn complete_import(run: &mut Run<'_>, id: WriteId, table: TableNumber) -> Checke
         counts: lines.counts(),
         ..Ending::default()
     };
-    region.end_import(now, job, lines, ending);
+    lines.finish(region, now, job, ending);
     table.setting_mut(Setting::Exists).assume(1, tick);
     table.setting_mut(Setting::Index(Index::GlobalAll)).assume(1, tick);
     if run.options.history_days.is_some() {

@@ -99,7 +99,7 @@ impl Node {
                 records.opened(writer.last_group);
             }
             self.region.global.track_changes(&mut self.region.executor);
-            let has_changed = self.journal.take(&self.region, &mut records).map_err(corrupt)?;
+            let has_changed = self.journal.write_batch(&self.region, &mut records).map_err(corrupt)?;
             self.region.executor.mark_persisted();
             if has_changed {
                 writer.has_taken_group = true;
@@ -166,7 +166,9 @@ impl Node {
 
     fn start_checkpoint(&mut self) -> Checked {
         let writer = &mut self.writer;
-        let checkpoint = self.journal.checkpoint(&self.region, writer.term, writer.next_page);
+        let checkpoint = self
+            .journal
+            .begin_checkpoint(&self.region, writer.term, writer.next_page);
         writer.checkpoint = Some((checkpoint.map_err(corrupt)?, writer.last_group));
         Ok(())
     }
@@ -195,7 +197,7 @@ impl Node {
                 group,
                 pages: checkpoint.pages().map(|page| (page.term, page.number)).collect(),
             });
-            self.journal.checkpointed(checkpoint);
+            self.journal.finish_checkpoint(checkpoint);
             coverage.hit("checkpoint");
             coverage.hit_if(writer.last_group > group, "checkpoint during writes");
         }
@@ -232,7 +234,7 @@ impl Node {
         self.region = restore.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
         self.storage = Storage::default();
         self.journal = Journal::new();
-        self.journal.adopt(&self.region);
+        self.journal.mark_persisted(&self.region);
         self.begin_term(1);
         self.start_checkpoint()?;
         while self.step_checkpoint(coverage)? {}

@@ -1,6 +1,6 @@
 //! The simulated storage: journal values, pages and roots in memory, and recovery from them.
 
-use crate::persistence::{Groups, Journal, Order, Replay};
+use crate::persistence::{BatchSequencer, Journal, Replay};
 use crate::region::{Region, RegionOptions};
 use crate::store::Corrupt;
 use crate::store::page::PagePlace;
@@ -82,16 +82,13 @@ impl Storage {
             }
             after = root.group;
         }
-        let mut groups = Groups::default();
+        let mut groups = BatchSequencer::default();
         for ((term, number), value) in self.journal.iter().filter(|((_, number), _)| *number > after) {
             groups.add(*term, *number, value)?;
         }
-        let (contents, last_group) = match groups.order(after) {
-            Order::Whole(contents, last) => (contents, last),
-            Order::Missing(number) => return Err(Corrupt::MissingGroup { number }),
-        };
+        let (contents, last_group) = groups.order(after)?;
         for content in contents {
-            replay.group(&content)?;
+            replay.batch(&content)?;
         }
         let (region, journal) = replay.finish()?;
         Ok(Recovered {

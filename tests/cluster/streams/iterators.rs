@@ -114,18 +114,24 @@ fn feeds_have_places_that_do_not_expire_and_tell_what_is_on_its_way() {
         r#"{"TableName":"Things","StreamArn":"arn:aws:kinesis:us-east-1:000000000000:stream/changes"}"#,
     );
     door.settle();
-    let start = door.region.feeds();
+    let start = snowglobe::live::list_streams(&door.region.executor);
     assert_eq!(start.len(), 2);
     assert!(start.iter().all(|feed| feed.is_recording && !feed.is_behind));
     let mut behind = false;
     for number in 0..20 {
         door.put(number, "red");
-        behind |= door.region.feeds().iter().any(|feed| feed.is_behind);
+        behind |= snowglobe::live::list_streams(&door.region.executor)
+            .iter()
+            .any(|feed| feed.is_behind);
     }
     assert!(behind);
     door.settle();
-    assert!(door.region.feeds().iter().all(|feed| !feed.is_behind));
-    let recorded = door.region.recorded();
+    assert!(
+        snowglobe::live::list_streams(&door.region.executor)
+            .iter()
+            .all(|feed| !feed.is_behind)
+    );
+    let recorded = door.region.cluster().recorded();
     assert_eq!(recorded, 40);
     door.advance_ms(HOUR_MS);
     for feed in start {
@@ -143,5 +149,9 @@ fn feeds_have_places_that_do_not_expire_and_tell_what_is_on_its_way() {
         );
     }
     door.ok(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
-    assert!(door.region.feeds().iter().all(|feed| !feed.is_recording));
+    assert!(
+        snowglobe::live::list_streams(&door.region.executor)
+            .iter()
+            .all(|feed| !feed.is_recording)
+    );
 }

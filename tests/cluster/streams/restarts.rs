@@ -151,7 +151,7 @@ fn a_kinesis_destination_goes_on_after_a_restart() {
     door.put(1, "red");
     let mut again = restored(&snapshot(&door), RegionOptions::default());
     again.put(2, "red");
-    let feeds = again.region.feeds();
+    let feeds = snowglobe::live::list_streams(&again.region.executor);
     assert_eq!(
         feeds[0].kinesis.as_deref(),
         Some("arn:aws:kinesis:us-east-1:000000000000:stream/changes")

@@ -1,0 +1,135 @@
+//! The state behind backups, PITR and exports. It reads the cluster's rows and never changes the cluster.
+
+use super::{NetChange, PitrHistory};
+use crate::cluster::Cluster;
+use crate::cluster::admin::Exported;
+use crate::ordered::OrderedMap;
+use crate::request::plan::{RestoreSource, Source};
+use crate::rows::TableSnapshot;
+use crate::table::{Table, TableId, TransferId};
+use crate::time::Time;
+use std::rc::Rc;
+
+/// The rows of backups, PITR histories and pending exports. Their definitions are in the catalogue.
+#[derive(Clone, Debug, Default)]
+pub struct BackupStore {
+    /// By the table id under which the backup's rows are stored.
+    pub(super) backups: OrderedMap<TableId, TableSnapshot>,
+    pub(super) histories: OrderedMap<TableId, PitrHistory>,
+    /// Exports that the host has not started. The table may be deleted in the meantime.
+    pub(super) exports: OrderedMap<TransferId, (Rc<Table>, ExportRows)>,
+    /// Counts the histories that were started.
+    epoch: u64,
+    /// Each table's rows at the end of the second in which PITR was enabled, for exports. They are not persisted.
+    first_seconds: OrderedMap<TableId, TableSnapshot>,
+    /// The open second of the histories; `None` without any.
+    second: Option<u64>,
+}
+
+/// The content of an export.
+#[derive(Clone, Debug)]
+pub enum ExportRows {
+    /// A full export.
+    Full(TableSnapshot),
+    /// An incremental export.
+    Incremental(Vec<NetChange>),
+}
+
+impl BackupStore {
+    /// The PITR history of a table, if PITR is enabled.
+    pub fn history(&self, table: TableId) -> Option<&PitrHistory> {
+        self.histories.get(&table)
+    }
+
+    /// Whether the open second has ended. Checked before every change, so it must stay trivial.
+    #[inline]
+    pub(in crate::cluster) fn is_due(&self, now: Time) -> bool {
+        self.second.is_some_and(|second| now.whole_ms() / 1000 > second)
+    }
+
+    /// Starts or drops a table's history, to match its PITR setting.
+    pub(super) fn set_pitr(&mut self, cluster: &Cluster, id: TableId, since_ms: Option<u64>) {
+        match since_ms {
+            None => {
+                self.histories.remove(&id);
+                self.first_seconds.remove(&id);
+            }
+            Some(_) if self.histories.contains_key(&id) => {}
+            Some(since_ms) => {
+                let rows = cluster
+                    .admin
+                    .table(id)
+                    .map(|table| cluster.walked(table, Source::Table));
+                self.epoch += 1;
+                let history = PitrHistory::new(self.epoch, since_ms / 1000, rows.unwrap_or_default());
+                self.histories.insert(id, history);
+            }
+        }
+        let now = cluster.now().whole_ms() / 1000;
+        self.second = (!self.histories.is_empty()).then(|| self.second.unwrap_or(now));
+    }
+
+    /// Closes the open second if it has ended, and applies the retention period.
+    pub(super) fn advance(&mut self, cluster: &Cluster) {
+        if !self.is_due(cluster.now()) {
+            return;
+        }
+        let now_ms = cluster.now().whole_ms();
+        for (id, history) in self.histories.iter_mut() {
+            let rows = cluster.admin.table(*id).map(|table| {
+                let rows = cluster.walked(table, Source::Table);
+                history.advance(now_ms / 1000, table, rows.clone());
+                rows
+            });
+            if let Some(recovery) = cluster.latest_catalog().recovery(*id) {
+                let (first, earliest) = (recovery.since_ms / 1000, recovery.earliest(now_ms));
+                history.expire_before(earliest);
+                if earliest > first {
+                    self.first_seconds.remove(id);
+                } else if let Some(rows) = rows.filter(|_| self.second == Some(first)) {
+                    self.first_seconds.insert(*id, rows);
+                }
+            }
+        }
+        self.second = Some(now_ms / 1000);
+    }
+
+    /// The rows from which a table is restored.
+    pub(super) fn restore_source(&mut self, cluster: &Cluster, source: &RestoreSource) -> Option<TableSnapshot> {
+        self.advance(cluster);
+        match source {
+            RestoreSource::Backup(backup) => self.backups.get(&backup.rows).cloned(),
+            RestoreSource::Table(table, second) => Some(self.history(table.id)?.at(second.unwrap_or_default(), table)),
+        }
+    }
+
+    /// Pins the rows of an export until the host takes them.
+    pub(super) fn pin_export(&mut self, cluster: &Cluster, id: TransferId, table: Rc<Table>, period: Exported) {
+        self.advance(cluster);
+        let Some(history) = self.history(table.id) else {
+            return;
+        };
+        let now = cluster.now().whole_ms() / 1000;
+        let recovery = cluster.latest_catalog().recovery(table.id);
+        let present = || cluster.walked(&table, Source::Table);
+        let at = |second| match second < now {
+            true => history.at(second, &table),
+            false => present(),
+        };
+        let rows = match period {
+            // The history dates the writes of its first second to the next one.
+            Exported::At(second) if recovery.is_some_and(|recovery| recovery.since_ms / 1000 == second) => {
+                let pinned = self.first_seconds.get(&table.id).cloned();
+                ExportRows::Full(pinned.unwrap_or_else(|| at(second + 1)))
+            }
+            Exported::At(second) => ExportRows::Full(at(second)),
+            Exported::Between(from, to) if to > now => {
+                let mut history = history.clone();
+                history.record(now, &table, present());
+                ExportRows::Incremental(history.changes_between(from, to, &table))
+            }
+            Exported::Between(from, to) => ExportRows::Incremental(history.changes_between(from, to, &table)),
+        };
+        self.exports.insert(id, (table, rows));
+    }
+}

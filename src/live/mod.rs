@@ -1,0 +1,175 @@
+//! Push-style reads for the package: live queries, and the shard list for stream subscribers.
+//!
+//! A live query is a GetItem, Query or Scan whose result updates when the data changes. The request is not executed again: each table or
+//! index is diffed against its snapshot of the last update, which costs only the changed rows. The exception is a query with a `Limit`. It
+//! is re-run when a row in its key range changes, because other rows may have moved into the result.
+
+mod query;
+mod streams;
+
+pub use streams::{ShardInfo, StreamInfo, list_streams};
+
+use crate::cluster::ImageVersion;
+use crate::error::Error;
+use crate::executor::{Executor, MemoryEstimate, OwnedRequest, Request, SnapshotQuery};
+use crate::request::plan::{Source, Walk};
+use crate::rows::{ChangedRow, TableSnapshot};
+use crate::table::Table;
+use query::LiveQuery;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// Identifies a live query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LiveId(pub u32);
+
+/// An update of a live query: a response, or the error that ends the query.
+pub type LiveUpdate = (LiveId, Result<Vec<u8>, Error>);
+
+/// The live queries of a region.
+#[derive(Debug, Default)]
+pub struct LiveQueries {
+    sources: Vec<WatchedSource>,
+    last_id: u32,
+    updates: VecDeque<LiveUpdate>,
+    /// The catalogue version that the queries were planned against.
+    catalog: u64,
+    /// The committed state that the results reflect.
+    version: ImageVersion,
+}
+
+/// A table or index that has live queries.
+#[derive(Debug)]
+struct WatchedSource {
+    table: Rc<Table>,
+    source: Source,
+    /// The rows that the queries' results reflect.
+    rows: TableSnapshot,
+    queries: Vec<LiveQuery>,
+}
+
+impl WatchedSource {
+    fn is_read_by(&self, walk: &Walk) -> bool {
+        self.table.id == walk.table.id && self.source == walk.source
+    }
+}
+
+impl LiveQueries {
+    /// Opens a live query. Its first update is the whole result.
+    ///
+    /// # Errors
+    /// The operation's own error; UnknownOperationException unless it is GetItem, Query or Scan.
+    pub fn open(&mut self, executor: &mut Executor, request: Request<'_>) -> Result<LiveId, Error> {
+        let plan = executor.plan(request).and_then(SnapshotQuery::new)?;
+        // The new query shares its source's snapshot, which must be current.
+        self.refresh(executor);
+        self.last_id = self.last_id.wrapping_add(1);
+        let id = LiveId(self.last_id);
+        self.start(executor, LiveQuery::new(id, OwnedRequest::new(request), plan));
+        Ok(id)
+    }
+
+    /// Closes a live query, if it is open, and discards its queued updates.
+    pub fn close(&mut self, id: LiveId) {
+        for watched in &mut self.sources {
+            watched.queries.retain(|query| query.id != id);
+        }
+        self.sources.retain(|watched| !watched.queries.is_empty());
+        self.updates.retain(|(query, _)| *query != id);
+    }
+
+    /// The next update of any query.
+    pub fn next_update(&mut self, executor: &mut Executor) -> Option<LiveUpdate> {
+        if self.updates.is_empty() && !self.sources.is_empty() {
+            self.refresh(executor);
+        }
+        self.updates.pop_front()
+    }
+
+    /// An empty set for another region, whose ids continue this one's.
+    pub fn sibling(&self) -> Self {
+        LiveQueries {
+            last_id: self.last_id,
+            ..LiveQueries::default()
+        }
+    }
+
+    /// Takes over the queries of a [`LiveQueries::sibling`]. Their next update is the difference between the two regions.
+    pub fn absorb(&mut self, other: LiveQueries) {
+        self.sources.extend(other.sources);
+        self.updates.extend(other.updates);
+        self.last_id = other.last_id;
+        self.catalog = u64::MAX;
+        self.version = ImageVersion::default();
+    }
+
+    /// Queues a query's whole result, and watches its source unless that failed.
+    fn start(&mut self, executor: &Executor, mut query: LiveQuery) {
+        let walk = Rc::clone(&query.plan.walk);
+        let watched = self.sources.iter_mut().find(|watched| watched.is_read_by(&walk));
+        let rows = match &watched {
+            Some(watched) => watched.rows.clone(),
+            None => executor.cluster.walked(&walk.table, walk.source),
+        };
+        let bytes = query.run(&rows);
+        let result = (executor.memory().check(MemoryEstimate::Grow(bytes))).and_then(|()| query.whole_result());
+        let has_failed = result.is_err();
+        self.updates.push_back((query.id, result));
+        match watched {
+            _ if has_failed => {}
+            Some(watched) => watched.queries.push(query),
+            None => self.sources.push(WatchedSource {
+                table: Rc::clone(&walk.table),
+                source: walk.source,
+                rows,
+                queries: vec![query],
+            }),
+        }
+    }
+
+    /// Queues the updates for everything that was committed since the last call.
+    fn refresh(&mut self, executor: &mut Executor) {
+        let version = executor.cluster.image_version();
+        if std::mem::replace(&mut self.version, version) == version {
+            return;
+        }
+        let catalog = executor.catalog().version();
+        if std::mem::replace(&mut self.catalog, catalog) != catalog {
+            self.replan(executor);
+        }
+        for watched in &mut self.sources {
+            let current = executor.cluster.walked(&watched.table, watched.source);
+            let older = std::mem::replace(&mut watched.rows, current);
+            let changes = watched.rows.changes_since(&older);
+            let changes: Vec<ChangedRow<'_>> = changes.iter().collect();
+            for query in &mut watched.queries {
+                let update = query.update(&changes, &watched.rows);
+                self.updates.extend(update.map(|update| (query.id, update)));
+            }
+        }
+    }
+
+    /// Plans every query again: its table or index may have been deleted or recreated.
+    fn replan(&mut self, executor: &mut Executor) {
+        for mut watched in std::mem::take(&mut self.sources) {
+            for mut query in std::mem::take(&mut watched.queries) {
+                match executor.plan(query.request.as_request()).and_then(SnapshotQuery::new) {
+                    Ok(plan) => query.plan = plan,
+                    Err(error) => {
+                        self.updates.push_back((query.id, Err(error)));
+                        continue;
+                    }
+                }
+                if watched.is_read_by(&query.plan.walk) {
+                    watched.table = Rc::clone(&query.plan.walk.table);
+                    watched.queries.push(query);
+                } else {
+                    self.start(executor, query);
+                }
+            }
+            if !watched.queries.is_empty() {
+                self.sources.push(watched);
+            }
+        }
+    }
+}

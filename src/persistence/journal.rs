@@ -1,0 +1,378 @@
+//! Tracks the persisted state of a region, and writes commit batches.
+//!
+//! A commit batch is the difference between the committed state and that of the previous batch. Both are snapshots, so computing it costs
+//! only what has changed. Replication and elections leave no trace in it. A transaction is in a batch whole or not at all, because a
+//! snapshot includes every transaction that has a commit decision.
+
+use super::history::StoredHistory;
+use super::pages::Pages;
+use super::{DedupCache, Subscriptions};
+use crate::cluster::{Cluster, Committed, ShardChainSnapshot, backup, even_shares, token_of};
+use crate::global::StoredVersions;
+use crate::ordered::OrderedMap;
+use crate::region::Region;
+use crate::rows::TableSnapshot;
+use crate::store::Corrupt;
+use crate::store::page::PageEntry;
+use crate::store::records::RecordWriter;
+use crate::store::snapshot::RegionRecord;
+use crate::table::{
+    Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, Transfer,
+};
+use crate::time::Time;
+use std::rc::Rc;
+
+/// The persisted state of a region, and the pages that hold it.
+#[derive(Debug, Default)]
+pub struct Journal {
+    /// Responses to the writes of remote clients.
+    pub dedup: DedupCache,
+    /// The positions of named stream subscriptions.
+    pub subscriptions: Subscriptions,
+    pub(super) region: Option<RegionRecord>,
+    /// The catalogue version of the last batch.
+    catalog: Option<u64>,
+    pub(super) tables: OrderedMap<TableId, StoredTable>,
+    pub(super) streams: OrderedMap<StreamId, StoredStream>,
+    /// Export and import jobs.
+    pub(super) transfers: Vec<Rc<Transfer>>,
+    /// The transaction ledger, for its idempotency tokens.
+    pub(super) ledger: TableSnapshot,
+    /// The row versions of global tables.
+    pub(super) versions: StoredVersions,
+    /// The time of recovery, if the clock was behind the stored PITR history and no batch records that yet.
+    pub(super) set_back: Option<Time>,
+}
+
+/// A persisted table or backup. A backup's rows are stored like a table's.
+#[derive(Debug)]
+pub(super) struct StoredTable {
+    pub table: Rc<Table>,
+    /// Present for a backup.
+    pub backup: Option<Rc<Backup>>,
+    /// Has no partitions until the table's definition is written.
+    pub rows: TableSnapshot,
+    pub pages: Pages,
+    /// The PITR setting.
+    pub recovery: Option<Recovery>,
+    pub history: StoredHistory,
+}
+
+/// A persisted stream.
+#[derive(Debug)]
+pub(super) struct StoredStream {
+    pub stream: Rc<ChangeStream>,
+    /// Its shard chains, without their records: holding those would make the next write copy them all.
+    pub histories: Vec<History>,
+    /// See [`ShardChainSnapshot::provisional`].
+    pub provisional: Vec<StreamRecord>,
+    pub pages: Vec<PageEntry>,
+    /// By shard chain, the first sequence number that is in no page.
+    pub paged: OrderedMap<u32, RecordNumber>,
+}
+
+impl Journal {
+    /// A journal of empty storage: its first batch or checkpoint has everything.
+    pub fn new() -> Self {
+        Journal::default()
+    }
+
+    /// Writes the next commit batch. Returns false if nothing has changed.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    pub fn write_batch(&mut self, region: &Region, out: &mut RecordWriter) -> Result<bool, Corrupt> {
+        let (cluster, committed) = (region.cluster(), region.executor.committed());
+        let before = out.len();
+        if let Some(time) = self.set_back.take() {
+            out.set_back(time);
+        }
+        self.write_region(&committed.region, out)?;
+        if self.catalog != Some(committed.catalog) {
+            // A backup is stored as a difference from its table in the previous batch.
+            self.write_backups(cluster, out)?;
+            self.write_dropped(cluster, &committed, out);
+            self.write_transfers(cluster, out)?;
+            self.catalog = Some(committed.catalog);
+        }
+        for (table, rows) in committed.tables {
+            self.write_table(cluster, table, rows, out)?;
+        }
+        self.versions.write_changes(&region.global, out);
+        for (stream, chains) in committed.streams {
+            self.write_stream(stream, chains, out)?;
+        }
+        // A commit decision is in the ledger exactly when the snapshot includes the transaction, so a token is stored with its rows.
+        let decided = committed.ledger.changes_since(&self.ledger);
+        for token in decided
+            .iter()
+            .filter_map(|change| token_of(change.after?, region.now()))
+        {
+            out.token(&token)?;
+        }
+        self.ledger = committed.ledger;
+        self.subscriptions.write_changes(out)?;
+        let has_changed = out.len() > before;
+        if has_changed {
+            self.dedup.write_changes(out);
+            out.time(region.now());
+            for (id, stored) in self.streams.iter() {
+                stored.provisional.iter().for_each(|record| out.coming(*id, record));
+            }
+        }
+        Ok(has_changed)
+    }
+
+    /// Marks the current state as persisted, for a checkpoint that must begin before anything changes. Otherwise a region that was loaded
+    /// from elsewhere would become one batch of its whole size.
+    pub fn mark_persisted(&mut self, region: &Region) {
+        let (cluster, committed) = (region.cluster(), region.executor.committed());
+        self.region = Some(committed.region);
+        self.catalog = Some(committed.catalog);
+        self.ledger = committed.ledger;
+        self.tables = OrderedMap::new();
+        for (table, rows) in committed.tables {
+            let id = table.id;
+            let stored = StoredTable {
+                rows,
+                recovery: cluster.latest_catalog().recovery(id).copied(),
+                history: cluster.backups().history(id).map(StoredHistory::of).unwrap_or_default(),
+                ..StoredTable::new(table)
+            };
+            self.tables.insert(id, stored);
+        }
+        for (backup, rows) in backup::list(cluster) {
+            self.tables
+                .insert(backup.rows, StoredTable::of_backup(backup, rows.clone()));
+        }
+        self.transfers = cluster.latest_catalog().transfers().to_vec();
+        self.subscriptions.mark_persisted();
+        self.versions = StoredVersions::of(&region.global);
+        self.set_back = None;
+        self.streams = OrderedMap::new();
+        for (stream, chains) in committed.streams {
+            let mut stored = StoredStream::new(stream);
+            stored.mark_persisted(chains);
+            self.streams.insert(stored.stream.id, stored);
+        }
+    }
+
+    /// Expired jobs need no record: the next checkpoint omits them.
+    fn write_transfers(&mut self, cluster: &Cluster, out: &mut RecordWriter) -> Result<(), Corrupt> {
+        let now = cluster.latest_catalog().transfers();
+        for transfer in now {
+            let old = self.transfers.binary_search_by_key(&transfer.id, |old| old.id);
+            let old = old.ok().and_then(|at| self.transfers.get(at));
+            if old.is_none_or(|old| !Rc::ptr_eq(old, transfer) && old != transfer) {
+                out.transfer(transfer)?;
+            }
+        }
+        self.transfers = now.to_vec();
+        Ok(())
+    }
+
+    fn write_region(&mut self, now: &RegionRecord, out: &mut RecordWriter) -> Result<(), Corrupt> {
+        // Time alone is not a change: it is written with the next one.
+        let is_stored = self.region.as_ref().is_some_and(|old| {
+            RegionRecord {
+                now_ms: old.now_ms,
+                ..now.clone()
+            } == *old
+        });
+        if !is_stored {
+            out.region(now)?;
+            self.region = Some(now.clone());
+        }
+        Ok(())
+    }
+
+    fn write_backups(&mut self, cluster: &Cluster, out: &mut RecordWriter) -> Result<(), Corrupt> {
+        for (backup, rows) in backup::list(cluster) {
+            if self.tables.contains_key(&backup.rows) {
+                continue;
+            }
+            let origin = self
+                .tables
+                .get(&backup.table.id)
+                .filter(|origin| origin.rows.has_partitions());
+            out.backup(backup, origin.map(|origin| origin.table.id))?;
+            let mut stored = StoredTable::of_backup(backup, TableSnapshot::default());
+            match origin {
+                Some(origin) => (stored.rows, stored.pages) = (origin.rows.clone(), origin.pages.clone()),
+                None => stored.begin_rows(rows, out),
+            }
+            stored.write_rows(rows.clone(), out);
+            self.tables.insert(backup.rows, stored);
+        }
+        Ok(())
+    }
+
+    /// Drops precede creations, because a new table may reuse a name.
+    fn write_dropped(&mut self, cluster: &Cluster, committed: &Committed, out: &mut RecordWriter) {
+        self.tables.retain(|id, stored| {
+            let exists = match &stored.backup {
+                None => committed.tables.iter().any(|(table, _)| table.id == *id),
+                Some(_) => backup::list(cluster).any(|(backup, _)| backup.rows == *id),
+            };
+            if !exists {
+                out.dropped(*id);
+            }
+            exists
+        });
+        self.streams.retain(|id, _| {
+            let exists = committed.streams.iter().any(|(stream, _)| stream.id == *id);
+            if !exists {
+                out.forgotten(*id);
+            }
+            exists
+        });
+    }
+
+    fn write_table(
+        &mut self,
+        cluster: &Cluster,
+        table: Rc<Table>,
+        rows: TableSnapshot,
+        out: &mut RecordWriter,
+    ) -> Result<(), Corrupt> {
+        let id = table.id;
+        let stored = self
+            .tables
+            .get_or_insert_with(id, || StoredTable::new(Rc::clone(&table)));
+        if !stored.rows.has_partitions() {
+            out.table(&table)?;
+            stored.begin_rows(&rows, out);
+        } else if !Rc::ptr_eq(&stored.table, &table) && stored.table != table {
+            out.table(&table)?;
+        }
+        stored.table = table;
+        let recovery = cluster.latest_catalog().recovery(id).copied();
+        stored.write_history(rows, recovery.zip(cluster.backups().history(id)), cluster.now(), out);
+        Ok(())
+    }
+
+    fn write_stream(
+        &mut self,
+        stream: Rc<ChangeStream>,
+        chains: Vec<ShardChainSnapshot>,
+        out: &mut RecordWriter,
+    ) -> Result<(), Corrupt> {
+        let id = stream.id;
+        let mut is_new = false;
+        let stored = self.streams.get_or_insert_with(id, || {
+            is_new = true;
+            StoredStream::new(Rc::clone(&stream))
+        });
+        if is_new || !is_same_definition(&stored.stream, &stream) {
+            out.stream(&stream)?;
+        }
+        for ShardChainSnapshot { history, .. } in &chains {
+            let old = stored.histories.iter().find(|old| old.lane() == history.lane());
+            let stored_up_to = old.map_or(RecordNumber::ZERO, |old| old.next);
+            let new = history.records.partition_point(|record| record.number < stored_up_to);
+            let new = history.records.range(new..);
+            // Recovery derives the next sequence number from the last record.
+            let next = new.clone().last().map_or(stored_up_to, |record| record.number.next());
+            if old.is_none_or(|old| old.shards != history.shards) || next != history.next {
+                out.shard_chain(id, history)?;
+            }
+            for record in new {
+                out.change(id, record);
+            }
+        }
+        stored.stream = stream;
+        stored.mark_persisted(chains);
+        Ok(())
+    }
+}
+
+/// Writes the partition boundaries of a table that has been split. Otherwise the options determine them.
+pub(super) fn write_shares(table: TableId, rows: &TableSnapshot, out: &mut RecordWriter) {
+    if !rows.boundaries().eq(even_shares(rows.boundaries().len() as u32)) {
+        out.shares(table, rows.boundaries());
+    }
+}
+
+impl StoredTable {
+    pub fn new(table: Rc<Table>) -> Self {
+        StoredTable {
+            table,
+            backup: None,
+            rows: TableSnapshot::default(),
+            pages: Pages::default(),
+            recovery: None,
+            history: StoredHistory::default(),
+        }
+    }
+
+    fn of_backup(backup: &Rc<Backup>, rows: TableSnapshot) -> Self {
+        StoredTable {
+            backup: Some(Rc::clone(backup)),
+            rows,
+            ..StoredTable::new(Rc::new(backup.rows_table()))
+        }
+    }
+
+    /// Starts as an empty table with the partitions of `rows`.
+    fn begin_rows(&mut self, rows: &TableSnapshot, out: &mut RecordWriter) {
+        write_shares(self.table.id, rows, out);
+        self.rows = TableSnapshot::default().partitioned_like(rows);
+    }
+
+    /// Writes the difference from the persisted rows. Returns whether there is any.
+    pub fn write_rows(&mut self, rows: TableSnapshot, out: &mut RecordWriter) -> bool {
+        let id = self.table.id;
+        if !self.rows.is_partitioned_like(&rows) {
+            write_shares(id, &rows, out);
+        }
+        let written = out.len();
+        for change in rows.changes_since(&self.rows).iter() {
+            self.pages.mark_dirty(change.row.key());
+            match change.after {
+                Some(row) => out.put(id, row.item()),
+                None => out.delete(id, &self.table.key_of(change.row.item().attributes())),
+            }
+        }
+        self.rows = rows;
+        out.len() > written
+    }
+}
+
+impl StoredStream {
+    pub fn new(stream: Rc<ChangeStream>) -> Self {
+        StoredStream {
+            stream,
+            histories: Vec::new(),
+            provisional: Vec::new(),
+            pages: Vec::new(),
+            paged: OrderedMap::new(),
+        }
+    }
+
+    fn mark_persisted(&mut self, chains: Vec<ShardChainSnapshot>) {
+        self.provisional = chains
+            .iter()
+            .flat_map(|chain| chain.provisional.iter().cloned())
+            .collect();
+        self.histories = chains.into_iter().map(|chain| without_records(chain.history)).collect();
+    }
+}
+
+pub(super) fn without_records(history: History) -> History {
+    History {
+        records: Rc::default(),
+        ..history
+    }
+}
+
+/// Ignores the shards, which are stored with the shard chains.
+fn is_same_definition(stored: &Rc<ChangeStream>, stream: &Rc<ChangeStream>) -> bool {
+    Rc::ptr_eq(stored, stream)
+        || ChangeStream {
+            shards: Vec::new(),
+            ..ChangeStream::clone(stored)
+        } == ChangeStream {
+            shards: Vec::new(),
+            ..ChangeStream::clone(stream)
+        }
+}
