@@ -48,7 +48,7 @@ pub use message::{
     ActorId, Ballot, ControlMessage, Envelope, IndexPosition, Message, OpenedLedger, PartitionId, PropagatorId,
     ReplicaId, RequestId, SequenceNumber, ShardChainId, SweeperId, TransactionId, TransactionMessage,
 };
-pub use restore::{Misfit, Restored};
+pub use restore::{RestoreError, TableBuilder};
 pub use router::{Completion, Router, Ticket};
 pub use runtime::Runtime;
 pub use runtime::network::{InvalidNetwork, Network};

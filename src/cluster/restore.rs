@@ -11,7 +11,7 @@ use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
 
 /// A table that is being loaded. It is invisible until it is added to a cluster.
 #[derive(Debug)]
-pub struct Restored {
+pub struct TableBuilder {
     table: Table,
     /// The initial state of each partition, with the lowest hash that it owns.
     partitions: Vec<(PartitionHash, State)>,
@@ -19,14 +19,14 @@ pub struct Restored {
 
 /// Why a table cannot be restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Misfit {
+pub enum RestoreError {
     /// An item does not match the key schema, or the partition boundaries are invalid.
-    Item,
+    InvalidItem,
     /// A table with that name or id exists.
-    Table,
+    TableExists,
 }
 
-impl Restored {
+impl TableBuilder {
     /// A table with these rows, which stay shared. Only LSI entries are derived one by one.
     pub fn with_rows(table: Table, rows: TableSnapshot) -> Self {
         let partitions = rows.into_partitions().map(|(first, rows)| {
@@ -38,7 +38,7 @@ impl Restored {
             }
             (first, state)
         });
-        Restored {
+        TableBuilder {
             partitions: partitions.collect(),
             table,
         }
@@ -70,16 +70,16 @@ impl Restored {
     /// Redistributes the rows to partitions that start at these hashes.
     ///
     /// # Errors
-    /// [`Misfit::Item`] unless they ascend from zero.
-    pub fn repartition(&mut self, boundaries: &[PartitionHash]) -> Result<(), Misfit> {
+    /// [`RestoreError::InvalidItem`] unless they ascend from zero.
+    pub fn repartition(&mut self, boundaries: &[PartitionHash]) -> Result<(), RestoreError> {
         if boundaries.first() != Some(&PartitionHash(0)) || !boundaries.is_sorted_by(|a, b| a < b) {
-            return Err(Misfit::Item);
+            return Err(RestoreError::InvalidItem);
         }
         let empty = State::new(self.table.local_indexes.len());
         let partitions = boundaries.iter().map(|first| (*first, empty.clone())).collect();
         let former = std::mem::replace(&mut self.partitions, partitions);
         for row in former.iter().flat_map(|(_, state)| state.rows.iter()) {
-            let hash = hash_of(row.key()).ok_or(Misfit::Item)?;
+            let hash = hash_of(row.key()).ok_or(RestoreError::InvalidItem)?;
             owner(&mut self.partitions, hash)?.load(&self.table, row.clone());
         }
         Ok(())
@@ -88,9 +88,9 @@ impl Restored {
     /// Puts an item, in any order, and returns its row key.
     ///
     /// # Errors
-    /// [`Misfit::Item`]
-    pub fn add(&mut self, item: Item) -> Result<OrderedBytes, Misfit> {
-        let key = self.table.row_key(item.attributes()).ok_or(Misfit::Item)?;
+    /// [`RestoreError::InvalidItem`]
+    pub fn add(&mut self, item: Item) -> Result<OrderedBytes, RestoreError> {
+        let key = self.table.row_key(item.attributes()).ok_or(RestoreError::InvalidItem)?;
         let row = Row::stored(&self.table, key.bytes.as_bytes(), item);
         owner(&mut self.partitions, key.hash)?.load(&self.table, row);
         Ok(key.bytes)
@@ -99,19 +99,19 @@ impl Restored {
     /// Deletes an item, if it exists, and returns its row key.
     ///
     /// # Errors
-    /// [`Misfit::Item`]
-    pub fn remove(&mut self, key: &Item) -> Result<OrderedBytes, Misfit> {
-        let key = self.table.row_key(key.attributes()).ok_or(Misfit::Item)?;
+    /// [`RestoreError::InvalidItem`]
+    pub fn remove(&mut self, key: &Item) -> Result<OrderedBytes, RestoreError> {
+        let key = self.table.row_key(key.attributes()).ok_or(RestoreError::InvalidItem)?;
         owner(&mut self.partitions, key.hash)?.unload(&self.table, key.bytes.as_bytes());
         Ok(key.bytes)
     }
 }
 
 /// The partition that owns a hash.
-fn owner(partitions: &mut [(PartitionHash, State)], hash: PartitionHash) -> Result<&mut State, Misfit> {
+fn owner(partitions: &mut [(PartitionHash, State)], hash: PartitionHash) -> Result<&mut State, RestoreError> {
     let above = partitions.partition_point(|(first, _)| *first <= hash);
     let partition = partitions.get_mut(above.saturating_sub(1));
-    partition.map(|(_, state)| state).ok_or(Misfit::Item)
+    partition.map(|(_, state)| state).ok_or(RestoreError::InvalidItem)
 }
 
 impl Cluster {
@@ -123,21 +123,21 @@ impl Cluster {
     }
 
     /// An empty table with this cluster's initial partitions, for [`Cluster::restore`].
-    pub fn begin_restore(&self, table: Table) -> Restored {
+    pub fn begin_restore(&self, table: Table) -> TableBuilder {
         let empty = State::new(table.local_indexes.len());
         let boundaries = self.admin.shares().into_iter();
         let partitions = boundaries.map(|first| (first, empty.clone())).collect();
-        Restored { table, partitions }
+        TableBuilder { table, partitions }
     }
 
     /// Adds a table with its original name and id. Its GSIs are complete once all due messages are delivered.
     ///
     /// # Errors
-    /// [`Misfit::Table`]
-    pub fn restore(&mut self, Restored { table, partitions }: Restored) -> Result<(), Misfit> {
+    /// [`RestoreError::TableExists`]
+    pub fn restore(&mut self, TableBuilder { table, partitions }: TableBuilder) -> Result<(), RestoreError> {
         let mut existing = self.admin.catalog().after(None);
         if existing.any(|other| other.name == table.name || other.id == table.id) {
-            return Err(Misfit::Table);
+            return Err(RestoreError::TableExists);
         }
         drop(existing);
         self.with_admin(|admin, out| admin.restore(&table, &partitions, out));
@@ -152,13 +152,13 @@ impl Cluster {
     }
 
     /// An empty table with new ids, for [`Cluster::make_filled`].
-    pub fn begin_filled(&mut self, spec: TableSpec) -> Restored {
+    pub fn begin_filled(&mut self, spec: TableSpec) -> TableBuilder {
         let table = self.with_admin(|admin, out| admin.filled_table(spec, out));
         self.begin_restore(table)
     }
 
     /// Creates a new table that has rows from the start.
-    pub fn make_filled(&mut self, Restored { table, partitions }: Restored) {
+    pub fn make_filled(&mut self, TableBuilder { table, partitions }: TableBuilder) {
         self.with_admin(|admin, out| admin.make_filled(table, &partitions, out));
         self.drain(self.now());
     }

@@ -82,7 +82,7 @@ impl Cluster {
                 next_stream,
                 now_ms: self.now().whole_ms(),
             },
-            tables: (tables.map(|table| (Rc::clone(table), self.walked(table, Source::Table)))).collect(),
+            tables: (tables.map(|table| (Rc::clone(table), self.snapshot(table, Source::Table)))).collect(),
             streams: streams.collect(),
         }
     }
@@ -125,7 +125,7 @@ impl Cluster {
     }
 
     /// The committed rows of a table, or the entries of one of its indexes as far as they have been propagated.
-    pub fn walked(&self, table: &Table, source: Source) -> TableSnapshot {
+    pub fn snapshot(&self, table: &Table, source: Source) -> TableSnapshot {
         let owner = match source {
             Source::Table | Source::Local(_) => TableOrIndex::table(table.id),
             Source::Global(index) | Source::Vector(index) => TableOrIndex::index(table.id, index),

@@ -19,7 +19,7 @@ pub fn create_replica(source: &Site<'_>, table: &Table, target: &mut Site<'_>) {
         .executor
         .cluster
         .begin_filled(spec_of(table, &overrides.unwrap_or_default()));
-    for row in source.executor.cluster.walked(table, Source::Table).iter() {
+    for row in source.executor.cluster.snapshot(table, Source::Table).iter() {
         let added = restored.add(row.item().clone());
         debug_assert!(added.is_ok(), "a replica has the keys of its source");
     }
@@ -57,7 +57,7 @@ pub fn create_replica(source: &Site<'_>, table: &Table, target: &mut Site<'_>) {
         source.global.tables.get(&table.id),
         latest(target.executor, &table.name).cloned(),
     ) {
-        let rows = target.executor.cluster.walked(&created, Source::Table);
+        let rows = target.executor.cluster.snapshot(&created, Source::Table);
         let copy = tracked.copy(rows, target.global.clock.tick());
         target.global.tables.insert(created.id, copy);
     }

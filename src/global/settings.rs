@@ -83,7 +83,7 @@ pub(super) fn share(control: &mut Control, request: Request<'_>) {
 pub(super) fn check(peers: &Peers, executor: &Executor, table: &Table, ask: &TableAsk) -> Result<(), Error> {
     match ask {
         TableAsk::Replicas(change) if matches!(**change, ReplicaChange::Unite(..)) => {
-            let rows = executor.cluster.walked(table, Source::Table);
+            let rows = executor.cluster.snapshot(table, Source::Table);
             match rows.count() == 0 {
                 true => Ok(()),
                 false => Err(Error::invalid(ReplicaFault::StrongWithItems)),

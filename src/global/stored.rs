@@ -103,7 +103,7 @@ impl RecoveredVersions {
         for table in global_tables(executor) {
             let clock = &global.clock;
             clock.observe(stored, 0, table.sync().epoch);
-            let rows = executor.cluster.walked(&table, Source::Table);
+            let rows = executor.cluster.snapshot(&table, Source::Table);
             let mut tracked = TrackedTable::new(rows.clone(), 0);
             for (key, version, ancestors) in self.tables.remove(&table.id).unwrap_or_default() {
                 let Some(bytes) = table.row_key(key.attributes()).map(|key| key.bytes) else {

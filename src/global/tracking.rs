@@ -23,7 +23,7 @@ impl GlobalTables {
         for table in &tables {
             let requires_quorum = self.requires_quorum(executor, table);
             let version = self.next_version(executor, table);
-            let rows = executor.cluster.walked(table, Source::Table);
+            let rows = executor.cluster.snapshot(table, Source::Table);
             let tracked = (self.tables).get_or_insert_with(table.id, || TrackedTable::new(rows.clone(), version.count));
             tracked.track(table, rows, &version, |row| {
                 match self.quorum.proposal(&table.name, row, now) {

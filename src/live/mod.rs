@@ -109,7 +109,7 @@ impl LiveQueries {
         let watched = self.sources.iter_mut().find(|watched| watched.is_read_by(&walk));
         let rows = match &watched {
             Some(watched) => watched.rows.clone(),
-            None => executor.cluster.walked(&walk.table, walk.source),
+            None => executor.cluster.snapshot(&walk.table, walk.source),
         };
         let bytes = query.run(&rows);
         let result = (executor.memory().check(MemoryEstimate::Grow(bytes))).and_then(|()| query.whole_result());
@@ -138,7 +138,7 @@ impl LiveQueries {
             self.replan(executor);
         }
         for watched in &mut self.sources {
-            let current = executor.cluster.walked(&watched.table, watched.source);
+            let current = executor.cluster.snapshot(&watched.table, watched.source);
             let older = std::mem::replace(&mut watched.rows, current);
             let changes = watched.rows.changes_since(&older);
             let changes: Vec<ChangedRow<'_>> = changes.iter().collect();

@@ -4,7 +4,7 @@ use super::history::StoredHistory;
 use super::journal::{Journal, StoredStream, StoredTable, without_records};
 use super::pages::{Pages, RowPage};
 use crate::cluster::backup::{self, BeforeImage, PitrHistory, jobs};
-use crate::cluster::{Restored, restore_tokens};
+use crate::cluster::{TableBuilder, restore_tokens};
 use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
@@ -49,7 +49,7 @@ pub struct Replay {
 
 #[derive(Debug)]
 struct ReplayedTable {
-    restored: Restored,
+    builder: TableBuilder,
     /// Present for a backup.
     backup: Option<Rc<Backup>>,
     recovery: Option<(Recovery, PitrHistory)>,
@@ -157,7 +157,7 @@ impl Replay {
         let second = self.time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             if let Some((_, history)) = &mut table.recovery {
-                history.resume(second, table.restored.rows());
+                history.resume(second, table.builder.rows());
             }
         }
     }
@@ -203,8 +203,8 @@ impl Replay {
         });
         journal.region = Some(record);
         for (id, replayed) in std::mem::take(&mut self.tables) {
-            let mut stored = StoredTable::new(Rc::new(replayed.restored.table().clone()));
-            stored.rows = replayed.restored.rows();
+            let mut stored = StoredTable::new(Rc::new(replayed.builder.table().clone()));
+            stored.rows = replayed.builder.rows();
             stored.history = replayed.history;
             if replayed.is_ordered {
                 stored.pages = replayed.pages;
@@ -221,7 +221,7 @@ impl Replay {
                     backups.push((Rc::clone(&backup), stored.rows.clone()));
                     stored.backup = Some(backup);
                 }
-                None => self.restore.whole_table(replayed.restored),
+                None => self.restore.whole_table(replayed.builder),
             }
             journal.tables.insert(id, stored);
         }
@@ -262,7 +262,7 @@ impl Replay {
     }
 
     fn definition(&mut self, id: TableId) -> Result<&mut Table, Corrupt> {
-        Ok(self.table(id)?.restored.table_mut())
+        Ok(self.table(id)?.builder.table_mut())
     }
 
     fn stream(&mut self, id: StreamId) -> Result<&mut StoredStream, Corrupt> {
@@ -276,17 +276,17 @@ impl Replay {
             Record::Table(table) => self.put_table(*table)?,
             Record::Shares(id, firsts) => {
                 let table = self.table(id)?;
-                table.restored.repartition(&firsts).map_err(|_| Corrupt::Undecodable)?;
+                table.builder.repartition(&firsts).map_err(|_| Corrupt::Undecodable)?;
             }
             Record::Dropped(id) => drop(self.tables.remove(&id)),
             Record::Put(id, item) => {
                 let table = self.table(id)?;
-                let key = table.restored.add(item).map_err(|_| Corrupt::Undecodable)?;
+                let key = table.builder.add(item).map_err(|_| Corrupt::Undecodable)?;
                 table.pages.mark_dirty(key.as_bytes());
             }
             Record::Delete(id, key) => {
                 let table = self.table(id)?;
-                let key = table.restored.remove(&key).map_err(|_| Corrupt::Undecodable)?;
+                let key = table.builder.remove(&key).map_err(|_| Corrupt::Undecodable)?;
                 table.pages.mark_dirty(key.as_bytes());
             }
             Record::Stream(stream) => self.put_stream(*stream),
@@ -330,7 +330,7 @@ impl Replay {
     fn put_table(&mut self, table: Table) -> Result<(), Corrupt> {
         match self.tables.get_mut(&table.id) {
             Some(known) => {
-                let known = known.restored.table_mut();
+                let known = known.builder.table_mut();
                 // The loaded rows are keyed and indexed by these.
                 if (&known.schema, &known.local_indexes) != (&table.schema, &table.local_indexes) {
                     return Err(Corrupt::Undecodable);
@@ -352,7 +352,7 @@ impl Replay {
             None => ReplayedTable::new(self.empty.cluster().begin_restore(table)),
             Some(id) => {
                 let origin = self.tables.get(&id).ok_or(Corrupt::Undecodable)?;
-                let mut copy = ReplayedTable::new(Restored::with_rows(table, origin.restored.rows()));
+                let mut copy = ReplayedTable::new(TableBuilder::with_rows(table, origin.builder.rows()));
                 copy.pages = origin.pages.clone();
                 copy.is_ordered = origin.is_ordered;
                 copy
@@ -375,9 +375,9 @@ impl Replay {
 }
 
 impl ReplayedTable {
-    fn new(restored: Restored) -> Self {
+    fn new(builder: TableBuilder) -> Self {
         ReplayedTable {
-            restored,
+            builder,
             backup: None,
             recovery: None,
             history: StoredHistory::default(),
@@ -390,7 +390,7 @@ impl ReplayedTable {
     fn set_pitr(&mut self, recovery: Option<Recovery>) {
         let known = self.recovery.take();
         self.recovery = recovery.map(|recovery| {
-            let start = || PitrHistory::new(0, recovery.since_ms / 1000, self.restored.rows());
+            let start = || PitrHistory::new(0, recovery.since_ms / 1000, self.builder.rows());
             (recovery, known.map_or_else(start, |(_, history)| history))
         });
         if self.recovery.is_none() {
@@ -401,13 +401,13 @@ impl ReplayedTable {
     /// Dates the changes since the last call in the table's PITR history.
     fn end_second(&mut self, second: u64) {
         if let Some((_, history)) = &mut self.recovery {
-            history.record(second, self.restored.table(), self.restored.rows());
+            history.record(second, self.builder.table(), self.builder.rows());
         }
     }
 
     /// Loads a before-image from a page.
     fn load_image(&mut self, second: u64, was: Was) -> Result<(), Corrupt> {
-        let table = self.restored.table();
+        let table = self.builder.table();
         let (_, history) = self.recovery.as_mut().ok_or(Corrupt::Undecodable)?;
         let image = match was {
             Was::Item(item) => {
@@ -424,14 +424,14 @@ impl ReplayedTable {
 
     fn load_page(&mut self, place: PagePlace, content: &[u8]) -> Result<(), Corrupt> {
         // A backup shares pages with its table, which may be gone.
-        let own = self.backup.is_none().then(|| self.restored.table().id);
+        let own = self.backup.is_none().then(|| self.builder.table().id);
         let mut last: Option<OrderedBytes> = None;
         records::read(content, &mut |record| {
             let item = match record {
                 Record::Put(id, item) if own.is_none_or(|own| own == id) => item,
                 _ => return Err(Corrupt::Undecodable),
             };
-            let key = self.restored.add(item).map_err(|_| Corrupt::Undecodable)?;
+            let key = self.builder.add(item).map_err(|_| Corrupt::Undecodable)?;
             match &last {
                 Some(last) => self.is_ordered &= *last < key,
                 None => self.is_ordered &= self.pages.push(RowPage::new(key.clone(), place)),

@@ -1,7 +1,7 @@
 //! The state of a region as of one commit batch, and the read-only region that can be built from it.
 
 use super::Journal;
-use crate::cluster::Restored;
+use crate::cluster::TableBuilder;
 use crate::cluster::backup::{self, PitrHistory, jobs};
 use crate::error::Error;
 use crate::executor::MemoryEstimate;
@@ -84,7 +84,7 @@ impl StoredState {
                 backup::load_backup(cluster, Rc::clone(backup), state.rows.clone());
                 continue;
             }
-            let restored = cluster.restore(Restored::with_rows(Table::clone(&state.table), state.rows.clone()));
+            let restored = cluster.restore(TableBuilder::with_rows(Table::clone(&state.table), state.rows.clone()));
             restored.map_err(|_| Error::InternalServerError)?;
             if let Some((recovery, history)) = state.history(live, self.time) {
                 backup::load_history(cluster, state.table.id, recovery, history);

@@ -4,7 +4,7 @@
 //! distance.
 
 use super::{Region, RegionOptions};
-use crate::cluster::{Cluster, Misfit, Network, Restored};
+use crate::cluster::{Cluster, Network, RestoreError, TableBuilder};
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::table::{ChangeStream, History, Scaling, StreamRecord, StreamStatus, Table};
 use crate::time::{CallersClock, FormerClock, Time};
@@ -74,7 +74,7 @@ impl Region {
             }),
             table: None,
             stream: None,
-            misfit: None,
+            error: None,
         }
     }
 }
@@ -85,17 +85,17 @@ pub struct Restore {
     clock: ClockStart,
     network: Network,
     region: Region,
-    table: Option<Restored>,
+    table: Option<TableBuilder>,
     stream: Option<(ChangeStream, Vec<History>)>,
-    misfit: Option<Misfit>,
+    error: Option<RestoreError>,
 }
 
 impl Restore {
     /// The region, once the stream has ended.
     ///
     /// # Errors
-    /// [`Misfit`] if the stream is inconsistent, and so was not written by a region.
-    pub fn finish(mut self) -> Result<Region, Misfit> {
+    /// [`RestoreError`] if the stream is inconsistent, and so was not written by a region.
+    pub fn finish(mut self) -> Result<Region, RestoreError> {
         self.close_table();
         self.close_stream();
         self.region.set_callers_clock(CallersClock::default());
@@ -106,8 +106,8 @@ impl Restore {
             }
             cluster.set_network(self.network);
         }
-        match self.misfit {
-            Some(misfit) => Err(misfit),
+        match self.error {
+            Some(error) => Err(error),
             None => Ok(self.region),
         }
     }
@@ -130,14 +130,14 @@ impl Restore {
         }
     }
 
-    fn note(&mut self, result: Result<(), Misfit>) {
-        if let Err(misfit) = result {
-            self.misfit.get_or_insert(misfit);
+    fn note(&mut self, result: Result<(), RestoreError>) {
+        if let Err(error) = result {
+            self.error.get_or_insert(error);
         }
     }
 
     /// Adds the next table, with the rows that it has already.
-    pub(crate) fn whole_table(&mut self, mut restored: Restored) {
+    pub(crate) fn whole_table(&mut self, mut restored: TableBuilder) {
         self.close_table();
         if let Some(time_to_live) = &mut restored.table_mut().time_to_live {
             time_to_live.changed_ms = self.past(time_to_live.changed_ms);
@@ -175,7 +175,7 @@ impl Sink for Restore {
     fn row(&mut self, item: Item) {
         let added = match &mut self.table {
             Some(table) => table.add(item).map(drop),
-            None => Err(Misfit::Item),
+            None => Err(RestoreError::InvalidItem),
         };
         self.note(added);
     }

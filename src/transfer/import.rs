@@ -1,7 +1,7 @@
 //! Reads the lines of an import into a new table.
 
 use super::{catalog_of, ion};
-use crate::cluster::Restored;
+use crate::cluster::TableBuilder;
 use crate::cluster::backup::jobs;
 use crate::error::Error;
 use crate::executor::{Executor, HostMemory, MemoryEstimate};
@@ -25,7 +25,7 @@ const NOT_AN_OBJECT: &str = r#"this line is no object of JSON, such as {"Item": 
 /// An import in progress. It reads lines of `{"Item": {...}}`, in DynamoDB JSON or Ion.
 #[derive(Debug)]
 pub struct ImportReader {
-    restored: Restored,
+    builder: TableBuilder,
     is_ion: bool,
     /// Has the new table, so that items are validated as by PutItem.
     catalog: Catalog,
@@ -58,11 +58,11 @@ impl ImportReader {
     /// Starts an import. `None` if there is no such job.
     pub fn start(executor: &mut Executor, id: TransferId) -> Option<Self> {
         let job = Rc::clone(executor.catalog().transfer(id)?);
-        let restored = jobs::begin_import(&mut executor.cluster, id)?;
+        let builder = jobs::begin_import(&mut executor.cluster, id)?;
         let input = tree::decode::<ImportTable<'_>>(&job.request);
         Some(ImportReader {
-            catalog: catalog_of(restored.table()),
-            restored,
+            catalog: catalog_of(builder.table()),
+            builder,
             is_ion: input.is_ok_and(|input| input.input_format == InputFormat::Ion),
             expressions: ExpressionCache::new(),
             origin: Origin::new("", ""),
@@ -95,7 +95,7 @@ impl ImportReader {
         region.step(now);
         region.executor.add_unpersisted(MemoryEstimate::Grow(self.bytes()));
         let at_ms = now.whole_ms();
-        jobs::finish_import(region.cluster_mut(), id, self.restored, Ending { at_ms, ..ending });
+        jobs::finish_import(region.cluster_mut(), id, self.builder, Ending { at_ms, ..ending });
     }
 
     /// Reads the next chunk of an object. Returns false if the rest of the object must be skipped.
@@ -160,7 +160,7 @@ impl ImportReader {
         self.counts.read += 1;
         let added = self.item(line).and_then(|item| {
             // Cannot fail: the key was validated.
-            let added = self.restored.add(item);
+            let added = self.builder.add(item);
             added.map_err(|_| LineError::InvalidItem(message_of(&Error::InternalServerError)))
         });
         let can_continue = !matches!(added, Err(LineError::Malformed(_)));
@@ -177,7 +177,7 @@ impl ImportReader {
         let mut request = Writer::new();
         let open = request.open_uncounted(Tag::M);
         request.text(b"TableName");
-        request.scalar(Tag::S, self.restored.table().name.as_str().as_bytes());
+        request.scalar(Tag::S, self.builder.table().name.as_str().as_bytes());
         let fields = 1 + usize::from(self.copy_item(line, &mut request).map_err(LineError::Malformed)?);
         request.close_counted(open, fields);
         let context = Context {

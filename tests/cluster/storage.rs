@@ -1,7 +1,7 @@
 //! Forks and snapshots: the same contents, apart from then on.
 
 use super::door::{ADD_INDEX, Door, INDEXED_TABLE, get_body, network};
-use snowglobe::cluster::Misfit;
+use snowglobe::cluster::RestoreError;
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::store::snapshot::{RegionRecord, Sink, SnapshotReader, SnapshotWriter};
@@ -151,7 +151,7 @@ fn a_stream_with_a_row_before_its_table_is_refused() {
         .unwrap();
     let mut restore = Region::restore(RegionOptions::default());
     restore.row(rows.0.pop().unwrap());
-    assert_eq!(restore.finish().err(), Some(Misfit::Item));
+    assert_eq!(restore.finish().err(), Some(RestoreError::InvalidItem));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! State transitions of export and import jobs. The catalogue lists the jobs; the host moves their data (`crate::transfer`).
 
 use super::ExportRows;
-use crate::cluster::{Cluster, Restored};
+use crate::cluster::{Cluster, TableBuilder};
 use crate::request::plan::imported_table;
 use crate::table::{Ending, Failure, Progress, Table, Transfer, TransferId};
 use std::rc::Rc;
@@ -19,7 +19,7 @@ pub fn take_export(cluster: &mut Cluster, id: TransferId) -> Option<(Rc<Table>, 
 }
 
 /// The empty table that an import fills. It is invisible until [`finish_import`].
-pub fn begin_import(cluster: &mut Cluster, id: TransferId) -> Option<Restored> {
+pub fn begin_import(cluster: &mut Cluster, id: TransferId) -> Option<TableBuilder> {
     let job = Rc::clone(cluster.latest_catalog().transfer(id)?);
     let spec = imported_table(&job)?;
     let table = cluster.with_admin(|admin, out| admin.imported_table(spec, job.uuid, out));
@@ -35,7 +35,7 @@ pub fn finish(cluster: &mut Cluster, id: TransferId, ending: Ending) {
 }
 
 /// Ends an import and creates its table. The import fails if the name has been taken in the meantime.
-pub fn finish_import(cluster: &mut Cluster, id: TransferId, imported: Restored, mut ending: Ending) {
+pub fn finish_import(cluster: &mut Cluster, id: TransferId, imported: TableBuilder, mut ending: Ending) {
     let (table, states) = imported.into_parts();
     if cluster.latest_catalog().get(table.name.as_str()).is_some() {
         ending.failure = Some(Failure {

@@ -12,7 +12,7 @@ pub use store::{BackupStore, ExportRows};
 
 use super::admin::{BackUp, Exported};
 use super::message::RequestId;
-use super::{Cluster, Restored};
+use super::{Cluster, TableBuilder};
 use crate::request::plan::{Restore, Source};
 use crate::rows::TableSnapshot;
 use crate::table::{Backup, Counts, Recovery, Table, TableId, TransferId};
@@ -37,7 +37,7 @@ impl BackupEffect {
     pub fn apply(self, cluster: &mut Cluster) {
         match self {
             BackupEffect::Create(request) => {
-                let rows = cluster.walked(&request.table, Source::Table);
+                let rows = cluster.snapshot(&request.table, Source::Table);
                 let counts = Counts {
                     items: rows.count() as u64,
                     bytes: rows.size_bytes(),
@@ -54,7 +54,7 @@ impl BackupEffect {
                 let rows = with_store(cluster, |store, cluster| store.restore_source(cluster, &restore.source));
                 cluster.with_admin(|admin, out| {
                     let table = admin.restored_table(*restore, out);
-                    let (table, states) = Restored::with_rows(table, rows.unwrap_or_default()).into_parts();
+                    let (table, states) = TableBuilder::with_rows(table, rows.unwrap_or_default()).into_parts();
                     admin.make_restored(request, table, &states, out);
                 });
             }
@@ -110,11 +110,13 @@ pub fn rewind(cluster: &mut Cluster, second: u64) -> bool {
         let history = cluster.backups.history(table.id).filter(|_| is_retained);
         let rows = history.map(|history| match history.is_closed(second) {
             true => history.at(second, &table),
-            false => cluster.walked(&table, Source::Table),
+            false => cluster.snapshot(&table, Source::Table),
         });
         cluster.with_admin(|admin, out| admin.discard(table.id, out));
         if let Some(rows) = rows {
-            has_tables |= cluster.restore(Restored::with_rows(Table::clone(&table), rows)).is_ok();
+            has_tables |= cluster
+                .restore(TableBuilder::with_rows(Table::clone(&table), rows))
+                .is_ok();
         }
     }
     // The router learns of these tables only after the catalogue updates that were in flight to it.

@@ -59,7 +59,7 @@ impl BackupStore {
                 let rows = cluster
                     .admin
                     .table(id)
-                    .map(|table| cluster.walked(table, Source::Table));
+                    .map(|table| cluster.snapshot(table, Source::Table));
                 self.epoch += 1;
                 let history = PitrHistory::new(self.epoch, since_ms / 1000, rows.unwrap_or_default());
                 self.histories.insert(id, history);
@@ -77,7 +77,7 @@ impl BackupStore {
         let now_ms = cluster.now().whole_ms();
         for (id, history) in self.histories.iter_mut() {
             let rows = cluster.admin.table(*id).map(|table| {
-                let rows = cluster.walked(table, Source::Table);
+                let rows = cluster.snapshot(table, Source::Table);
                 history.advance(now_ms / 1000, table, rows.clone());
                 rows
             });
@@ -111,7 +111,7 @@ impl BackupStore {
         };
         let now = cluster.now().whole_ms() / 1000;
         let recovery = cluster.latest_catalog().recovery(table.id);
-        let present = || cluster.walked(&table, Source::Table);
+        let present = || cluster.snapshot(&table, Source::Table);
         let at = |second| match second < now {
             true => history.at(second, &table),
             false => present(),
