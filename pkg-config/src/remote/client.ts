@@ -25,13 +25,17 @@ import {
 import { StatusReplica } from './replica.js';
 import type { Transport } from './transport.js';
 
+/** Responses that fit are decoded here. A window of their own would cost more than decoding them. */
+const smallResponses = new MemoryWindow(new Uint8Array(16 * 1024));
+
 /** Copies a response into a padded buffer, because decoders read whole words. */
 function responseOf(value: unknown): EncodedResponse {
   if (!ArrayBuffer.isView(value)) throw new Error('The owner of the database sent a malformed response');
   const { byteLength: length } = value;
-  const padded = new Uint8Array(Math.ceil(length / 8) * 8 + 8);
-  padded.set(value as Uint8Array);
-  return { window: new MemoryWindow(padded), address: 0, length };
+  const padded = Math.ceil(length / 8) * 8 + 8;
+  const window = padded <= smallResponses.bytes.length ? smallResponses : new MemoryWindow(new Uint8Array(padded));
+  window.bytes.set(value as Uint8Array);
+  return { window, address: 0, length };
 }
 
 /** Returns an error if the arguments cannot be sent. The message may be posted much later, where nothing could catch it. */

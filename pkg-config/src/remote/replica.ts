@@ -26,6 +26,11 @@ export function statusOf(backend: Backend, previous?: Status): Status {
   };
 }
 
+export const isCurrent = (status: Status, backend: Backend): boolean =>
+  status.recordCount === backend.recordCount &&
+  status.eventCount === backend.eventCount &&
+  status.catalogVersion === backend.use((state) => state.catalogVersion());
+
 export class StatusReplica implements DatabaseState {
   status: Status = { aheadMs: 0, recordCount: 0, eventCount: 0, catalogVersion: 0 };
   #log: EventLog = { noted: 0, notes: [] };

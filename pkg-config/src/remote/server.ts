@@ -18,7 +18,7 @@ import {
   type Status,
   serializeError,
 } from './protocol.js';
-import { statusOf } from './replica.js';
+import { isCurrent, statusOf } from './replica.js';
 import { type Port, PortTransport, type Transport } from './transport.js';
 
 /** The parts of a database that its clients reach. */
@@ -231,12 +231,12 @@ export class DatabaseServer {
     const { backend } = this.#served;
     let status: Status;
     try {
+      if (extra === undefined && this.#status !== undefined && isCurrent(this.#status, backend)) return;
       status = { ...statusOf(backend, this.#status), ...extra?.() };
     } catch {
       // The database is closed or has failed, or its clock function throws. Requests report that.
       return;
     }
-    if (extra === undefined && status.feeds === undefined && status.events === undefined) return;
     this.#status &&= status;
     this.#transport.batch({ kind: 'status', owner: this.#options.owner, status });
   }
