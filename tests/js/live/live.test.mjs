@@ -153,7 +153,7 @@ describe('live queries', () => {
       ['ValidationException', 'Query condition missed key schema element: place'],
       ['ResourceNotFoundException', 'Requested resource not found'],
     ]);
-    assert.throws(() => doc.live(HOME), { name: 'TypeError', message: /takes a function/ });
+    assert.throws(() => doc.live(HOME), { name: 'TypeError', message: /expects a handler function/ });
   });
 
   test('nothing is told that is not stored', async (t) => {
