@@ -299,10 +299,7 @@ const classes: Record<string, typeof DynamoDBServiceException> = {
   RequestLimitExceeded,
 };
 
-/**
- * Creates an error of the class with the failure's name, or a plain {@link DynamoDBServiceException} if the API has no such
- * class.
- */
+/** Creates the error class of that name, or a plain {@link DynamoDBServiceException} if the API has none. */
 export function serviceException(failure: ServiceFailure): DynamoDBServiceException {
   const Exception = Object.hasOwn(classes, failure.name) ? classes[failure.name]! : DynamoDBServiceException;
   return new Exception(failure);

@@ -9,10 +9,7 @@ export class DocumentSet<Member = unknown> {
   readonly wrapperName = 'Set';
   readonly type: DocumentSetType;
 
-  /**
-   * @throws Error named `InvalidSetType` for an empty list or an unsupported element type, or `InvalidType` for mixed element
-   * types
-   */
+  /** @throws Error named `InvalidSetType` for an empty list or an unsupported type, `InvalidType` for mixed types */
   constructor(
     readonly values: Member[],
     options: { validate?: boolean } = {},

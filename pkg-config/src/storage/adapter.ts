@@ -27,10 +27,7 @@ export interface StorageAdapter {
   /** Releases locks and connections. */
   close?(): Promise<void>;
 
-  /**
-   * True if no other writer can access the storage while it is open. Otherwise the database checks for another writer after each
-   * write (fencing).
-   */
+  /** True if there can be no other writer while it is open. Otherwise the database checks for one after each write. */
   readonly isExclusive?: boolean;
   /**
    * Appends bytes to a value, creating it if needed. Allowed only if `isExclusive` is true. If absent, each commit is a separate

@@ -52,10 +52,7 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   }
 }
 
-/**
- * Storage adapter for a Durable Object: `new DurableObjectStorage(ctx.storage)`. The object is a singleton, so there is a single
- * writer.
- */
+/** Storage adapter for a Durable Object, whose singleton makes it the only writer: `new DurableObjectStorage(ctx.storage)`. */
 export class DurableObjectStorage implements StorageAdapter {
   readonly maxValueBytes = MAX_VALUE_BYTES;
   readonly maxAppendedBytes = GROWING_BYTES_MAX;

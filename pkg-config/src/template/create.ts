@@ -12,10 +12,7 @@ export type Call = (operation: OperationName, input: object) => Promise<object>;
 /** The outcome for one table of a template. */
 export interface TemplateTable {
   readonly TableName: string;
-  /**
-   * `'created'`; `'same'` if it already existed and matches the template; `'different'` if it already existed with other
-   * settings, which were left unchanged.
-   */
+  /** `'created'`, or for an existing table, which is left unchanged: `'same'` as the template, or `'different'`. */
   readonly state: 'created' | 'same' | 'different';
   /** Human-readable descriptions of the differences. */
   readonly differences: readonly string[];

@@ -31,8 +31,7 @@ const LISTED = 5_000;
 const AT_ONCE = 50;
 
 /**
- * Conformance tests for a storage adapter, for any test runner: `for (const { name, run } of storageTests(() => open()))
- * test(name, run)`.
+ * Adapter conformance tests, for any test runner: `for (const { name, run } of storageTests(() => open())) test(name, run)`.
  *
  * Run them sequentially. Each calls `open`, which must open the same storage every time. The tests delete what they write.
  */
