@@ -3,7 +3,9 @@ import type { JoinedRegions } from '../regions/joined-regions.js';
 import type { RegionNetworkOptions } from '../regions/region-network.js';
 import type { Snowglobe } from './snowglobe.js';
 
-/** Regions that `Snowglobe.openRegions()` has opened. They are also a list: `const [europe, america] = await Snowglobe.openRegions([...])`. */
+/**
+ * The regions that `Snowglobe.openRegions()` opened. Iterable: `const [europe, america] = await Snowglobe.openRegions([...])`.
+ */
 export class Regions implements Iterable<Snowglobe> {
   readonly #joined: JoinedRegions<Snowglobe>;
 
@@ -25,22 +27,22 @@ export class Regions implements Iterable<Snowglobe> {
     return this.#joined.get(region);
   }
 
-  /** How many writes were lost because a later one in another region has won, which was made without knowing of them. */
+  /** The number of writes overwritten by a later, concurrent write in another region (last writer wins). */
   get lostWrites(): number {
     return this.#joined.lostWrites;
   }
 
   /**
-   * Changes the network between the regions.
+   * Sets the latency between the regions.
    *
-   * @throws TypeError for wrong options
+   * @throws TypeError for invalid options
    */
   setNetwork(options: RegionNetworkOptions): void {
     this.#joined.setNetwork(options);
   }
 
   /**
-   * Cuts the ways between some regions and others. What is written meanwhile arrives when they are whole again.
+   * Partitions the network between two groups of regions. Writes made meanwhile are replicated after {@link heal}.
    *
    * @throws TypeError if there is no such region
    */
@@ -48,17 +50,17 @@ export class Regions implements Iterable<Snowglobe> {
     this.#joined.cut(some, others);
   }
 
-  /** Makes all ways whole again. */
+  /** Restores all links. */
   heal(): void {
     this.#joined.heal();
   }
 
-  /** Resolves when all regions have what the others have written, but for those that are cut off. A virtual clock moves as far as that takes. */
+  /** Resolves when every reachable region has the others' writes. A virtual clock advances as needed. */
   replicated(): Promise<void> {
     return this.#joined.replicated();
   }
 
-  /** Answers a web request in the region that its signature names; in the first one if there is none of that name. */
+  /** Handles a web request in the region named in its signature, or else in the first region. */
   fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     return this.#joined.fetch(input, init);
   }

@@ -5,18 +5,19 @@
 /** A `WebAssembly.Module`. The type is `object`, because not every host declares the other one. */
 export type CompiledModule = object;
 
-/** The module, its bytes, or the address from which it is fetched. */
+/** The module, its bytes, or the URL to fetch it from. */
 export type ModuleSource = CompiledModule | ArrayBuffer | ArrayBufferView | URL | string | Response | SplitModule;
 
 /**
- * The module in two parts. To open a database and for the common operations on items, only the first is needed, which is half as large as the
- * whole.
+ * The module in two parts. Opening a database and common item operations need only the primary part, which is half the size of
+ * the whole.
  */
 export class SplitModule {
   /**
-   * @param primary the first part: its bytes, the response that brings them, or that part in two of its own
-   * @param secondary returns the bytes of the second part, when one of its functions is called. If it throws, the database that was called fails
-   * @param ahead gets the second part before anything needs it, so that nothing has to wait for it
+   * @param primary the primary part: its bytes, a response that delivers them, or a further split module
+   * @param secondary returns the secondary part's bytes when one of its functions is first called. If it throws, that database
+   * fails
+   * @param ahead prefetches the secondary part, so that no call waits for it
    */
   constructor(
     readonly primary: ArrayBufferView | Response | SplitModule,
@@ -28,9 +29,9 @@ export class SplitModule {
 let provider: (() => ModuleSource | Promise<ModuleSource>) | undefined;
 
 /**
- * Says where the wasm module is. The last call before the first database is opened counts.
+ * Sets the source of the wasm module. The last call before the first database opens takes effect.
  *
- * @throws TypeError for anything but a function
+ * @throws TypeError if `source` is not a function
  */
 export function provideModule(source: () => ModuleSource | Promise<ModuleSource>): void {
   if (typeof source !== 'function')
