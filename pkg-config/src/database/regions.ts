@@ -42,7 +42,7 @@ export class Regions implements Iterable<Snowglobe> {
   }
 
   /**
-   * Partitions the network between two groups of regions. Writes made meanwhile are replicated after {@link heal}.
+   * Partitions the network between two groups of regions. Pending writes are replicated after {@link heal}.
    *
    * @throws TypeError if there is no such region
    */
