@@ -169,10 +169,12 @@ impl Replay {
         if self.time.whole_ms() / 1000 <= second || self.tables.values().all(|table| table.recovery.is_none()) {
             return false;
         }
-        self.time = now;
+        let stored_time = std::mem::replace(&mut self.time, now);
         for (_, table) in self.tables.iter_mut() {
             if let Some((recovery, history)) = &mut table.recovery {
-                recovery.since_ms = recovery.since_ms.min(now.whole_ms());
+                // History that had expired may have been dropped, so the window must not extend back over it.
+                let retained_ms = recovery.since_ms.max(recovery.earliest(stored_time.whole_ms()) * 1000);
+                recovery.since_ms = retained_ms.min(now.whole_ms());
                 history.set_back(second);
                 // Its pages have the former times.
                 table.history = StoredHistory::default();

@@ -217,8 +217,10 @@ impl<'r, 's> Audit<'r, 's> {
             .and_then(|version| version.applied)
             .unwrap_or(Tick::MAX - 1);
         let now = seconds(timeline.now());
+        // History that had expired does not return when the clock is set back.
+        let retained = seconds(timeline.high_water(Tick::MAX - 1)).max(now) - DAY_SECONDS;
         ensure!(
-            window.earliest <= seconds(timeline.high_water(enabled)).max(now - DAY_SECONDS),
+            window.earliest <= seconds(timeline.high_water(enabled)).max(retained),
             "the PITR window is too short",
             "{name}: {window:?}, enabled by tick {enabled}"
         );

@@ -78,6 +78,26 @@ test('a view of the past is read-only, and has the tables that remember', async 
   await db.close();
 });
 
+test('a clock that is set back does not extend the PITR window over expired history', async () => {
+  const [start, hour] = [Date.UTC(2030, 0, 1), 3_600_000];
+  let now = start;
+  const options = { storage: new MemoryStorage(), clock: () => now, history: 1 };
+  const first = await Snowglobe.open(options);
+  await first.createTable(shop);
+  now += 30 * hour;
+  await first.documentClient().put({ TableName: 'Shop', Item: { id: 'a', price: 1 } });
+  await first.close();
+
+  now -= 2 * hour;
+  const db = await Snowglobe.open(options);
+  const { ContinuousBackupsDescription } = await db.describeContinuousBackups({ TableName: 'Shop' });
+  const { EarliestRestorableDateTime } = ContinuousBackupsDescription.PointInTimeRecoveryDescription;
+  assert.deepEqual(EarliestRestorableDateTime, new Date(start + 6 * hour));
+  await assert.rejects(db.at(start + 5 * hour), RangeError);
+  assert.equal(await priceIn(db, 'Shop'), 1);
+  await db.close();
+});
+
 test('the AWS SDK backs up, lists and restores', async () => {
   const db = await Snowglobe.open({ storage: 'memory' });
   const sdk = new DynamoDB(db.clientConfig());
