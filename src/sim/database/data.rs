@@ -164,6 +164,10 @@ pub(super) fn retry_transaction(run: &mut Run<'_>) -> Checked {
     match register(&writes[0]).version(id).copied() {
         None if writes.iter().all(|write| register(write).open().is_none()) => {
             run.coverage.hit("retry of a transaction that was not applied");
+            // An item that may have expired does not show that by itself.
+            for write in &writes {
+                run.model.tables[write.table].item_mut(write.key).withdraw(id);
+            }
             send_writes(run, id, writes, Operation::TransactWriteItems, &body)
         }
         Some(attempt) if run.timeline.age(attempt.invoked) < RETRY_PERIOD => {

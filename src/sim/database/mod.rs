@@ -11,12 +11,14 @@ mod dice;
 mod item;
 mod model;
 mod node;
+mod outage;
 mod regions;
 mod register;
 mod report;
 mod run;
 mod storage;
 mod streams;
+mod subscriptions;
 mod timeline;
 
 pub use regions::run_regions;

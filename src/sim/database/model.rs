@@ -3,6 +3,7 @@
 use super::item::{Index, Item, Items, KEYS, Key};
 use super::register::{Register, Version, WriteId};
 use super::report::{Checked, ensure};
+use super::subscriptions::SubscriptionModel;
 use super::timeline::{Tick, Timeline, Window, seconds};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -115,6 +116,7 @@ pub(super) struct Model {
     pub tables: Vec<TableModel>,
     pub backups: Vec<BackupModel>,
     pub transactions: BTreeMap<WriteId, Transaction>,
+    pub subscriptions: SubscriptionModel,
 }
 
 /// A sweep that has begun may complete so long after TTL was disabled.
@@ -250,10 +252,12 @@ impl Model {
         for backup in &mut self.backups {
             backup.exists.crash(stored);
         }
+        self.subscriptions.crash(stored);
     }
 
-    /// A snapshot has no backups, no PITR history and no tokens.
+    /// A snapshot has no backups, no PITR history, no tokens and no subscriptions.
     pub fn restore_snapshot(&mut self, tick: Tick) {
+        self.subscriptions = SubscriptionModel::default();
         for table in &mut self.tables {
             table.setting_mut(Setting::Pitr).assume(0, tick);
         }

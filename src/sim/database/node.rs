@@ -6,7 +6,7 @@ use super::report::{Checked, Coverage, Finding, finding};
 use super::storage::{Storage, StoredCheckpoint};
 use super::timeline::Tick;
 use crate::cluster::ImageVersion;
-use crate::persistence::{Checkpoint, Journal};
+use crate::persistence::{Checkpoint, Fallback, Journal};
 use crate::region::{Region, RegionOptions};
 use crate::store::records::RecordWriter;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
@@ -15,7 +15,8 @@ use crate::store::{Corrupt, group};
 pub(super) struct Node {
     pub region: Region,
     pub storage: Storage,
-    journal: Journal,
+    pub journal: Journal,
+    fallback: Fallback,
     writer: Writer,
     /// Every response and read up to this tick reflects stored state: in strict mode, it has been acknowledged.
     pub stored: Tick,
@@ -32,13 +33,16 @@ struct Writer {
     last_group: u64,
     has_taken_group: bool,
     /// The state that the last group has.
-    taken: ImageVersion,
+    taken: Revision,
     in_flight: Option<Group>,
     /// With the last group that it contains.
     checkpoint: Option<(Checkpoint, u64)>,
     next_page: u64,
     roots: u64,
 }
+
+/// The versions of the region and of its subscriptions.
+type Revision = (ImageVersion, u64);
 
 struct Group {
     value: Vec<u8>,
@@ -57,6 +61,7 @@ impl Node {
             region: Region::new(options),
             storage: Storage::default(),
             journal: Journal::new(),
+            fallback: Fallback::default(),
             writer: Writer::default(),
             stored: 0,
             is_failing: false,
@@ -71,10 +76,24 @@ impl Node {
         self.writer = Writer {
             term: self.writer.term + 1,
             last_group,
-            taken: self.region.image_version(),
+            taken: self.revision(),
             ..Writer::default()
         };
+        self.fallback = Fallback::new(&self.region, last_group as u32);
         self.is_failing = false;
+    }
+
+    fn revision(&self) -> Revision {
+        (self.region.image_version(), self.journal.subscriptions.revision())
+    }
+
+    /// A copy of the region that serves reads during an outage. None without an outage, or if the failed write has reached the storage.
+    pub fn outage_view(&mut self) -> Option<Region> {
+        let group = self.writer.in_flight.as_ref()?;
+        if group.has_landed || !self.fallback.is_active() {
+            return None;
+        }
+        Some(self.fallback.readable(&mut self.region).ok()?.fork())
     }
 
     pub fn is_writing(&self) -> bool {
@@ -83,16 +102,16 @@ impl Node {
 
     /// Whether a response of that tick may be sent in strict mode.
     pub fn has_stored(&self, tick: Tick) -> bool {
-        tick <= self.stored || (!self.is_writing() && self.writer.taken == self.region.image_version())
+        tick <= self.stored || (!self.is_writing() && self.writer.taken == self.revision())
     }
 
     /// Takes the changes since the last group as the next one, unless a group is in flight.
     pub fn begin_commit(&mut self, tick: Tick) -> Checked {
-        let writer = &mut self.writer;
-        if writer.in_flight.is_some() {
+        if self.is_writing() {
             return Ok(());
         }
-        let version = self.region.image_version();
+        let version = self.revision();
+        let writer = &mut self.writer;
         if std::mem::replace(&mut writer.taken, version) != version {
             let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
             if !writer.has_taken_group {
@@ -104,6 +123,8 @@ impl Node {
             if has_changed {
                 writer.has_taken_group = true;
                 writer.last_group += 1;
+                self.fallback
+                    .capture(&self.journal, &self.region, writer.last_group as u32);
                 writer.in_flight = Some(Group {
                     value: group::seal(writer.term, writer.last_group, records).map_err(corrupt)?,
                     tick,
@@ -126,13 +147,15 @@ impl Node {
     pub fn finish_commit(&mut self, dice: &mut Dice, coverage: &mut Coverage) {
         if self.is_failing && self.writer.in_flight.is_some() {
             self.interrupt_write(dice, coverage);
-            self.region.executor.reject_writes(Some("the storage fails".to_owned()));
+            self.fallback
+                .set_failure(&mut self.region, Some("the storage fails".to_owned()));
             coverage.hit("failed storage write");
         } else if let Some(group) = self.writer.in_flight.take() {
             let key = (self.writer.term, self.writer.last_group);
             self.storage.put_group(key, &group.value);
             self.stored = group.tick;
-            self.region.executor.reject_writes(None);
+            self.fallback.mark_stored(self.writer.last_group as u32);
+            self.fallback.set_failure(&mut self.region, None);
         }
     }
 

@@ -96,6 +96,12 @@ impl<T: Copy + PartialEq> Register<T> {
         true
     }
 
+    /// Removes a write that was in doubt, and is now known not to have taken effect.
+    pub fn withdraw(&mut self, id: WriteId) {
+        self.versions
+            .retain(|version| version.id != id || version.applied.is_some());
+    }
+
     fn confirm(&mut self, at: usize, tick: Tick) {
         self.versions[at].applied.get_or_insert(tick);
     }

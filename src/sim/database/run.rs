@@ -9,7 +9,9 @@ use super::model::Model;
 use super::node::{Node, corrupt};
 use super::register::WriteId;
 use super::report::{Checked, Coverage, Scenario, ensure};
+use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
+use super::{outage, subscriptions};
 use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket};
 use crate::region::{ClockStart, RegionOptions};
 use crate::request::Operation;
@@ -35,6 +37,11 @@ pub fn run(scenario: &Scenario) -> Checked<Coverage> {
         run.next_id = WriteId::from(*step) * 10;
         scenario.log(|| format!("step {step}"));
         run.step()?;
+        // The consumer runs beside the steps, with random numbers of its own.
+        let mut dice = Dice::new(!scenario.seed, *step);
+        if dice.one_in(4) {
+            subscriptions::consume(&mut run, &mut dice)?;
+        }
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.next_id = WriteId::from(u32::MAX);
@@ -350,6 +357,7 @@ impl<'s> Run<'s> {
             let pause = Span::from_ms(self.dice.below(100));
             self.pass(pause)?;
         }
+        outage::check(self)?;
         if self.dice.one_in(3) {
             return self.restart();
         }
@@ -429,6 +437,17 @@ impl<'s> Run<'s> {
 
     /// Checks what was recovered, on a second copy: the workload meets the first while it is still starting up.
     fn audit_storage(&mut self, stored: Tick) -> Checked {
+        let recovered = self.recover()?;
+        subscriptions::check(
+            self,
+            &mut Probe::new(recovered.region.fork()),
+            &recovered.journal.subscriptions,
+        )?;
+        Audit::after_reopen(self, Probe::new(recovered.region), stored).check()
+    }
+
+    /// Opens a copy of the storage, without latency.
+    pub fn recover(&self) -> Checked<Recovered> {
         let mut options = RegionOptions {
             network: Network::default(),
             is_paced: false,
@@ -436,8 +455,7 @@ impl<'s> Run<'s> {
             ..self.options.clone()
         };
         options.clock.start = self.timeline.now();
-        let probe = Probe::new(self.node.storage.recover(options).map_err(corrupt)?.region);
-        Audit::after_reopen(self, probe, stored).check()
+        self.node.storage.recover(options).map_err(corrupt)
     }
 
     /// Heals all faults, lets background work finish, and checks everything.
