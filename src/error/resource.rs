@@ -29,14 +29,14 @@ impl fmt::Display for Unavailable {
         match self {
             Unavailable::Memory { limit_bytes } => write!(
                 f,
-                "There is no memory left for this request: all databases of a process share {} MB. Reading and deleting go on, and writing does once there is room",
+                "Not enough memory for this request: all databases in a process share {} MB. Reads and deletes still work, and writes resume once memory is freed",
                 limit_bytes >> 20
             ),
             Unavailable::Partition => {
                 f.write_str("DynamoDB is currently unavailable. (This should be a temporary state.)")
             }
             Unavailable::Storage { reason } => {
-                write!(f, "Nothing can be written: {reason}. Reading goes on")
+                write!(f, "Writes are unavailable: {reason}. Reads still work")
             }
             Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),
         }

@@ -121,7 +121,7 @@ impl Engine {
             Ok(()) => Ok(true),
             Err(SplitError::Unknown) => Ok(false),
             Err(SplitError::OneHash) => Err(type_error(&format!(
-                "Partition {partition} cannot be split, because it has no items with different partition keys"
+                "Partition {partition} cannot be split because it has fewer than two distinct partition keys"
             ))),
         }
     }
@@ -151,7 +151,7 @@ impl Engine {
             Ok(leader) => Ok(Some(leader.0)),
             Err(LeaderLookupError::Place) => Ok(None),
             Err(LeaderLookupError::Key { name, key_type }) => Err(type_error(&format!(
-                "The key needs the attribute {name} of type {key_type:?}"
+                "The key requires the attribute {name} of type {key_type:?}"
             ))),
         }
     }

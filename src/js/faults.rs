@@ -48,7 +48,7 @@ impl Engine {
             "pendingDeletion" => KeyTrouble::PendingDeletion,
             "deleted" => KeyTrouble::Deleted,
             "denied" => KeyTrouble::Denied,
-            _ => return Err(type_error(&format!("Unknown trouble '{trouble}' of a key"))),
+            _ => return Err(type_error(&format!("Unknown KMS key failure '{trouble}'"))),
         };
         let since = self.region.now();
         Ok(self.region.faults.lose_key(LostKey { key, trouble, since }).0)
@@ -82,14 +82,14 @@ impl FaultOptions {
                 _ => {
                     let able = names(|exception| exception.may_hide_success());
                     return Err(format!(
-                        "After {name}, DynamoDB has not carried out the request; with carriedOut, use one of {able}"
+                        "{name} means that DynamoDB did not execute the request; with carriedOut, use one of {able}"
                     ));
                 }
             },
             (None, true, _) => match operation {
                 Some(operation) if !Exception::ThrottlingException.applies_to(operation) => {
                     return Err(format!(
-                        "{} uses no capacity of a table, so it is not throttled",
+                        "{} consumes no table capacity, so it cannot be throttled",
                         operation.name()
                     ));
                 }
@@ -113,7 +113,7 @@ impl FaultOptions {
 fn operation(name: &str) -> Result<Operation, String> {
     let mut operations = Operation::ALL.iter().copied();
     let found = operations.find(|operation| operation.name() == name);
-    found.ok_or_else(|| format!("Unknown operation '{name}'; it must be one that Snowglobe answers, such as 'PutItem'"))
+    found.ok_or_else(|| format!("Unknown operation '{name}'; expected a DynamoDB operation such as 'PutItem'"))
 }
 
 fn exception(name: &str, operation: Option<Operation>) -> Result<Exception, String> {
@@ -125,7 +125,7 @@ fn exception(name: &str, operation: Option<Operation>) -> Result<Exception, Stri
         found.ok_or_else(|| format!("Unknown error '{name}' for a fault; use one of {}", names(|_| true)))?;
     match operation {
         Some(operation) if !exception.applies_to(operation) => Err(format!(
-            "DynamoDB does not answer {} with {name}; use one of {}",
+            "{} never fails with {name} in DynamoDB; use one of {}",
             operation.name(),
             names(|exception| exception.applies_to(operation))
         )),

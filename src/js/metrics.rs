@@ -127,7 +127,7 @@ impl Engine {
     /// A JS `TypeError` for names that there are not.
     pub fn measured(&self, asked: JsValue) -> Result<Vec<f64>, JsValue> {
         let asked: Asked = serde_wasm_bindgen::from_value(asked)?;
-        let metric = Metric::from_name(&asked.metric).ok_or_else(|| type_error("There is no such metric"))?;
+        let metric = Metric::from_name(&asked.metric).ok_or_else(|| type_error("Unknown metric"))?;
         let operation = asked.operation.as_deref();
         let named = |name: &str| {
             Operation::ALL
@@ -140,7 +140,7 @@ impl Engine {
             table: asked.table.as_deref(),
             index: asked.index.as_deref(),
             operation: operation
-                .map(|name| named(name).ok_or_else(|| type_error("There is no such operation")))
+                .map(|name| named(name).ok_or_else(|| type_error("Unknown operation")))
                 .transpose()?,
             partition: asked.partition.map(PartitionId),
             region: asked.region.as_deref(),

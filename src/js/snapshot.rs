@@ -203,7 +203,7 @@ pub(super) fn check_room(memory: &Memory, piece_bytes: usize) -> Result<(), JsVa
         return Ok(());
     }
     let limit = memory.limit_bytes() >> 20;
-    let text = format!("the stored database does not fit into memory: all databases of a process share {limit} MB");
+    let text = format!("the stored database does not fit in memory: all databases in a process share {limit} MB");
     let error = js_sys::Error::new(&text);
     // What is stored is whole: nobody is to open an older snapshot in its place.
     error.set_name("MemoryFullError");

@@ -50,7 +50,7 @@ impl Engine {
             }
             "remove" => subscriptions.remove(&key).then_some(key.name).into_iter().collect(),
             "list" => subscriptions.names(&key.source).map(str::to_owned).collect(),
-            _ => return Err(js_sys::TypeError::new("unknown action on a subscription").into()),
+            _ => return Err(js_sys::TypeError::new("unknown subscription action").into()),
         };
         if subscriptions.revision() != before {
             self.revision = self.revision.wrapping_add(1);

@@ -130,7 +130,7 @@ impl Region {
     /// A read-only copy as of the end of an epoch second, with the tables whose history covers it. `None` if no table's does.
     pub fn at(&self, second: u64) -> Option<Region> {
         let mut past = self.executor.fork();
-        past.reject_writes(Some("this is a view of the past".to_owned()));
+        past.reject_writes(Some("this is a point-in-time view".to_owned()));
         let is_covered = past.cluster.without_latency(|cluster| backup::rewind(cluster, second));
         is_covered.then(|| Region::around(past))
     }

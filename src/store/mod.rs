@@ -71,7 +71,7 @@ impl Corrupt {
 impl std::fmt::Display for Corrupt {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Corrupt::Torn => f.write_str("the stored data ends too early"),
+            Corrupt::Torn => f.write_str("the stored data is truncated"),
             Corrupt::Checksum => f.write_str("a checksum of the stored data does not match"),
             Corrupt::Foreign => f.write_str("the stored data was not written by Snowglobe"),
             Corrupt::Version { found } => write!(
@@ -82,7 +82,7 @@ impl std::fmt::Display for Corrupt {
             ),
             Corrupt::Undecodable => f.write_str("the stored data cannot be decoded"),
             Corrupt::MissingChunk { index } => write!(f, "chunk {index} of the stored data is missing"),
-            Corrupt::MissingGroup { number } => write!(f, "group {number} of the stored journal is missing"),
+            Corrupt::MissingGroup { number } => write!(f, "commit batch {number} of the journal is missing"),
         }
     }
 }

@@ -20,7 +20,7 @@ use std::rc::Rc;
 /// The memory of an item is at most this multiple of its line.
 const GROWTH_MAX: usize = 2;
 /// The message for a line that DynamoDB rejects without one.
-const NOT_AN_OBJECT: &str = r#"this line is no object of JSON, such as {"Item": {"id": {"S": "a"}}}"#;
+const NOT_AN_OBJECT: &str = r#"expected a JSON object, such as {"Item": {"id": {"S": "a"}}}"#;
 
 /// An import in progress. It reads lines of `{"Item": {...}}`, in DynamoDB JSON or Ion.
 #[derive(Debug)]

@@ -122,7 +122,7 @@ pub fn read_line(line: &[u8]) -> Result<Option<Vec<u8>>, String> {
     };
     let fields = Map::read(&fields).map_err(|Malformed| "malformed")?;
     let item = fields.get(b"Item").filter(|_| fields.len() == 1);
-    let item = item.ok_or("a line has an Item, and nothing else")?;
+    let item = item.ok_or("a line must contain only an Item")?;
     Ok(Some(item.bytes().to_vec()))
 }
 
@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
                     self.fields(Tag::Attributes, &mut writer, LEVELS_MAX)?;
                 }
                 b"ConditionExpression" | b"ExpressionAttributeNames" => self.value(&mut writer, 2)?,
-                _ => return Err("there is a member that lines do not have"),
+                _ => return Err("unexpected field"),
             }
             count += 1;
             self.comma(b'}')?;
@@ -173,7 +173,7 @@ impl<'a> Reader<'a> {
         writer.close_counted(open, count);
         match self.peek() {
             None => Ok(Some(writer.into_bytes())),
-            Some(_) => Err("there is something behind the item"),
+            Some(_) => Err("unexpected data after the item"),
         }
     }
 
@@ -196,9 +196,9 @@ impl<'a> Reader<'a> {
     fn expect(&mut self, byte: u8) -> Result<(), SyntaxError> {
         match (self.accept(byte), byte) {
             (true, _) => Ok(()),
-            (false, b':') => Err("a colon is missing"),
-            (false, b'{') => Err("this is no struct"),
-            (false, _) => Err("a closing bracket is missing"),
+            (false, b':') => Err("expected a colon"),
+            (false, b'{') => Err("expected a struct"),
+            (false, _) => Err("expected a closing bracket"),
         }
     }
 
@@ -207,7 +207,7 @@ impl<'a> Reader<'a> {
         if self.accept(b',') || self.peek() == Some(closing) {
             Ok(())
         } else {
-            Err("a comma is missing")
+            Err("expected a comma")
         }
     }
 
@@ -227,8 +227,8 @@ impl<'a> Reader<'a> {
     }
 
     fn value(&mut self, writer: &mut Writer, levels: usize) -> Result<(), SyntaxError> {
-        let levels = levels.checked_sub(1).ok_or("this is nested too deep")?;
-        match self.peek().ok_or("a value is missing")? {
+        let levels = levels.checked_sub(1).ok_or("nested too deeply")?;
+        match self.peek().ok_or("missing value")? {
             b'{' if self.rest().starts_with(b"{{") => writer.scalar(Tag::B, &self.blob()?),
             b'{' => {
                 self.at += 1;
@@ -274,7 +274,7 @@ impl<'a> Reader<'a> {
         writer: &mut Writer,
     ) -> Result<(), SyntaxError> {
         if !self.accept(b':') || !self.accept(b':') || !self.accept(b'[') {
-            return Err("a set is a list behind two colons");
+            return Err("expected a list after the set annotation");
         }
         let open = writer.open_uncounted(tag);
         let mut count = 0;
@@ -301,7 +301,7 @@ impl<'a> Reader<'a> {
         let word = self.rest().get(..length).unwrap_or_default();
         self.at += length;
         if word.is_empty() {
-            Err("this is no value")
+            Err("invalid value")
         } else {
             Ok(word)
         }
@@ -320,33 +320,33 @@ impl<'a> Reader<'a> {
                 b'.' if text.get(at + 1).is_some_and(u8::is_ascii_digit) => number.push(b'.'),
                 b'.' | b'_' => {}
                 b'd' | b'D' | b'e' | b'E' => number.push(b'e'),
-                _ => return Err("this is no number"),
+                _ => return Err("invalid number"),
             }
         }
         self.at += length;
         if number.is_empty() {
-            Err("this is no number")
+            Err("invalid number")
         } else {
             Ok(number)
         }
     }
 
     fn blob(&mut self) -> Result<Vec<u8>, SyntaxError> {
-        let inside = self.rest().strip_prefix(b"{{").ok_or("this is no blob")?;
+        let inside = self.rest().strip_prefix(b"{{").ok_or("invalid blob")?;
         let length = inside
             .iter()
             .position(|byte| *byte == b'}')
-            .ok_or("a blob has no end")?;
+            .ok_or("unterminated blob")?;
         let text = inside.get(..length).unwrap_or_default();
         let packed: Vec<u8> = text
             .iter()
             .copied()
             .filter(|byte| !byte.is_ascii_whitespace())
             .collect();
-        let bytes = STANDARD.decode(packed).map_err(|_| "this is no base64")?;
+        let bytes = STANDARD.decode(packed).map_err(|_| "invalid base64")?;
         self.at += 2 + length;
         if !self.rest().starts_with(b"}}") {
-            return Err("a blob has no end");
+            return Err("unterminated blob");
         }
         self.at += 2;
         Ok(bytes)
@@ -356,7 +356,7 @@ impl<'a> Reader<'a> {
     fn quoted(&mut self) -> Result<Vec<u8>, SyntaxError> {
         let quote = match self.rest().first() {
             Some(quote @ (b'"' | b'\'')) => *quote,
-            _ => return Err("this is no string"),
+            _ => return Err("invalid string"),
         };
         self.at += 1;
         let mut text = Vec::new();
@@ -374,13 +374,13 @@ impl<'a> Reader<'a> {
                     self.at += 1;
                     return Ok(text);
                 }
-                _ => return Err("a string has no end"),
+                _ => return Err("unterminated string"),
             }
         }
     }
 
     fn escape(&mut self, text: &mut Vec<u8>) -> Result<(), SyntaxError> {
-        const UNKNOWN: SyntaxError = "there is an escape that Ion does not have";
+        const UNKNOWN: SyntaxError = "invalid escape sequence";
         let escaped = *self.rest().get(1).ok_or(UNKNOWN)?;
         self.at += 2;
         let digits = match escaped {
@@ -471,7 +471,7 @@ mod tests {
         );
         assert_eq!(
             read_line(b" $ion_1_0 "),
-            Err("this is no struct at byte 1 of the line".to_owned())
+            Err("expected a struct at byte 1 of the line".to_owned())
         );
         assert_eq!(read_line(b"$ion_1_0 "), Ok(None));
     }
@@ -479,19 +479,16 @@ mod tests {
     #[test]
     fn syntax_errors_report_their_offset() {
         for (line, told) in [
-            ("{Item:{a:2020-01-01T}}", "this is no number at byte 9"),
-            ("{Item:{a:\"b}}", "a string has no end at byte 13"),
-            ("{Item:{a:1 b:2}}", "a comma is missing at byte 11"),
-            (
-                "{Item:{}, Other:1}",
-                "there is a member that lines do not have at byte 16",
-            ),
-            ("{Item:{a:{{?}}}}", "this is no base64 at byte 9"),
-            ("{Item:{}} x", "there is something behind the item at byte 10"),
+            ("{Item:{a:2020-01-01T}}", "invalid number at byte 9"),
+            ("{Item:{a:\"b}}", "unterminated string at byte 13"),
+            ("{Item:{a:1 b:2}}", "expected a comma at byte 11"),
+            ("{Item:{}, Other:1}", "unexpected field at byte 16"),
+            ("{Item:{a:{{?}}}}", "invalid base64 at byte 9"),
+            ("{Item:{}} x", "unexpected data after the item at byte 10"),
         ] {
             assert_eq!(read(line), Err(format!("{told} of the line")), "{line}");
         }
         let deep = format!("{{Item:{{a:{}", "[".repeat(100));
-        assert!(read(&deep).unwrap_err().starts_with("this is nested too deep"));
+        assert!(read(&deep).unwrap_err().starts_with("nested too deeply"));
     }
 }

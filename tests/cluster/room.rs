@@ -61,7 +61,7 @@ fn a_full_region_reads_and_deletes_and_writes_once_there_is_room() {
         );
         assert_eq!(
             refused.message().unwrap(),
-            "There is no memory left for this request: all databases of a process share 4096 MB. Reading and deleting go on, and writing does once there is room"
+            "Not enough memory for this request: all databases in a process share 4096 MB. Reads and deletes still work, and writes resume once memory is freed"
         );
     }
     assert_eq!(

@@ -283,7 +283,7 @@ export class Snowglobe {
     const past = await this.openCopy(copy);
     // A snapshot does not record that it is read-only.
     if (!('local' in copy))
-      past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a view of the past'));
+      past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a point-in-time view'));
     return past;
   }
 

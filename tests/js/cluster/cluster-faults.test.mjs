@@ -209,7 +209,7 @@ test('a partition is split, by hand or when it has grown', async (t) => {
   const doc = db.documentClient();
   const partitions = () => db.cluster.describe().partitions.filter(({ index }) => index === undefined);
   const [{ id }] = partitions();
-  assert.throws(() => db.cluster.split(id), { name: 'TypeError', message: /no items with different partition keys$/ });
+  assert.throws(() => db.cluster.split(id), { name: 'TypeError', message: /fewer than two distinct partition keys$/ });
   assert.throws(() => db.cluster.split(99), { name: 'TypeError', message: /cannot find partition 99; there are 0, 1$/ });
   for (const wrong of ['a', -1, 2 ** 32 + id]) assert.throws(() => db.cluster.split(wrong), { name: 'TypeError' });
   const put = (n) => doc.put({ TableName, Item: { id: `${n}`, text: 'x'.repeat(100) } });
@@ -241,9 +241,12 @@ test('leaderOf takes keys as applications have them, of tables and of indexes', 
   const refused = [
     [() => db.cluster.leaderOf('None'), /^there is no table None$/],
     [() => db.cluster.leaderOf(TableName, undefined, 'none'), /^there is no index none of a table Counter$/],
-    [() => db.cluster.leaderOf(TableName, { group: 1 }), /^The key needs the attribute id of type S$/],
-    [() => db.cluster.leaderOf(TableName, { group: '1' }, 'byGroup'), /^The key needs the attribute group of type N$/],
-    [() => db.cluster.leaderOf(TableName, { group: { N: 'x' } }, 'byGroup'), /^The key needs the attribute group of type N$/],
+    [() => db.cluster.leaderOf(TableName, { group: 1 }), /^The key requires the attribute id of type S$/],
+    [() => db.cluster.leaderOf(TableName, { group: '1' }, 'byGroup'), /^The key requires the attribute group of type N$/],
+    [
+      () => db.cluster.leaderOf(TableName, { group: { N: 'x' } }, 'byGroup'),
+      /^The key requires the attribute group of type N$/,
+    ],
     [() => db.cluster.leaderOf(TableName, 'a'), /expects a key such as \{ year: 2013 \}, not 'a'$/],
     [() => db.cluster.leaderOf(5), /expects the name of a table/],
   ];

@@ -307,12 +307,12 @@ test('wrong options are refused with their reason', async (t) => {
     [{ operation: 'putItem', error: 'InternalServerError' }, /^Unknown operation 'putItem'; /],
     [
       { operation: 'GetItem', error: 'TransactionCanceledException' },
-      'DynamoDB does not answer GetItem with TransactionCanceledException; use one of InternalServerError, ProvisionedThroughputExceededException, RequestLimitExceeded, ServiceUnavailable, ThrottlingException',
+      'GetItem never fails with TransactionCanceledException in DynamoDB; use one of InternalServerError, ProvisionedThroughputExceededException, RequestLimitExceeded, ServiceUnavailable, ThrottlingException',
     ],
-    [{ operation: 'ListTables', throttled: true }, 'ListTables uses no capacity of a table, so it is not throttled'],
+    [{ operation: 'ListTables', throttled: true }, 'ListTables consumes no table capacity, so it cannot be throttled'],
     [
       { error: 'ThrottlingException', carriedOut: true },
-      'After ThrottlingException, DynamoDB has not carried out the request; with carriedOut, use one of InternalServerError, ServiceUnavailable',
+      'ThrottlingException means that DynamoDB did not execute the request; with carriedOut, use one of InternalServerError, ServiceUnavailable',
     ],
     [{ throttled: true, carriedOut: true }, 'carriedOut: true requires error'],
     [{ throttled: true, error: 'InternalServerError' }, 'A fault has either an error or throttled: true, not both'],

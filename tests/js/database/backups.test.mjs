@@ -69,7 +69,7 @@ test('a view of the past is read-only, and has the tables that remember', async 
   await doc.put({ TableName: 'Shop', Item: { id: 'a', price: 2 } });
   const then = await db.at(new Date(before + 30_000));
   assert.equal(await priceIn(then, 'Shop'), 1);
-  await assert.rejects(then.documentClient().delete(item), { name: 'ServiceUnavailable', message: /view of the past/ });
+  await assert.rejects(then.documentClient().delete(item), { name: 'ServiceUnavailable', message: /point-in-time view/ });
   assert.equal(await priceIn(await db.at(db.cluster.describe().now), 'Shop'), 2);
   await db.cluster.advance(3 * 86_400_000);
   await assert.rejects(db.at(before), { name: 'RangeError', message: /^No table has history for 2/ });

@@ -23,7 +23,7 @@ test('memoryLimitBytes bounds memory, and what is deleted makes room', async () 
   const text = 'y'.repeat(1_000);
   const { count, error } = await fill(doc, text);
   assert.deepEqual([error.name, error.statusCode], ['ServiceUnavailable', 503]);
-  assert.match(error.message, /^There is no memory left for this request: all databases of a process share 64 MB\./);
+  assert.match(error.message, /^Not enough memory for this request: all databases in a process share 64 MB\./);
   assert.ok(count > 10_000, `${count} items`);
   assert.ok(memory.buffer.byteLength <= limit, `${memory.buffer.byteLength} bytes`);
   // Every second item goes, so that no two that were neighbours leave a large hole.
@@ -99,7 +99,7 @@ describe('the end of memory', () => {
     const refused = await (async () => {
       for (;;) several.push(await Snowglobe.restore(bytes));
     })().catch((error) => error);
-    assert.match(refused.message, /^the stored database does not fit into memory/);
+    assert.match(refused.message, /^the stored database does not fit in memory/);
     for (const copy of several) await copy.close();
   });
 

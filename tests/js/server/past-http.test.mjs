@@ -43,7 +43,7 @@ test('a client reads a table as it was at a second, with the keys of the present
   const path = `/_snowglobe/at/${first.toISOString()}`;
   assert.deepEqual((await client(path).scan({ TableName })).Items, [{ id: { S: 'fig' }, price: { N: '3' } }]);
   assert.equal((await now.scan({ TableName })).Count, 0);
-  await assert.rejects(client(path).putItem({ TableName, Item: { id: { S: 'x' } } }), /view of the past/);
+  await assert.rejects(client(path).putItem({ TableName, Item: { id: { S: 'x' } } }), /point-in-time view/);
   await assert.rejects(client(path, { ...credentials, secretAccessKey: 'other' }).scan({ TableName }), {
     name: 'InvalidSignatureException',
   });

@@ -113,7 +113,7 @@ test('newer: what a later release has stored is left alone', async () => {
 test('damaged: what was answered is not there any more', async () => {
   const { storage, journal } = await stored();
   await storage.put(journal[0], (await storage.get(journal[0])).slice(0, -1));
-  const message = /^the stored data of the database "snowglobe" cannot be read: group 1 of the stored journal is missing/;
+  const message = /^the stored data of the database "snowglobe" cannot be read: commit batch 1 of the journal is missing/;
   await assert.rejects(Snowglobe.open({ storage }), refusal('damaged', message));
 });
 

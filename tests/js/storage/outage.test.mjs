@@ -388,10 +388,10 @@ test('without memory for the indexes of the stored state, reads fail until the s
   await Promise.all(Array.from({ length: 5_000 }, (_, at) => doc.put({ TableName, Item: { id: 2 + at, kind: 'k' } })));
   await assert.rejects(async () => {
     for (let id = -1; ; id -= 1) await doc.put({ TableName, Item: { id, text: 'x'.repeat(390_000) } });
-  }, /no memory left/);
+  }, /Not enough memory/);
   fail();
   await assert.rejects(doc.delete({ TableName, Key }), NOT_STORED);
-  await assert.rejects(doc.get({ TableName, Key }), { name: 'ServiceUnavailable', message: /no memory left/ });
+  await assert.rejects(doc.get({ TableName, Key }), { name: 'ServiceUnavailable', message: /Not enough memory/ });
   await recover();
   assert.equal((await doc.get({ TableName, Key })).Item, undefined);
 });

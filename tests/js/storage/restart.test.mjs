@@ -324,7 +324,7 @@ for (const [title, say] of Object.entries(dialects)) {
     // What follows on a group that is gone is damage, whatever the storage says in its place.
     const [oldest] = await storage.list('snowglobe/journal/');
     await storage.delete(oldest);
-    await assert.rejects(Snowglobe.open({ storage }), /group 1 of the stored journal is missing/);
+    await assert.rejects(Snowglobe.open({ storage }), /commit batch 1 of the journal is missing/);
   });
 }
 
