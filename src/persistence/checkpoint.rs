@@ -6,14 +6,12 @@ use super::journal::{Journal, StoredStream, StoredTable, write_shares};
 use super::pages::{PAGE_BYTES, PageRun, Pages, RowPage};
 use crate::cluster::backup::{BeforeImage, PitrHistory, UndoBatch};
 use crate::cluster::{Cluster, RETENTION, ShardChainSnapshot, token_of};
-use crate::ordered::OrderedMap;
 use crate::region::Region;
-use crate::rows::TableSnapshot;
 use crate::store::Corrupt;
 use crate::store::page::{self, PageEntry, PageOf, PagePlace};
 use crate::store::records::{RecordWriter, Was};
 use crate::store::root::Root;
-use crate::table::{Backup, ChangeStream, History, RecordNumber, Recovery, StreamRecord, Table};
+use crate::table::{RecordNumber, StreamRecord};
 use crate::time::Time;
 use crate::value::key::OrderedBytes;
 use std::collections::VecDeque;
@@ -27,36 +25,23 @@ pub struct Checkpoint {
     epoch: u64,
     next_page: u64,
     tables: VecDeque<TablePager>,
-    streams: VecDeque<StreamPager>,
+    /// Unlike those of the journal, these have their records.
+    streams: VecDeque<StoredStream>,
     catalogue: Option<RecordWriter>,
     /// The location of the catalogue, once it is written.
     place: Option<PagePlace>,
-    done_tables: Vec<TablePager>,
-    done_streams: Vec<StreamPager>,
+    done_tables: Vec<StoredTable>,
+    done_streams: Vec<StoredStream>,
 }
 
 /// Produces the pages of a table or a backup.
 #[derive(Debug)]
 struct TablePager {
-    table: Rc<Table>,
-    backup: Option<Rc<Backup>>,
-    rows: TableSnapshot,
+    /// The table when the checkpoint began, with the pages so far.
+    stored: StoredTable,
     runs: VecDeque<PageRun>,
-    pages: Pages,
-    recovery: Option<Recovery>,
-    history: StoredHistory,
     /// The PITR history that is in no page yet.
     undo_log: VecDeque<UndoBatch>,
-}
-
-/// Produces the pages of a stream.
-#[derive(Debug)]
-struct StreamPager {
-    stream: Rc<ChangeStream>,
-    histories: Vec<History>,
-    provisional: Vec<StreamRecord>,
-    paged: OrderedMap<u32, RecordNumber>,
-    pages: Vec<PageEntry>,
 }
 
 impl Journal {
@@ -82,23 +67,19 @@ impl Journal {
             catalogue.token(&token)?;
         }
         self.versions.write(&mut catalogue);
+        let tables = self
+            .tables
+            .values()
+            .map(|stored| TablePager::new(stored, region.cluster()));
+        let streams = self.streams.values().map(|stored| {
+            let own = chains.iter().position(|(stream, _)| stream.id == stored.stream.id);
+            stored.with_records(own.map(|at| chains.swap_remove(at).1).unwrap_or_default(), now)
+        });
         Ok(Checkpoint {
             epoch,
             next_page,
-            tables: self
-                .tables
-                .values()
-                .map(|stored| TablePager::new(stored, region.cluster()))
-                .collect(),
-            streams: self
-                .streams
-                .values()
-                .map(|stored| {
-                    let own = chains.iter().position(|(stream, _)| stream.id == stored.stream.id);
-                    let chains = own.map(|at| chains.swap_remove(at).1).unwrap_or_default();
-                    StreamPager::new(stored, chains, now)
-                })
-                .collect(),
+            tables: tables.collect(),
+            streams: streams.collect(),
             catalogue: Some(catalogue),
             place: None,
             done_tables: Vec::new(),
@@ -136,42 +117,45 @@ impl Checkpoint {
     /// # Errors
     /// None that data can cause.
     pub fn next_page(&mut self) -> Result<Option<(u64, Vec<u8>)>, Corrupt> {
-        loop {
-            if let Some(mut pager) = self.tables.pop_front() {
-                if let Some((first, records)) = pager.next_rows() {
-                    let (place, page) = self.seal_page(records)?;
-                    let follows = pager.pages.push(RowPage::new(first, place));
-                    assert!(follows, "rows are written in the order of their keys");
-                    self.tables.push_front(pager);
-                    return Ok(Some(page));
-                }
-                if let Some((newest, records)) = pager.next_history() {
-                    let (place, page) = self.seal_page(records)?;
-                    let of = PageOf::Past(pager.table.id);
-                    pager.history.pages.push(PageEntry { of, place, newest });
-                    self.tables.push_front(pager);
-                    return Ok(Some(page));
-                }
-                self.list_table(&pager)?;
-                self.done_tables.push(pager);
-            } else if let Some(mut pager) = self.streams.pop_front() {
-                if let Some((newest, records)) = pager.next_records() {
-                    let (place, page) = self.seal_page(records)?;
-                    let of = PageOf::Changes(pager.stream.id);
-                    pager.pages.push(PageEntry { of, place, newest });
-                    self.streams.push_front(pager);
-                    return Ok(Some(page));
-                }
-                self.list_stream(&pager)?;
-                self.done_streams.push(pager);
-            } else if let Some(catalogue) = self.catalogue.take() {
-                let (place, page) = self.seal_page(catalogue)?;
-                self.place = Some(place);
-                return Ok(Some(page));
-            } else {
-                return Ok(None);
+        let Some(catalogue) = &mut self.catalogue else {
+            return Ok(None);
+        };
+        let number = self.next_page;
+        let mut seal = |records| {
+            self.next_page += 1;
+            let value = page::seal(records);
+            PagePlace::of(self.epoch, number, &value).map(|place| (place, Some((number, value))))
+        };
+        while let Some(pager) = self.tables.front_mut() {
+            if let Some((first, records)) = pager.next_rows() {
+                let (place, page) = seal(records)?;
+                let follows = pager.stored.pages.push(RowPage::new(first, place));
+                assert!(follows, "rows are written in the order of their keys");
+                return Ok(page);
             }
+            if let Some((newest, records)) = pager.next_history() {
+                let (place, page) = seal(records)?;
+                let of = PageOf::Past(pager.stored.table.id);
+                pager.stored.history.pages.push(PageEntry { of, place, newest });
+                return Ok(page);
+            }
+            pager.stored.list(catalogue)?;
+            self.done_tables
+                .extend(self.tables.pop_front().map(|pager| pager.stored));
         }
+        while let Some(stream) = self.streams.front_mut() {
+            if let Some((newest, records)) = stream.next_records() {
+                let (place, page) = seal(records)?;
+                let of = PageOf::Changes(stream.stream.id);
+                stream.pages.push(PageEntry { of, place, newest });
+                return Ok(page);
+            }
+            stream.list(catalogue)?;
+            self.done_streams.extend(self.streams.pop_front());
+        }
+        let (place, page) = seal(self.catalogue.take().ok_or(Corrupt::Undecodable)?)?;
+        self.place = Some(place);
+        Ok(page)
     }
 
     /// The root, after the last page. `last_batch` is the last batch that the checkpoint includes.
@@ -199,59 +183,27 @@ impl Checkpoint {
             let history = done.history.pages.iter().map(|page| page.place);
             done.pages.all().iter().map(|page| page.place).chain(history)
         });
-        let changes = self
-            .done_streams
-            .iter()
-            .flat_map(|done| &done.pages)
-            .map(|page| page.place);
-        rows.chain(changes).chain(self.place)
+        let records = self.done_streams.iter().flat_map(|done| &done.pages);
+        rows.chain(records.map(|page| page.place)).chain(self.place)
     }
+}
 
-    fn seal_page(&mut self, records: RecordWriter) -> Result<(PagePlace, (u64, Vec<u8>)), Corrupt> {
-        let number = self.next_page;
-        self.next_page += 1;
-        let value = page::seal(records);
-        Ok((PagePlace::of(self.epoch, number, &value)?, (number, value)))
-    }
-
-    fn list_table(&mut self, pager: &TablePager) -> Result<(), Corrupt> {
-        let Some(catalogue) = &mut self.catalogue else {
-            return Ok(());
-        };
-        match &pager.backup {
+impl StoredTable {
+    /// Writes the table's definition and page list to the catalogue.
+    fn list(&self, catalogue: &mut RecordWriter) -> Result<(), Corrupt> {
+        let id = self.table.id;
+        match &self.backup {
             Some(backup) => catalogue.backup(backup, None)?,
-            None => catalogue.table(&pager.table)?,
+            None => catalogue.table(&self.table)?,
         }
-        write_shares(pager.table.id, &pager.rows, catalogue);
-        for page in pager.pages.all() {
-            catalogue.page(&PageEntry {
-                of: PageOf::Rows(pager.table.id),
-                place: page.place,
-                newest: Time::default(),
-            });
+        write_shares(id, &self.rows, catalogue);
+        let (of, newest) = (PageOf::Rows(id), Time::default());
+        for &RowPage { place, .. } in self.pages.all() {
+            catalogue.page(&PageEntry { of, place, newest });
         }
-        if let Some(recovery) = &pager.recovery {
-            catalogue.recovery(pager.table.id, Some(recovery));
-            for page in &pager.history.pages {
-                catalogue.page(page);
-            }
-        }
-        Ok(())
-    }
-
-    fn list_stream(&mut self, pager: &StreamPager) -> Result<(), Corrupt> {
-        let Some(catalogue) = &mut self.catalogue else {
-            return Ok(());
-        };
-        catalogue.stream(&pager.stream)?;
-        for history in &pager.histories {
-            catalogue.shard_chain(pager.stream.id, history)?;
-        }
-        for page in &pager.pages {
-            catalogue.page(page);
-        }
-        for record in &pager.provisional {
-            catalogue.coming(pager.stream.id, record);
+        if let Some(recovery) = &self.recovery {
+            catalogue.recovery(id, Some(recovery));
+            self.history.pages.iter().for_each(|page| catalogue.page(page));
         }
         Ok(())
     }
@@ -263,27 +215,28 @@ impl TablePager {
         let undo_log = history.into_iter().flat_map(|history| {
             // The open second is written again once it is closed.
             let pending = history.pending(&stored.table, &stored.rows);
-            history
-                .batches_after(stored.history.paged_batches)
-                .cloned()
-                .chain(pending)
+            let unpaged = history.batches_after(stored.history.paged_batches);
+            unpaged.cloned().chain(pending)
         });
         let earliest = stored
             .recovery
             .map_or(0, |recovery| recovery.earliest(cluster.now().whole_ms()));
         let is_needed = |page: &&PageEntry| page.newest.whole_ms() / 1000 > earliest;
+        let history = StoredHistory {
+            pages: stored.history.pages.iter().filter(is_needed).copied().collect(),
+            paged_batches: history.map_or(0, PitrHistory::batch_count),
+            ..stored.history
+        };
         TablePager {
-            table: Rc::clone(&stored.table),
-            backup: stored.backup.clone(),
-            rows: stored.rows.clone(),
-            runs: stored.pages.runs().into(),
-            pages: Pages::default(),
-            recovery: stored.recovery,
-            history: StoredHistory {
-                pages: stored.history.pages.iter().filter(is_needed).copied().collect(),
-                paged_batches: history.map_or(0, PitrHistory::batch_count),
-                ..stored.history
+            stored: StoredTable {
+                table: Rc::clone(&stored.table),
+                backup: stored.backup.clone(),
+                rows: stored.rows.clone(),
+                pages: Pages::default(),
+                recovery: stored.recovery,
+                history,
             },
+            runs: stored.pages.runs().into(),
             undo_log: undo_log.collect(),
         }
     }
@@ -300,7 +253,7 @@ impl TablePager {
                     BeforeImage::Row(row) => Was::Item(row.item().clone()),
                     BeforeImage::Absent(key) => Was::Nothing(key.clone()),
                 };
-                records.replaced(self.table.id, batch.second, &was);
+                records.replaced(self.stored.table.id, batch.second, &was);
             }
             newest = Time::from_whole_ms(batch.second * 1000);
         }
@@ -313,7 +266,7 @@ impl TablePager {
             match self.runs.pop_front()? {
                 PageRun::Keep(pages) => {
                     for page in pages {
-                        let follows = self.pages.push(page);
+                        let follows = self.stored.pages.push(page);
                         assert!(follows, "pages are kept in the order of their keys");
                     }
                 }
@@ -340,19 +293,32 @@ impl TablePager {
         let upper = to.map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
         let mut records = RecordWriter::new();
         let mut first = None;
-        for row in self.rows.range(lower, upper) {
+        for row in self.stored.rows.range(lower, upper) {
             if records.len() >= PAGE_BYTES {
                 return (first.map(|first| (first, records)), Some(OrderedBytes::new(row.key())));
             }
             first.get_or_insert_with(|| OrderedBytes::new(row.key()));
-            records.put(self.table.id, row.item());
+            records.put(self.stored.table.id, row.item());
         }
         (first.map(|first| (first, records)), None)
     }
 }
 
-impl StreamPager {
-    fn new(stored: &StoredStream, chains: Vec<ShardChainSnapshot>, now: Time) -> Self {
+impl StoredStream {
+    /// Writes the stream's definition, shards and page list to the catalogue.
+    fn list(&self, catalogue: &mut RecordWriter) -> Result<(), Corrupt> {
+        let id = self.stream.id;
+        catalogue.stream(&self.stream)?;
+        for history in &self.histories {
+            catalogue.shard_chain(id, history)?;
+        }
+        self.pages.iter().for_each(|page| catalogue.page(page));
+        self.provisional.iter().for_each(|record| catalogue.coming(id, record));
+        Ok(())
+    }
+
+    /// A copy for a checkpoint: with the records of `chains`, and without expired pages.
+    fn with_records(&self, chains: Vec<ShardChainSnapshot>, now: Time) -> Self {
         let is_kept = |page: &&PageEntry| page.newest + RETENTION > now;
         // An idle shard chain still has its expired records. In a page they would stay as long as its newest record.
         let trim = |ShardChainSnapshot { mut history, .. }| {
@@ -360,12 +326,12 @@ impl StreamPager {
             history.trimmed = expired.last().map_or(history.trimmed, |record| record.number);
             history
         };
-        StreamPager {
-            stream: Rc::clone(&stored.stream),
+        StoredStream {
+            stream: Rc::clone(&self.stream),
             histories: chains.into_iter().map(trim).collect(),
-            provisional: stored.provisional.clone(),
-            paged: stored.paged.clone(),
-            pages: stored.pages.iter().filter(is_kept).copied().collect(),
+            provisional: self.provisional.clone(),
+            paged: self.paged.clone(),
+            pages: self.pages.iter().filter(is_kept).copied().collect(),
         }
     }
 

@@ -104,10 +104,8 @@ impl Journal {
         }
         // A commit decision is in the ledger exactly when the snapshot includes the transaction, so a token is stored with its rows.
         let decided = committed.ledger.changes_since(&self.ledger);
-        for token in decided
-            .iter()
-            .filter_map(|change| token_of(change.after?, region.now()))
-        {
+        let decided = decided.iter().filter_map(|change| change.after);
+        for token in decided.filter_map(|row| token_of(row, region.now())) {
             out.token(&token)?;
         }
         self.ledger = committed.ledger;

@@ -8,14 +8,13 @@ use crate::value::Item;
 use std::fmt;
 use triomphe::ThinArc;
 
-/// A row of a table, or an entry of an index: where it sorts, what it holds, and its size.
+/// A row of a table or an entry of an index: its encoded key, its item and its size.
 ///
-/// An entry of a local index holds the whole base item, whose bytes it shares; its size is that of what the index projects.
+/// An LSI entry shares the whole base item, but its size is that of the projection.
 #[derive(Clone)]
-pub struct Row(ThinArc<Held, u8>);
+pub struct Row(ThinArc<Header, u8>);
 
-/// What stands before the key.
-struct Held {
+struct Header {
     item: Item,
     size_bytes: u32,
 }
@@ -26,25 +25,25 @@ impl Row {
         let size_bytes = item.size_bytes();
         Row::of_size(key, item, size_bytes)
     }
-    /// A row of a table: its size is what the table counts its item for.
+    /// A table row, with the size that the table bills for its item.
     pub fn stored(table: &Table, key: &[u8], item: Item) -> Self {
         let size_bytes = table.stored_size(&item);
         Row::of_size(key, item, size_bytes)
     }
-    /// A row that counts for `size_bytes`.
+    /// A row with an explicit size.
     pub fn of_size(key: &[u8], item: Item, size_bytes: usize) -> Self {
         let size_bytes = u32::try_from(size_bytes).unwrap_or(u32::MAX);
-        Row(ThinArc::from_header_and_slice(Held { item, size_bytes }, key))
+        Row(ThinArc::from_header_and_slice(Header { item, size_bytes }, key))
     }
-    /// Where the row sorts.
+    /// The key by which rows are ordered, starting with the partition hash.
     pub fn key(&self) -> &[u8] {
         &self.0.slice
     }
-    /// What it holds.
+    /// The item.
     pub fn item(&self) -> &Item {
         &self.0.header.header.item
     }
-    /// What it counts for, in DynamoDB's bytes.
+    /// Its size, as DynamoDB counts it.
     pub fn size_bytes(&self) -> usize {
         self.0.header.header.size_bytes as usize
     }
