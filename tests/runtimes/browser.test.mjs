@@ -107,7 +107,7 @@ describe('Chromium', () => {
     );
     await assert.rejects(
       open(),
-      /StorageError \(busy\): the database is open in another tab, with an earlier release of this page: reload that tab/,
+      /StorageError \(busy\): the database is open in another tab that runs an older release: reload that tab/,
     );
     await page.reload();
     await open();

@@ -54,7 +54,7 @@ export class Cluster {
   contributors(table: string, index?: string): Contributors {
     // The module's generated code does not check that a value is a string, and would read out of bounds.
     if (typeof table !== 'string' || (index !== undefined && typeof index !== 'string')) {
-      throw new TypeError('cluster.contributors() expects the name of a table, and optionally of an index');
+      throw new TypeError('cluster.contributors() expects a table name and an optional index name');
     }
     return this.control('contributors', [table, index], (session) => {
       const counted = session.inspect((engine) => engine.contributors(table, index));
@@ -145,7 +145,7 @@ export class Cluster {
    * @throws TypeError if there is no such zone
    */
   loseZone(zone: string): void {
-    expect(typeof zone === 'string', 'The argument of cluster.loseZone()', zone, "the name of a zone such as 'a'");
+    expect(typeof zone === 'string', 'The argument of cluster.loseZone()', zone, "a zone name such as 'a'");
     return this.injectAt('loseZone', [zone], (engine, name) => engine.loseZone(name));
   }
 
@@ -155,7 +155,7 @@ export class Cluster {
    * @throws TypeError if there is no such replica
    */
   corrupt(id: number): void {
-    expect(typeof id === 'number', 'The argument of cluster.corrupt()', id, 'the id of a replica');
+    expect(typeof id === 'number', 'The argument of cluster.corrupt()', id, 'a replica ID');
     return this.injectAt('corrupt', [id], (engine, name) => engine.corrupt(name));
   }
 
@@ -250,7 +250,7 @@ export class Cluster {
    * @throws TypeError if there is no such replica
    */
   promote(id: number): void {
-    expect(typeof id === 'number', 'The argument of cluster.promote()', id, 'the id of a replica');
+    expect(typeof id === 'number', 'The argument of cluster.promote()', id, 'a replica ID');
     return this.injectAt('promote', [id], (engine, name) => engine.promote(name));
   }
 
@@ -262,11 +262,11 @@ export class Cluster {
   split(partition: number): void {
     // The engine would truncate it to 32 bits.
     const isId = Number.isInteger(partition) && partition >>> 0 === partition;
-    expect(isId, 'The argument of cluster.split()', partition, 'the id of a partition');
+    expect(isId, 'The argument of cluster.split()', partition, 'a partition ID');
     return this.control('split', [partition], (session) => {
       if (session.change((engine) => engine.split(partition))) return;
       const ids = this.describe().partitions.map(({ id }) => id);
-      throw new TypeError(`cluster.split() cannot find partition ${partition}; there are ${ids.join(', ') || 'none'}`);
+      throw new TypeError(`cluster.split(): unknown partition ${partition}; available: ${ids.join(', ') || 'none'}`);
     });
   }
 
@@ -278,8 +278,7 @@ export class Cluster {
    */
   leaderOf(table: string, key?: object, index?: string): number {
     const areNames = typeof table === 'string' && (index === undefined || typeof index === 'string');
-    if (!areNames)
-      throw new TypeError('cluster.leaderOf() expects the name of a table, and optionally a key and an index name');
+    if (!areNames) throw new TypeError('cluster.leaderOf() expects a table name, and optionally a key and an index name');
     const values = keyValues(key);
     return this.control('leaderOf', [table, values, index], (session) => {
       const leader = session.inspect((engine) => engine.leaderOf(table, index, values));
@@ -335,5 +334,5 @@ function inject(session: Session, method: Method, names: string, fault: (engine:
 }
 
 function noPlace(table: string, index?: string): TypeError {
-  return new TypeError(`there is no ${index === undefined ? '' : `index ${index} of a `}table ${table}`);
+  return new TypeError(`unknown ${index === undefined ? '' : `index ${index} of `}table ${table}`);
 }

@@ -149,7 +149,7 @@ export class ClusterEvents {
 
   on<Name extends ClusterEventName>(name: Name, handler: ClusterEventHandler<Name>): () => void {
     if (!clusterEventNames.includes(name)) {
-      throw new TypeError(`There is no event '${String(name)}'; use one of ${clusterEventNames.join(', ')}`);
+      throw new TypeError(`Unknown event '${String(name)}'; use one of ${clusterEventNames.join(', ')}`);
     }
     if (typeof handler !== 'function') throw new TypeError('cluster.on() expects a handler function');
     const after = this.backend.eventLog(Number.MAX_SAFE_INTEGER).noted;

@@ -129,7 +129,7 @@ export class FaultControls {
     const { operation, table, after = 0, times = 1, ...effect } = options;
     expect(operation === undefined || typeof operation === 'string', 'operation', operation, "a name such as 'PutItem'");
     const isName = table === undefined || (typeof table === 'string' && TABLE_NAME.test(table));
-    expect(isName, 'table', table, 'the name of a table, not an ARN');
+    expect(isName, 'table', table, 'a table name, not an ARN');
     expect(isCount(after), 'after', after, 'a non-negative integer');
     expect(times === Infinity || (isCount(times) && times > 0), 'times', times, 'a positive integer, or Infinity');
     checkEffect(effect);
@@ -179,7 +179,7 @@ function checkEffect({ error, carriedOut, throttled, delayMs }: FaultOptions): v
   expect(carriedOut === undefined || typeof carriedOut === 'boolean', 'carriedOut', carriedOut, 'true or false');
   const isDelay = delayMs === undefined || (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= DELAY_MS_MAX);
   expect(isDelay, 'delayMs', delayMs, 'a number of milliseconds, at most one day');
-  if (error !== undefined && throttled) throw new TypeError('A fault has either an error or throttled: true, not both');
+  if (error !== undefined && throttled) throw new TypeError('error and throttled: true are mutually exclusive');
   if (error === undefined && carriedOut) throw new TypeError('carriedOut: true requires error');
   if (error === undefined && !throttled && delayMs === undefined) {
     throw new TypeError('The fault has no effect; it must have error, throttled: true or delayMs');

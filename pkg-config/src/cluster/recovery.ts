@@ -39,6 +39,6 @@ function notRecovered({ partitions }: ClusterDescription, timeoutMs: number): Er
   const cause = down.length > 0 ? `replicas that are down: ${down.join(', ')}` : 'a replica has not caught up';
   const minutes = Math.ceil(timeoutMs / 60_000);
   return new Error(
-    `The cluster has not recovered within ${minutes} minutes: ${cause}. restart(), resume() and heal() end all faults`,
+    `The cluster did not recover within ${minutes} minutes: ${cause}. Use restart(), resume() and heal() to clear all faults`,
   );
 }

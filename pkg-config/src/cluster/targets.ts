@@ -7,7 +7,7 @@ import type { ClusterDescription } from '../types/cluster.js';
 /** The target of a fault: a replica's `id`, or a zone's name. See `cluster.describe()`. */
 export type ClusterTarget = number | string;
 
-const WANTED = "the id of a replica, or the name of a zone such as 'a'";
+const WANTED = "a replica ID or a zone name such as 'a'";
 
 /** @throws TypeError for a malformed target */
 export function targetName(method: string, target: unknown): string {
@@ -20,7 +20,7 @@ export function targetName(method: string, target: unknown): string {
 /** Joins several targets with spaces. */
 export function targetNames(method: string, targets: unknown): string {
   if (Array.isArray(targets) && targets.length > 0) return targets.map((target) => targetName(method, target)).join(' ');
-  throw new TypeError(`cluster.${method}() expects two lists of targets, such as [3] and ['a'], not ${shown(targets)}`);
+  throw new TypeError(`cluster.${method}() expects two arrays of targets, such as [3] and ['a'], not ${shown(targets)}`);
 }
 
 /** The maximum number of ids in a message. */
@@ -36,8 +36,8 @@ export function unknownTarget(method: string, names: string, { partitions }: Clu
   const zones = [...new Set(replicas.map(({ zone }) => zone))].sort();
   const known = new Set([...ids.map(String), ...zones]);
   const missing = names.split(' ').filter((name) => !known.has(name));
-  const there = `there are the replicas ${listed} and the zones ${zones.map((zone) => `'${zone}'`).join(', ')}`;
-  return new TypeError(`cluster.${method}() cannot find target ${missing.join(' or ')}; ${there}`);
+  const there = `available: replicas ${listed} and zones ${zones.map((zone) => `'${zone}'`).join(', ')}`;
+  return new TypeError(`cluster.${method}(): unknown target ${missing.join(' or ')}; ${there}`);
 }
 
 const TYPES = ['S', 'N', 'B'];

@@ -191,7 +191,7 @@ async function intoStorage(
   if (keys.length > 0) {
     await release(storage);
     throw new Error(
-      `there is a database "${settings.name}" in this storage already: restore under another name or into another storage`,
+      `a database named "${settings.name}" already exists in this storage: restore under another name or into another storage`,
     );
   }
   const encryption = await encrypted(module, settings.name, settings.encryptionKey, storage);
@@ -206,7 +206,7 @@ async function intoStorage(
 }
 
 function formatOf(module: EngineModule): StoredFormat<Engine & StoredEngine> {
-  if (module.stored === undefined) throw new Error('This build of the engine cannot keep a database in a store');
+  if (module.stored === undefined) throw new Error('This build of the engine does not support persistence');
   return module.stored;
 }
 
@@ -277,7 +277,7 @@ function persist(
 /** No data is lost, but the operator should know that the storage has a fault. */
 function warn(name: string, { message }: StorageError): void {
   console.warn(
-    `snowglobe: the newest checkpoint of the database "${name}" cannot be read (${message}); the one before it was opened`,
+    `snowglobe: the latest checkpoint of the database "${name}" cannot be read (${message}); opened the previous one instead`,
   );
 }
 
@@ -307,5 +307,5 @@ async function storageOf({ storage, name }: Settings): Promise<StorageAdapter | 
   if (typeof storage === 'object') return Folder.open(storage.directory);
   if ('indexedDB' in globalThis) return IndexedDbStorage.open(name);
   if (storage === 'auto') return undefined;
-  throw new StorageError('failed', 'There is no IndexedDB on this host');
+  throw new StorageError('failed', 'IndexedDB is not available on this host');
 }

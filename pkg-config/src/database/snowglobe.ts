@@ -109,7 +109,7 @@ export class Snowglobe {
   private get session(): Session {
     const { session } = this.backend;
     if (session !== undefined) return session;
-    throw new Error('This needs a database whose engine is in this thread: pass `await db.fork()` instead');
+    throw new Error('A local database is required: pass `await db.fork()` instead');
   }
 
   /** What the clients in other threads reach. */
@@ -278,7 +278,7 @@ export class Snowglobe {
    */
   async at(time: Date | number): Promise<Snowglobe> {
     const ms = typeof time === 'number' ? time : time?.getTime?.();
-    if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or milliseconds since 1970, not ${String(time)}`);
+    if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or epoch milliseconds, not ${String(time)}`);
     const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms));
     const past = await this.openCopy(copy);
     // A snapshot does not record that it is read-only.

@@ -60,7 +60,7 @@ function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined
 }
 
 function besideBundle(): string {
-  if (typeof __dirname !== 'string') throw new Error('this is no CommonJS');
+  if (typeof __dirname !== 'string') throw new Error('not running as CommonJS');
   return `${__dirname}/${FILE}`;
 }
 
@@ -87,7 +87,7 @@ async function firstFound(places: readonly (() => Address | Promise<Address>)[])
   }
   // The first address is the one that should have been right.
   const [first] = failures;
-  throw first instanceof ModuleLoadError ? first : notFound('the bundler has left no address of it', first);
+  throw first instanceof ModuleLoadError ? first : notFound('the bundler did not emit its URL', first);
 }
 
 /**
@@ -104,7 +104,7 @@ export async function moduleAt(address: Address): Promise<ArrayBufferView | Resp
     // Servers of single-page applications answer with their page for whatever they do not know.
     const isPage = response.headers.get('content-type')?.startsWith('text/html') === true;
     if (response.ok && !isPage) return response;
-    throw new Error(isPage ? `${text} is a page` : `${text} was answered with ${response.status}`);
+    throw new Error(isPage ? `${text} is an HTML page` : `${text} returned HTTP ${response.status}`);
   } catch (cause) {
     throw notFound((cause as Error).message, cause);
   }
@@ -117,7 +117,7 @@ async function readFile(place: string): Promise<ArrayBufferView> {
 
 function notFound(reason: string, cause: unknown): ModuleLoadError {
   return new ModuleLoadError(
-    `The wasm module of snowglobe was not found: ${reason}. If the network or the server has failed, open the database again. Otherwise put the package's file ${PUBLISHED} beside the bundle, or call provideModule(() => '/where/it/is.wasm') before the first database is opened`,
+    `The wasm module of snowglobe was not found: ${reason}. After a network or server failure, open the database again. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
     cause,
   );
 }

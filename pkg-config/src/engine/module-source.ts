@@ -35,7 +35,7 @@ let provider: (() => ModuleSource | Promise<ModuleSource>) | undefined;
  */
 export function provideModule(source: () => ModuleSource | Promise<ModuleSource>): void {
   if (typeof source !== 'function')
-    throw new TypeError("provideModule() takes a function: provideModule(() => '/where/it/is.wasm')");
+    throw new TypeError("provideModule() expects a function: provideModule(() => '/path/to/module.wasm')");
   provider = source;
 }
 
@@ -47,6 +47,6 @@ export async function providedModule(): Promise<ModuleSource> {
   const source = await provider();
   if (typeof source === 'string' || (typeof source === 'object' && source !== null)) return source;
   throw new TypeError(
-    `The function that provideModule() was given returned ${source}: the module, its bytes or its address are due`,
+    `The function passed to provideModule() returned ${source}: expected a WebAssembly.Module, bytes or a URL`,
   );
 }

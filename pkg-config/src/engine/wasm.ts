@@ -127,7 +127,7 @@ async function instantiated(
   }
   const response: unknown = typeof Request === 'function' && source instanceof Request ? await fetch(source) : source;
   if (typeof Response === 'function' && response instanceof Response) {
-    if (!response.ok) throw new Error(`${response.url} was answered with ${response.status}`);
+    if (!response.ok) throw new Error(`${response.url} returned HTTP ${response.status}`);
     const canStream = response.headers.get('content-type') === 'application/wasm' && 'instantiateStreaming' in WebAssembly;
     return canStream
       ? WebAssembly.instantiateStreaming(response, imports)

@@ -43,7 +43,7 @@ export interface Autoscaling {
 /** Validates settings, and fills in the target. `form` names the other accepted values. @throws TypeError for invalid ones */
 export function targetOf(name: string, given: unknown, form: string): KnownTarget {
   expect(isRecord(given), name, given, `an object such as { min: 5, max: 100, target: 70 }, or ${form}`);
-  rejectUnknown(`member of ${name}`, given as object, ['min', 'max', 'target']);
+  rejectUnknown(`field of ${name}`, given as object, ['min', 'max', 'target']);
   const { min, max, target = 70 } = given as unknown as CapacityTarget;
   expect(Number.isInteger(min) && min >= 1, `${name}.min`, min, 'a positive integer');
   expect(Number.isInteger(max) && max >= min, `${name}.max`, max, 'an integer of at least min');

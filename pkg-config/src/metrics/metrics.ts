@@ -189,7 +189,7 @@ class MetricsReader {
 
   get(query: MetricQuery): MetricPoint[] {
     expect(isRecord(query), 'The argument of metrics.get()', query, "an object such as { metric, table, statistic: 'Sum' }");
-    rejectUnknown('member of metrics.get()', query, queryMembers);
+    rejectUnknown('field of metrics.get()', query, queryMembers);
     this.checkMetric(query.metric);
     const points = this.read(query);
     if (points.length === 0 && query.table !== undefined) this.checkKnown(query.table, query.index);
@@ -205,8 +205,8 @@ class MetricsReader {
     checkPlace(table, index);
     this.checkOperation(operation);
     const isPartition = partition === undefined || (Number.isInteger(partition) && partition >>> 0 === partition);
-    expect(isPartition, 'partition', partition, 'the id of a partition');
-    expect(region === undefined || typeof region === 'string', 'region', region, "the name of a region, such as 'eu-west-1'");
+    expect(isPartition, 'partition', partition, 'a partition ID');
+    expect(region === undefined || typeof region === 'string', 'region', region, "a region name such as 'eu-west-1'");
     const minutes = periodMs / MINUTE_MS;
     const isPeriod = Number.isInteger(minutes) && minutes > 0 && minutes >>> 0 === minutes;
     expect(isPeriod, 'periodMs', periodMs, 'a whole number of minutes in milliseconds, such as 60000');
@@ -226,7 +226,7 @@ class MetricsReader {
 
   snapshot(span: MetricSpan): MetricSeries[] {
     expect(isRecord(span), 'The argument of metrics.snapshot()', span, 'an object such as { from, to }');
-    rejectUnknown('member of metrics.snapshot()', span, ['from', 'to']);
+    rejectUnknown('field of metrics.snapshot()', span, ['from', 'to']);
     const [from, to] = this.span(span);
     const all = this.session.use((engine) => engine.allMeasured(from, to)) as MeasuredSeries[];
     const units = new Map(this.known().map(({ metric, unit }) => [metric, unit]));
@@ -240,9 +240,9 @@ class MetricsReader {
 
   heat(query: HeatQuery): HeatMinute[] {
     expect(isRecord(query), 'The argument of metrics.heat()', query, 'an object such as { table }');
-    rejectUnknown('member of metrics.heat()', query, ['table', 'index', 'minutes']);
+    rejectUnknown('field of metrics.heat()', query, ['table', 'index', 'minutes']);
     const { table, index, minutes = 60 } = query;
-    expect(typeof table === 'string', 'table', table, 'the name of a table');
+    expect(typeof table === 'string', 'table', table, 'a table name');
     checkPlace(table, index);
     const isCount = Number.isInteger(minutes) && minutes > 0 && minutes <= MINUTES_KEPT;
     expect(isCount, 'minutes', minutes, `an integer from 1 to ${MINUTES_KEPT}`);
@@ -257,9 +257,9 @@ class MetricsReader {
 
   replay(query: ReplayQuery): Replay {
     expect(isRecord(query), 'The argument of metrics.replay()', query, 'an object such as { table, write: 10 }');
-    rejectUnknown('member of metrics.replay()', query, ['table', 'index', 'read', 'write', 'from', 'to']);
+    rejectUnknown('field of metrics.replay()', query, ['table', 'index', 'read', 'write', 'from', 'to']);
     const { table, index } = query;
-    expect(typeof table === 'string', 'table', table, 'the name of a table');
+    expect(typeof table === 'string', 'table', table, 'a table name');
     checkPlace(table, index);
     const [from, to] = this.span(query);
     const replay: Replay = {};
@@ -294,13 +294,13 @@ class MetricsReader {
   private checkMetric(metric: unknown): void {
     const names = this.known().map((known) => known.metric);
     if (names.includes(metric as string)) return;
-    throw new TypeError(`There is no metric ${shown(metric)}; use one of ${names.join(', ')}`);
+    throw new TypeError(`Unknown metric ${shown(metric)}; use one of ${names.join(', ')}`);
   }
 
   private checkOperation(operation: unknown): void {
     if (operation === undefined) return;
     const isKnown = typeof operation === 'string' && this.session.operationNumber(operation) !== undefined;
-    expect(isKnown, 'operation', operation, "the name of an operation, such as 'GetItem'");
+    expect(isKnown, 'operation', operation, "an operation name such as 'GetItem'");
   }
 
   /** @throws TypeError if a table or an index neither exists nor has existed while metrics were kept */
@@ -313,21 +313,21 @@ class MetricsReader {
           places.filter((place) => place.startsWith(`${table}/`)).map((place) => place.slice(table.length + 1)),
         ]
       : [`table ${shown(table)}`, places.filter((place) => !place.includes('/'))];
-    throw new TypeError(`There is no ${what}; there are ${known.join(', ') || 'none'}`);
+    throw new TypeError(`Unknown ${what}; available: ${known.join(', ') || 'none'}`);
   }
 }
 
 function checkPlace(table: unknown, index: unknown): void {
-  expect(table === undefined || typeof table === 'string', 'table', table, 'the name of a table');
-  expect(index === undefined || typeof index === 'string', 'index', index, 'the name of an index');
-  if (index !== undefined && table === undefined) throw new TypeError('index requires table');
+  expect(table === undefined || typeof table === 'string', 'table', table, 'a table name');
+  expect(index === undefined || typeof index === 'string', 'index', index, 'an index name');
+  if (index !== undefined && table === undefined) throw new TypeError('`index` requires `table`');
 }
 
 function momentOf(name: string, moment: Date | number | string | undefined): number | undefined {
   if (moment === undefined) return undefined;
   // JSON has dates as strings.
   const ms = typeof moment === 'string' ? Date.parse(moment) : Number(moment);
-  expect(!Number.isNaN(ms), name, moment, 'a date, or milliseconds since 1970');
+  expect(!Number.isNaN(ms), name, moment, 'a Date or epoch milliseconds');
   return Math.max(0, ms);
 }
 
@@ -337,7 +337,7 @@ function percentileOf(statistic: unknown): number | undefined {
   const [, text] = /^p(\d{1,3}(?:\.\d+)?)$/.exec(String(statistic)) ?? [];
   if (text !== undefined && Number(text) <= 100) return Math.round(Number(text) * 10_000);
   throw new TypeError(
-    `There is no statistic ${shown(statistic)}; use one of ${statistics.join(', ')}, or a percentile such as p99`,
+    `Unknown statistic ${shown(statistic)}; use one of ${statistics.join(', ')}, or a percentile such as p99`,
   );
 }
 

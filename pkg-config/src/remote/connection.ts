@@ -23,7 +23,7 @@ export interface Connection {
 
 /** A host's timer with a longer delay fires immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-const CLOSED = 'The database was closed where it is served';
+const CLOSED = 'The database was closed by its owner';
 
 /** @throws TypeError if `port` is no port; Error if the other side fails before it serves, times out, or has another protocol version */
 export async function connect(port: Port, settings: Settings, options: ConnectOptions = {}): Promise<Connection> {

@@ -32,7 +32,7 @@ export function optionMismatch(own: SharedOptions, leader: SharedOptions): Error
   if (name === undefined) return undefined;
   return new TypeError(
     name === 'encryptionKey'
-      ? 'Another tab has this database open without an encryptionKey. Close that tab: then the database is encrypted when it is opened with a key'
+      ? 'Another tab has this database open without an encryptionKey. Close that tab, and opening with a key will encrypt the database'
       : `The option ${name} is ${shown(own[name])} here, and ${shown(leader[name])} in the tab that has this database open`,
   );
 }

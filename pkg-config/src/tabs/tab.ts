@@ -478,7 +478,7 @@ export class Tab {
     const prefix = presenceLockName(this.#name, '');
     if (leader !== undefined && !held.some(({ clientId, name }) => clientId === leader.clientId && name?.startsWith(prefix))) {
       return this.#opening?.reject(
-        new StorageError('busy', 'the database is open in another tab, with an earlier release of this page: reload that tab'),
+        new StorageError('busy', 'the database is open in another tab that runs an older release: reload that tab'),
       );
     }
     // A leader that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.

@@ -204,7 +204,7 @@ test('there are the events that can happen, and no others', async (t) => {
   t.after(() => db.close());
   assert.throws(() => db.cluster.on('earthquake', () => {}), {
     name: 'TypeError',
-    message: /^There is no event 'earthquake'; use one of /,
+    message: /^Unknown event 'earthquake'; use one of /,
   });
   assert.throws(() => db.cluster.on('staleRead'), TypeError);
 });

@@ -210,7 +210,7 @@ test('a partition is split, by hand or when it has grown', async (t) => {
   const partitions = () => db.cluster.describe().partitions.filter(({ index }) => index === undefined);
   const [{ id }] = partitions();
   assert.throws(() => db.cluster.split(id), { name: 'TypeError', message: /fewer than two distinct partition keys$/ });
-  assert.throws(() => db.cluster.split(99), { name: 'TypeError', message: /cannot find partition 99; there are 0, 1$/ });
+  assert.throws(() => db.cluster.split(99), { name: 'TypeError', message: /unknown partition 99; available: 0, 1$/ });
   for (const wrong of ['a', -1, 2 ** 32 + id]) assert.throws(() => db.cluster.split(wrong), { name: 'TypeError' });
   const put = (n) => doc.put({ TableName, Item: { id: `${n}`, text: 'x'.repeat(100) } });
   for (let n = 0; n < 20; n += 1) await put(n);
@@ -239,8 +239,8 @@ test('leaderOf takes keys as applications have them, of tables and of indexes', 
   for (const group of [1, 1n, { N: '1.0' }]) assert.equal(db.cluster.leaderOf(TableName, { group }, 'byGroup'), ofIndex);
   assert.equal(db.cluster.leaderOf(TableName, undefined, 'byGroup'), ofIndex);
   const refused = [
-    [() => db.cluster.leaderOf('None'), /^there is no table None$/],
-    [() => db.cluster.leaderOf(TableName, undefined, 'none'), /^there is no index none of a table Counter$/],
+    [() => db.cluster.leaderOf('None'), /^unknown table None$/],
+    [() => db.cluster.leaderOf(TableName, undefined, 'none'), /^unknown index none of table Counter$/],
     [() => db.cluster.leaderOf(TableName, { group: 1 }), /^The key requires the attribute id of type S$/],
     [() => db.cluster.leaderOf(TableName, { group: '1' }, 'byGroup'), /^The key requires the attribute group of type N$/],
     [
@@ -248,7 +248,7 @@ test('leaderOf takes keys as applications have them, of tables and of indexes', 
       /^The key requires the attribute group of type N$/,
     ],
     [() => db.cluster.leaderOf(TableName, 'a'), /expects a key such as \{ year: 2013 \}, not 'a'$/],
-    [() => db.cluster.leaderOf(5), /expects the name of a table/],
+    [() => db.cluster.leaderOf(5), /expects a table name/],
   ];
   for (const [call, message] of refused) assert.throws(call, { name: 'TypeError', message });
 });
@@ -262,7 +262,7 @@ test('what is no target is refused with what there is', async (t) => {
   empty.cluster.heal();
   await empty.cluster.recovered();
   const db = await opened(t);
-  const there = /; there are the replicas 0, 1, 2, 3, 4, 5 and the zones 'a', 'b', 'c'$/;
+  const there = /; available: replicas 0, 1, 2, 3, 4, 5 and zones 'a', 'b', 'c'$/;
   const unknown = [
     () => db.cluster.kill(77),
     () => db.cluster.kill('d'),
@@ -278,7 +278,7 @@ test('what is no target is refused with what there is', async (t) => {
     () => db.cluster.loseZone('z'),
   ];
   for (const call of unknown) assert.throws(call, { name: 'TypeError', message: there }, String(call));
-  assert.throws(() => db.cluster.cut([0, 'b'], [77, 'd']), /cannot find target 77 or d; /);
+  assert.throws(() => db.cluster.cut([0, 'b'], [77, 'd']), /unknown target 77 or d; /);
   const wrong = [
     ...[undefined, null, -1, 1.5, Number.NaN, '', 'A', '1', {}, [0], Symbol.iterator].map(
       (target) => () => db.cluster.kill(target),
@@ -310,7 +310,7 @@ test('recovered says what is missing when nothing gets better', async (t) => {
   db.cluster.kill('b');
   await assert.rejects(
     db.cluster.recovered(),
-    /^Error: The cluster has not recovered within 2 minutes: replicas that are down: /,
+    /^Error: The cluster did not recover within 2 minutes: replicas that are down: /,
   );
   const { name } = await db
     .documentClient()

@@ -224,7 +224,7 @@ test('whatever is set can be seen, and taken back', async () => {
   db.cluster.restart('c');
   db.cluster.heal();
   assert.deepEqual(await seen(), none);
-  assert.throws(() => db.cluster.heal(['a'], ['x']), /cannot find target x/);
+  assert.throws(() => db.cluster.heal(['a'], ['x']), /unknown target x/);
   assert.throws(() => db.cluster.heal(['a']), TypeError);
   stop();
   await db.close();

@@ -20,7 +20,7 @@ const README = 'README.md';
 /** Examples for other hosts, and for a test runner: how each is brought to run here, what it prints, or where it must stop. */
 const SPECIAL = {
   'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
-  'docs/hosts.md: Browsers': { stops: /There is no IndexedDB on this host/ },
+  'docs/hosts.md: Browsers': { stops: /IndexedDB is not available on this host/ },
   'docs/live-queries.md: Live queries': { prints: ["1 [ 'Rush' ]", "2 [ 'Gravity', 'Rush' ]"] },
   'docs/live-queries.md: Over HTTP': { stops: /EventSource is not defined/ },
   'docs/live-queries.md: From your own server': {

@@ -84,10 +84,10 @@ test('requests that were really throttled are asked again', async (t) => {
 test('an unknown table or capacity is refused', async (t) => {
   const { db } = await open(t, { BillingMode: 'PAY_PER_REQUEST' });
   const refused = (query, message) => assert.throws(() => db.metrics.replay(query), { name: 'TypeError', message });
-  refused({ table: 'Movie', write: 1 }, /^There is no table 'Movie'; there are Movies$/);
-  refused({ write: 1 }, /^table is undefined; it must be the name of a table$/);
+  refused({ table: 'Movie', write: 1 }, /^Unknown table 'Movie'; available: Movies$/);
+  refused({ write: 1 }, /^table is undefined; it must be a table name$/);
   refused({ table: TableName, write: 0 }, /^write is 0; it must be a positive integer, in units per second$/);
   refused({ table: TableName, read: 'none' }, /^read is 'none'; it must be an object .*, or a number, or 'onDemand'$/);
   refused({ table: TableName, read: { min: 5, max: 1 } }, /^read.max is 1; it must be an integer of at least min$/);
-  refused({ table: TableName, reads: 1 }, /^Unknown member of metrics.replay\(\) 'reads'/);
+  refused({ table: TableName, reads: 1 }, /^Unknown field of metrics.replay\(\) 'reads'/);
 });

@@ -74,24 +74,24 @@ test('wrong names and values are told, with what there is', async (t) => {
   const { db } = await open(t);
   const metric = 'ConsumedReadCapacityUnits';
   const wrong = [
-    [{ metric: 'Reads', statistic: 'Sum' }, /^There is no metric 'Reads'; use one of ConsumedReadCapacityUnits, /],
-    [{ metric, statistic: 'Total' }, /^There is no statistic 'Total'; use one of Sum, .* or a percentile such as p99$/],
-    [{ metric }, /^There is no statistic undefined; use one of Sum/],
+    [{ metric: 'Reads', statistic: 'Sum' }, /^Unknown metric 'Reads'; use one of ConsumedReadCapacityUnits, /],
+    [{ metric, statistic: 'Total' }, /^Unknown statistic 'Total'; use one of Sum, .* or a percentile such as p99$/],
+    [{ metric }, /^Unknown statistic undefined; use one of Sum/],
     [{ metric, statistic: 'p99' }, /^ConsumedReadCapacityUnits has no percentiles; use one of Sum, /],
-    [{ metric, statistic: 'p101' }, /^There is no statistic 'p101'/],
-    [{ metric, statistic: 'Sum', table: 'Movie' }, /^There is no table 'Movie'; there are Movies$/],
-    [{ metric, statistic: 'Sum', table: TableName, index: 'Year' }, /^There is no index 'Year' of Movies; there are ByYear$/],
-    [{ metric, statistic: 'Sum', index: 'ByYear' }, /^index requires table$/],
-    [{ metric, statistic: 'Sum', operation: 'Get' }, /^operation is 'Get'; it must be the name of an operation/],
-    [{ metric, statistic: 'Sum', from: 'now' }, /^from is 'now'; it must be a date/],
-    [{ metric, statistic: 'Sum', from: new Date(Number.NaN) }, /^from is null; it must be a date/],
+    [{ metric, statistic: 'p101' }, /^Unknown statistic 'p101'/],
+    [{ metric, statistic: 'Sum', table: 'Movie' }, /^Unknown table 'Movie'; available: Movies$/],
+    [{ metric, statistic: 'Sum', table: TableName, index: 'Year' }, /^Unknown index 'Year' of Movies; available: ByYear$/],
+    [{ metric, statistic: 'Sum', index: 'ByYear' }, /^`index` requires `table`$/],
+    [{ metric, statistic: 'Sum', operation: 'Get' }, /^operation is 'Get'; it must be an operation name/],
+    [{ metric, statistic: 'Sum', from: 'now' }, /^from is 'now'; it must be a Date/],
+    [{ metric, statistic: 'Sum', from: new Date(Number.NaN) }, /^from is null; it must be a Date/],
     [{ metric, statistic: 'Sum', periodMs: 1000 }, /^periodMs is 1000; it must be a whole number of minutes/],
-    [{ metric, statistic: 'Sum', partition: -1 }, /^partition is -1; it must be the id of a partition$/],
-    [{ metric, statistic: 'Sum', Table: 'x' }, /^Unknown member of metrics.get\(\) 'Table'; use one of metric, /],
+    [{ metric, statistic: 'Sum', partition: -1 }, /^partition is -1; it must be a partition ID$/],
+    [{ metric, statistic: 'Sum', Table: 'x' }, /^Unknown field of metrics.get\(\) 'Table'; use one of metric, /],
     [undefined, /^The argument of metrics.get\(\) is undefined/],
   ];
   for (const [query, message] of wrong) assert.throws(() => db.metrics.get(query), { name: 'TypeError', message });
-  assert.throws(() => db.metrics.heat({ table: 'Movie' }), { message: /^There is no table 'Movie'; there are Movies$/ });
+  assert.throws(() => db.metrics.heat({ table: 'Movie' }), { message: /^Unknown table 'Movie'; available: Movies$/ });
   assert.throws(() => db.metrics.heat({ table: TableName, minutes: 181 }), { message: /^minutes is 181; it must be .* 180$/ });
   assert.throws(() => db.metrics.snapshot({ since: 1 }), { message: /use one of from, to$/ });
 });

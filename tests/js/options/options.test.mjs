@@ -38,7 +38,7 @@ test('options that make no sense are refused by name', async () => {
     [{ cluster: { network: { loss: 1 } } }, /loss is 1; it must be a fraction from 0 to less than 1/],
   ];
   for (const [options, message] of refused) await assert.rejects(Snowglobe.open(options), { name: 'TypeError', message });
-  await assert.rejects(Snowglobe.open({ storage: 'indexeddb' }), /no IndexedDB/);
+  await assert.rejects(Snowglobe.open({ storage: 'indexeddb' }), /IndexedDB is not available/);
   assert.throws(() => new Snowglobe(), { name: 'TypeError', message: /Open a database with `await Snowglobe.open\(\)`/ });
   const { db } = await open();
   for (const [network, message] of [
@@ -76,7 +76,7 @@ test('a function that provides no module is told what is due', async () => {
     provideModule(async () => nothing);
     await assert.rejects(providedModule(), {
       name: 'TypeError',
-      message: new RegExp(`returned ${nothing}: the module, its bytes`),
+      message: new RegExp(`returned ${nothing}: expected a WebAssembly.Module, bytes`),
     });
   }
 });
@@ -95,7 +95,7 @@ test('what is made in another way than it was tried says in which', async () => 
     [() => new DurableObjectStorage(), "DurableObjectStorage expects a Durable Object's `ctx.storage`"],
     [
       () => provideModule('/snowglobe_wasm_bg.wasm'),
-      "provideModule() takes a function: provideModule(() => '/where/it/is.wasm')",
+      "provideModule() expects a function: provideModule(() => '/path/to/module.wasm')",
     ],
     [() => new DenoKvStorage(Promise.resolve({})), 'DenoKvStorage expects the result of `await Deno.openKv()`'],
   ]) {

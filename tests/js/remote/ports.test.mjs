@@ -109,7 +109,7 @@ describe('a database behind a port', () => {
     await db.close();
     await assert.rejects(far.listTables(), {
       name: 'ServiceUnavailable',
-      message: 'The database was closed where it is served',
+      message: 'The database was closed by its owner',
     });
   });
 

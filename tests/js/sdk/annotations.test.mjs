@@ -95,7 +95,7 @@ describe('tags, policies and insights', () => {
     assert.throws(() => db.cluster.contributors(TableName, 'none'), { name: 'TypeError', message: /index none/ });
     assert.throws(() => db.cluster.contributors('none'), { name: 'TypeError', message: /table none/ });
     for (const names of [[], [5], [{}], [TableName, 5], [TableName, null]]) {
-      assert.throws(() => db.cluster.contributors(...names), { name: 'TypeError', message: /expects the name of a table/ });
+      assert.throws(() => db.cluster.contributors(...names), { name: 'TypeError', message: /expects a table name/ });
     }
     assert.ok((await db.listTables()).TableNames.includes(TableName), 'and the database still answers');
   });

@@ -69,8 +69,8 @@ describe('--control', () => {
 
   test('mistakes are told', async () => {
     const refused = [
-      [call('kill', 99), 400, /cannot find target 99; there are the replicas 0, 1, 2 /],
-      [call('kill'), 400, /expects the id of a replica, or the name of a zone/],
+      [call('kill', 99), 400, /unknown target 99; available: replicas 0, 1, 2 /],
+      [call('kill'), 400, /expects a replica ID or a zone name/],
       [call('shake', { seed: -1 }), 400, /seed is -1/],
       [call('explode'), 404, /^Unknown method 'explode'; use events or one of kill, /],
       [call('close'), 404, /^Unknown method 'close'/],

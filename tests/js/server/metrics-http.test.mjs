@@ -81,7 +81,7 @@ test('methods of db.metrics are called with a list of their arguments', async ()
   assert.ok((await call('snapshot'))[1].length > 10);
   assert.equal((await call('heat', JSON.stringify([{ table: TableName, minutes: 2 }])))[1].length, 2);
   const refused = [
-    ['get', '[{"metric":"x"}]', 400, /^There is no metric 'x'; use one of /],
+    ['get', '[{"metric":"x"}]', 400, /^Unknown metric 'x'; use one of /],
     ['get', '{}', 400, /^The request body must be an array/],
     ['get', '[', 400, /JSON/],
     ['close', '[]', 404, /^Unknown method 'close'; use one of describe, get, snapshot, heat, replay$/],

@@ -346,6 +346,6 @@ test('a damaged byte in the newest checkpoint: the one before it and the journal
   for (const key of checkpoint) {
     warnings.mock.resetCalls();
     assert.equal(await damaged(entries, key, entries.get(key).length >> 1), states.at(-1), key);
-    assert.match(warnings.mock.calls[0].arguments[0], /the newest checkpoint of .* cannot be read .*; the one before/);
+    assert.match(warnings.mock.calls[0].arguments[0], /the latest checkpoint of .* cannot be read .*; opened the previous one/);
   }
 });

@@ -294,7 +294,7 @@ test('a snapshot is restored into a storage, where it lives on', async (t) => {
   assert.deepEqual(await everything(restored), before);
   await fill(restored, 20, 25);
   await restored.close();
-  await assert.rejects(Snowglobe.restore(bytes, options), /there is a database "copy" in this storage already/);
+  await assert.rejects(Snowglobe.restore(bytes, options), /a database named "copy" already exists in this storage/);
   const again = await Snowglobe.open(options);
   assert.equal((await everything(again)).scans.table.length, 25, 'the refused one has changed nothing and left no lock');
   await again.close();
