@@ -365,12 +365,9 @@ pub(super) fn without_records(history: History) -> History {
 
 /// Ignores the shards, which are stored with the shard chains.
 fn is_same_definition(stored: &Rc<ChangeStream>, stream: &Rc<ChangeStream>) -> bool {
-    Rc::ptr_eq(stored, stream)
-        || ChangeStream {
-            shards: Vec::new(),
-            ..ChangeStream::clone(stored)
-        } == ChangeStream {
-            shards: Vec::new(),
-            ..ChangeStream::clone(stream)
-        }
+    let definition = |stream: &ChangeStream| ChangeStream {
+        shards: Vec::new(),
+        ..stream.clone()
+    };
+    Rc::ptr_eq(stored, stream) || definition(stored) == definition(stream)
 }

@@ -66,36 +66,23 @@ impl Pages {
     /// The plan of a checkpoint. Without pages, everything is written.
     pub fn runs(&self) -> Vec<PageRun> {
         let mut runs = Vec::new();
-        let mut at = 0;
-        while let Some(page) = self.0.get(at) {
-            let from = at;
-            if !page.is_dirty {
-                at += self.run_length(from, |page| !page.is_dirty);
-                runs.push(PageRun::Keep(self.0.get(from..at).unwrap_or_default().to_vec()));
-                continue;
-            }
-            at += self.run_length(from, |page| page.is_dirty);
-            let bytes: u32 = self
-                .0
-                .get(from..at)
-                .unwrap_or_default()
-                .iter()
-                .map(|page| page.place.bytes)
-                .sum();
-            if bytes < PAGE_BYTES_MIN {
-                at = (at + 1).min(self.0.len());
-            }
-            let first = (from > 0).then(|| page.first.clone());
-            runs.push(PageRun::Write(first, self.0.get(at).map(|next| next.first.clone())));
+        let mut rest = self.0.as_slice();
+        while let Some(run) = rest.chunk_by(|a, b| a.is_dirty == b.is_dirty).next() {
+            let dirty = run.first().filter(|page| page.is_dirty);
+            let is_small = dirty.is_some() && run.iter().map(|page| page.place.bytes).sum::<u32>() < PAGE_BYTES_MIN;
+            rest = rest.get(run.len() + usize::from(is_small)..).unwrap_or_default();
+            runs.push(match dirty {
+                None => PageRun::Keep(run.to_vec()),
+                Some(page) => {
+                    let from = (!runs.is_empty()).then(|| page.first.clone());
+                    PageRun::Write(from, rest.first().map(|next| next.first.clone()))
+                }
+            });
         }
         if runs.is_empty() {
             runs.push(PageRun::Write(None, None));
         }
         runs
-    }
-
-    fn run_length(&self, from: usize, predicate: impl Fn(&RowPage) -> bool) -> usize {
-        self.0.iter().skip(from).take_while(|page| predicate(page)).count()
     }
 }
 
