@@ -30,9 +30,20 @@ pub enum MemoryEstimate {
 
 impl MemoryEstimate {
     /// The memory needed to execute `work`.
-    #[inline]
     pub fn of(work: &Work, cluster: &Cluster) -> Self {
-        of_work(work, cluster)
+        match work {
+            Work::Write(write) => of_writes(std::iter::once(&**write)),
+            Work::BatchWrite(writes) => of_writes(writes.iter()),
+            Work::TransactWrite(transaction) => of_writes(transaction.actions.iter().flatten()),
+            Work::Control(control) => of_control(control, cluster),
+            Work::Get(_)
+            | Work::BatchGet(_)
+            | Work::TransactGet(_)
+            | Work::Walk(_)
+            | Work::Walks(_)
+            | Work::Shard(_)
+            | Work::Answer => MemoryEstimate::Read,
+        }
     }
 
     /// Adds the journal's next commit batch, which holds `unpersisted` bytes so far.
@@ -90,22 +101,6 @@ const ROW_BYTES: usize = 1024;
 const TABLE_BYTES: usize = 64 * 1024;
 /// An existing row's entry in another tree: its key, and its slots in three replicas.
 const ENTRY_BYTES: usize = 256;
-
-fn of_work(work: &Work, cluster: &Cluster) -> MemoryEstimate {
-    match work {
-        Work::Write(write) => of_writes(std::iter::once(&**write)),
-        Work::BatchWrite(writes) => of_writes(writes.iter()),
-        Work::TransactWrite(transaction) => of_writes(transaction.actions.iter().flatten()),
-        Work::Control(control) => of_control(control, cluster),
-        Work::Get(_)
-        | Work::BatchGet(_)
-        | Work::TransactGet(_)
-        | Work::Walk(_)
-        | Work::Walks(_)
-        | Work::Shard(_)
-        | Work::Answer => MemoryEstimate::Read,
-    }
-}
 
 #[inline]
 fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> MemoryEstimate {

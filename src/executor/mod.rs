@@ -5,12 +5,14 @@
 //!
 //! The executor knows no feature. Each feature owns its state and borrows the executor; `region` calls them in order.
 
+mod action;
 mod memory;
 mod pending;
 mod planner;
 mod request;
 mod snapshot_query;
 
+pub use action::ItemAction;
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use pending::{Override, Pending};
 pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
@@ -351,7 +353,9 @@ impl Executor {
     }
 }
 
-fn is_eventual_read(work: &Work) -> bool {
+/// Whether work consists of eventually consistent reads.
+#[inline]
+pub fn is_eventual_read(work: &Work) -> bool {
     match work {
         Work::Get(get) => !get.consistent,
         Work::BatchGet(gets) => gets.iter().all(|get| !get.consistent),

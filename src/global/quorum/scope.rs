@@ -1,10 +1,11 @@
 //! The read and write sets of a request in STRONG tables.
 
 use super::RowName;
+use crate::executor::ItemAction;
 use crate::global::arrivals::Arrivals;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::request::plan::{Get, Walk, Work, Write};
-use crate::table::{Table, TableName};
+use crate::request::plan::{Walk, Work};
+use crate::table::TableName;
 use std::rc::Rc;
 
 /// Whether work writes to a STRONG table, or reads one with strong consistency.
@@ -43,43 +44,17 @@ pub struct Scope {
 impl Scope {
     pub fn of(work: &Work) -> Scope {
         let mut scope = Scope::default();
-        match work {
-            Work::Write(write) => scope.write(write),
-            Work::BatchWrite(writes) => writes.iter().for_each(|write| scope.write(write)),
-            Work::Get(get) => scope.read(get),
-            Work::BatchGet(gets) => gets.iter().for_each(|get| scope.read(get)),
-            Work::Walk(walk) => scope.walk(walk),
-            Work::Walks(walks) => walks.iter().for_each(|walk| scope.walk(walk)),
-            Work::TransactWrite(_) | Work::TransactGet(_) | Work::Shard(_) | Work::Control(_) | Work::Answer => {}
+        for action in ItemAction::all(work).into_iter().flatten() {
+            let Some(peers) = action.table().peers() else { continue };
+            let table = action.table().name.clone();
+            scope.tables.insert(table.clone(), peers);
+            match action {
+                ItemAction::Write(write) => _ = scope.writes.insert((table, write.key.bytes.clone())),
+                ItemAction::Get(get) => _ = scope.reads.insert((table, get.key.bytes.clone())),
+                ItemAction::Walk(_) => scope.walks.push(table),
+            }
         }
         scope
-    }
-
-    /// Adds a table. Returns false if it needs no quorum.
-    fn add_table(&mut self, table: &Table) -> bool {
-        let Some(peers) = table.peers() else {
-            return false;
-        };
-        self.tables.insert(table.name.clone(), peers);
-        true
-    }
-
-    fn write(&mut self, write: &Write) {
-        if self.add_table(&write.table) {
-            self.writes.insert((write.table.name.clone(), write.key.bytes.clone()));
-        }
-    }
-
-    fn read(&mut self, get: &Get) {
-        if self.add_table(&get.table) {
-            self.reads.insert((get.table.name.clone(), get.key.bytes.clone()));
-        }
-    }
-
-    fn walk(&mut self, walk: &Walk) {
-        if self.add_table(&walk.table) {
-            self.walks.push(walk.table.name.clone());
-        }
     }
 
     /// The peer regions of all its tables.

@@ -1,6 +1,5 @@
 //! Serves stale reads from forks taken before recent writes. Forks are copy-on-write, so each costs microseconds.
 
-use super::footprint::Footprint;
 use super::{Call, Event};
 use crate::executor::{Executor, Request};
 use crate::table::TableId;
@@ -54,11 +53,11 @@ impl History {
     }
 
     /// One event for each distinct response other than the current one, naming the latest snapshot that gives it.
-    pub fn stale_reads(&mut self, call: Call<'_>, footprint: &Footprint, current: &[u8]) -> Vec<Event> {
+    pub fn stale_reads(&mut self, call: Call<'_>, tables: &[TableId], current: &[u8]) -> Vec<Event> {
         let mut seen = vec![current.to_vec()];
         let mut events = Vec::new();
         for snapshot in self.recent(call.now).rev() {
-            if snapshot.tables.iter().any(|table| footprint.tables.contains(table))
+            if snapshot.tables.iter().any(|table| tables.contains(table))
                 && let Some(response) = snapshot.read(call.request)
                 && !seen.contains(&response)
             {

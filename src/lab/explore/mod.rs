@@ -5,19 +5,20 @@
 //! of the executor.
 
 mod delayed;
-mod footprint;
 mod history;
 
 use super::inject::{Effect, Exception, Fault, FaultInjector, Selector};
 use crate::cluster::{Purpose, Random, Ticket};
-use crate::executor::{CallResult, Executor, Request, Response};
+use crate::executor::{CallResult, Executor, ItemAction, Request, Response, is_eventual_read};
 use crate::ordered::OrderedMap;
-use crate::request::plan::Work;
+use crate::request::plan::{Get, Outcome, Work, Write};
+use crate::table::TableId;
 use crate::time::{Span, Time};
+use crate::value::Item;
 use delayed::Delayed;
-use footprint::Footprint;
 use history::History;
 use serde::Serialize;
+use std::rc::Rc;
 
 /// How often requests with the same operation and table are cancelled or partly processed. An application may limit its retries.
 const REPEATS_MAX: usize = 2;
@@ -183,12 +184,13 @@ impl Explorer {
         }
         let call = Call { number, now, request };
         let (executor, faults) = target.parts();
-        let footprint = Footprint::of(executor.plan(request).ok().as_ref());
+        let work = work_of(executor, request);
+        let (first, is_write) = (ItemAction::all(&work).into_iter().flatten().next(), writes_items(&work));
         self.log.push(LoggedRequest {
             operation: request.operation.name(),
-            table: footprint.first_table,
-            index: footprint.index,
-            is_write: footprint.is_write,
+            table: first.map(|action| action.table().name.to_string()),
+            index: first.and_then(ItemAction::index),
+            is_write,
             candidates: Vec::new(),
             event: None,
             overtaken_by: Vec::new(),
@@ -198,7 +200,7 @@ impl Explorer {
         if !faults.is_active()
             && let Some(Event::After(other)) = self.choose_delay(number)
         {
-            return CallResult::pending(self.delay(executor, call, other), footprint.is_write);
+            return CallResult::pending(self.delay(executor, call, other), is_write);
         }
         let result = self.execute(target, call);
         self.overtake(target, now, number);
@@ -208,42 +210,43 @@ impl Explorer {
     /// Executes a request with its event, if it gets one.
     fn execute(&mut self, target: &mut impl Target, call: Call<'_>) -> CallResult {
         let (executor, _) = target.parts();
-        let plan = executor.plan(call.request).ok();
-        let footprint = Footprint::of(plan.as_ref());
+        let work = work_of(executor, call.request);
         let stale = Event::OlderThan(call.number);
-        if footprint.is_write && (self.finds(stale) || self.schedule.values().any(|event| *event == stale)) {
-            self.history.push(executor.fork(), call, footprint.tables.clone());
+        if writes_items(&work) && (self.finds(stale) || self.schedule.values().any(|event| *event == stale)) {
+            self.history.push(executor.fork(), call, tables_of(&work));
         }
-        match plan.map(|plan| plan.work) {
-            Some(Work::Write(_)) => self.write(target, call, &footprint),
-            Some(Work::TransactWrite(_) | Work::TransactGet(_)) => {
+        match &work {
+            Work::Write(write) => self.write(target, call, write),
+            Work::TransactWrite(_) | Work::TransactGet(_) => {
                 let cancel = Effect::Reject(Exception::TransactionCanceledException);
                 self.inject(target, call, Event::Conflict, cancel)
             }
-            Some(Work::BatchWrite(writes)) if writes.len() > 1 => {
+            Work::BatchWrite(writes) if writes.len() > 1 => {
                 self.inject(target, call, Event::Unprocessed, Effect::Throttle)
             }
-            Some(Work::BatchGet(gets)) => self.read(target, call, &footprint, gets.len() > 1),
-            _ => self.read(target, call, &footprint, false),
+            _ => self.read(target, call, &work),
         }
     }
 
     /// A read may be stale, and a batch may return unprocessed keys.
-    fn read(&mut self, target: &mut impl Target, call: Call<'_>, footprint: &Footprint, is_batch: bool) -> CallResult {
+    fn read(&mut self, target: &mut impl Target, call: Call<'_>, work: &Work) -> CallResult {
         let current = call.run(target);
         let Response::Done(tree) = &current.response else {
             return current;
         };
+        let tables = tables_of(work);
+        let may_be_stale = !tables.is_empty() && is_eventual_read(work);
         let mut candidates = Vec::new();
-        if footprint.may_be_stale && self.finds(Event::OlderThan(0)) {
-            candidates = self.history.stale_reads(call, footprint, tree);
+        if may_be_stale && self.finds(Event::OlderThan(0)) {
+            candidates = self.history.stale_reads(call, &tables, tree);
         }
+        let is_batch = matches!(work, Work::BatchGet(gets) if gets.len() > 1);
         let is_batch = is_batch && !self.is_exhausted(call.number, Event::Unprocessed);
         if is_batch && self.finds(Event::Unprocessed) {
             candidates.push(Event::Unprocessed);
         }
         let applies = |event| match event {
-            Event::OlderThan(_) => footprint.may_be_stale,
+            Event::OlderThan(_) => may_be_stale,
             _ => is_batch && event == Event::Unprocessed,
         };
         match self.choose(call.number, candidates, applies) {
@@ -260,9 +263,9 @@ impl Explorer {
     }
 
     /// A single write may be retried.
-    fn write(&mut self, target: &mut impl Target, call: Call<'_>, footprint: &Footprint) -> CallResult {
+    fn write(&mut self, target: &mut impl Target, call: Call<'_>, write: &Write) -> CallResult {
         let first = call.run(target);
-        let matters = self.finds(Event::SentTwice) && retry_matters(target.parts().0, call, footprint, &first.response);
+        let matters = self.finds(Event::SentTwice) && retry_matters(target.parts().0, call, write, &first.response);
         let candidates = matters.then_some(Event::SentTwice).into_iter().collect();
         match self.choose(call.number, candidates, |event| event == Event::SentTwice) {
             Some(Event::SentTwice) => call.run(target),
@@ -322,11 +325,38 @@ impl Explorer {
     }
 }
 
+/// An invalid request has no work, and so no events but a delay.
+fn work_of(executor: &mut Executor, request: Request<'_>) -> Work {
+    executor.plan(request).map_or(Work::Answer, |plan| plan.work)
+}
+
+fn writes_items(work: &Work) -> bool {
+    matches!(work, Work::Write(_) | Work::BatchWrite(_) | Work::TransactWrite(_))
+}
+
+fn tables_of(work: &Work) -> Vec<TableId> {
+    let actions = ItemAction::all(work).into_iter().flatten();
+    actions.map(|action| action.table().id).collect()
+}
+
+fn read_item(executor: &mut Executor, write: &Write) -> Option<Item> {
+    let get = Get {
+        table: Rc::clone(&write.table),
+        key: write.key.clone(),
+        consistent: true,
+    };
+    executor.cluster.submit(executor.now(), Work::Get(Box::new(get)));
+    match executor.cluster.next_completion()?.result {
+        Ok(Outcome::Got(item)) => item,
+        _ => None,
+    }
+}
+
 /// Whether repeating a write that has just succeeded changes its response or its item.
-fn retry_matters(executor: &Executor, call: Call<'_>, footprint: &Footprint, first: &Response) -> bool {
+fn retry_matters(executor: &Executor, call: Call<'_>, write: &Write, first: &Response) -> bool {
     let Response::Done(first) = first else { return false };
     let (mut once, mut twice) = (executor.fork(), executor.fork());
     let second = twice.call(call.now, call.request).response;
     !matches!(second, Response::Done(second) if second == *first)
-        || footprint.item(&mut twice) != footprint.item(&mut once)
+        || read_item(&mut twice, write) != read_item(&mut once, write)
 }

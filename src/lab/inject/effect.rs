@@ -1,8 +1,8 @@
 //! The kinds of fault, and what each does to a request. A new kind is a variant of [`Effect`] and an arm in `Effect::apply`.
 
-use super::Exception;
-use super::action::Action;
+use super::exception::{Exception, throttling_error};
 use crate::error::{CancellationReason, Error};
+use crate::executor::ItemAction;
 use crate::request::Operation;
 use crate::request::plan::{Plan, Work};
 use crate::request::respond::Reply;
@@ -34,7 +34,12 @@ pub(super) struct Injection {
 impl Effect {
     /// Resolves the effect for a request, given each action and whether the fault targets it. `None` if AWS never does this to such a
     /// request.
-    pub(super) fn apply(self, operation: Operation, work: &Work, actions: &[(Action<'_>, bool)]) -> Option<Injection> {
+    pub(super) fn apply(
+        self,
+        operation: Operation,
+        work: &Work,
+        actions: &[(ItemAction<'_>, bool)],
+    ) -> Option<Injection> {
         let error = |exception: Exception| exception.error_for(operation, work, actions);
         let mut injection = Injection::default();
         match self {
@@ -49,8 +54,8 @@ impl Effect {
 
 impl Injection {
     /// `None` if the request consumes no capacity.
-    fn throttle(&mut self, work: &Work, actions: &[(Action<'_>, bool)]) -> Option<()> {
-        let throttled = |(action, is_target): &(Action<'_>, bool)| is_target.then(|| action.throttled());
+    fn throttle(&mut self, work: &Work, actions: &[(ItemAction<'_>, bool)]) -> Option<()> {
+        let throttled = |(action, is_target): &(ItemAction<'_>, bool)| is_target.then(|| throttling_error(*action));
         match work {
             Work::BatchGet(_) | Work::BatchWrite(_) => {
                 let all = actions.iter().enumerate();

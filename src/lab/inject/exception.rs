@@ -3,12 +3,13 @@
 //! Injected errors have the same fields as real ones. An exception is never injected into a request that cannot cause it, such as a
 //! failed condition into an unconditional write.
 
-use super::action::Action;
-use crate::error::throttling::Limit;
-use crate::error::{CancellationReason, Error, Exceeded, Unavailable};
+use crate::error::throttling::{Access, Limit};
+use crate::error::{CancellationReason, Error, Exceeded, ThrottlingReason, Unavailable};
+use crate::executor::ItemAction;
 use crate::limits;
 use crate::request::Operation;
-use crate::request::plan::{OnFailure, Work};
+use crate::request::plan::{OnFailure, Source, Work};
+use crate::table::BillingMode;
 
 /// An exception that a fault can return. Variants have AWS's names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +77,12 @@ impl Exception {
     }
 
     /// The error for a request, given each action and whether the fault targets it; `None` if the request cannot cause it.
-    pub(super) fn error_for(self, operation: Operation, work: &Work, actions: &[(Action<'_>, bool)]) -> Option<Error> {
+    pub(super) fn error_for(
+        self,
+        operation: Operation,
+        work: &Work,
+        actions: &[(ItemAction<'_>, bool)],
+    ) -> Option<Error> {
         let is_possible = match self {
             Exception::ConditionalCheckFailedException => {
                 matches!(work, Work::Write(write) if write.condition.is_some() && write.on_failure != OnFailure::Duplicate)
@@ -94,11 +100,11 @@ impl Exception {
         (is_possible && self.applies_to(operation)).then(|| self.error(actions))
     }
 
-    fn error(self, actions: &[(Action<'_>, bool)]) -> Error {
+    fn error(self, actions: &[(ItemAction<'_>, bool)]) -> Error {
         let reasons = |provisioned: bool, limit: Limit| {
             let target = actions.iter().find(|(_, is_target)| *is_target);
             target
-                .map(|(action, _)| action.reason(limit, provisioned))
+                .map(|(action, _)| throttling_reason(*action, limit, provisioned))
                 .into_iter()
                 .collect()
         };
@@ -132,6 +138,29 @@ impl Exception {
             Exception::TransactionConflictException => Error::TransactionConflictException,
             Exception::TransactionInProgressException => Error::TransactionInProgressException,
         }
+    }
+}
+
+/// The throttling error for the billing mode of an action's table.
+pub(super) fn throttling_error(action: ItemAction<'_>) -> Error {
+    Error::throttled(vec![match action.table().billing {
+        BillingMode::Provisioned => throttling_reason(action, Limit::Provisioned, true),
+        BillingMode::PayPerRequest => throttling_reason(action, Limit::KeyRange, false),
+    }])
+}
+
+fn throttling_reason(action: ItemAction<'_>, limit: Limit, provisioned: bool) -> ThrottlingReason {
+    ThrottlingReason {
+        access: match action {
+            ItemAction::Write(_) => Access::Write,
+            ItemAction::Get(_) | ItemAction::Walk(_) => Access::Read,
+        },
+        limit,
+        provisioned,
+        table: action.table().name.as_str().to_owned(),
+        // An LSI shares its table's capacity.
+        index: action.index().filter(|_| !matches!(action.source(), Source::Local(_))),
+        resource: String::new(),
     }
 }
 

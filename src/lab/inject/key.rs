@@ -3,7 +3,7 @@
 //! Until the fault is removed, tables that are encrypted with the key are inaccessible and reject item reads and writes. No new or
 //! existing table can be given the key.
 
-use super::action::actions;
+use super::actions;
 use crate::error::key::{KeyFault, KeyTrouble};
 use crate::error::{AccessFault, Error};
 use crate::request::plan::{Control, Plan, TableAsk, Work};
@@ -36,7 +36,7 @@ impl LostKey {
             encryption.is_some_and(|encryption| self.matches(encryption, origin))
         };
         let actions = actions(&plan.work).unwrap_or_default();
-        if actions.iter().any(|action| is_lost(action.table)) {
+        if actions.iter().any(|action| is_lost(action.table())) {
             return Err(self.error(None, origin, now));
         }
         let Work::Control(Control::Of(table, ask)) = &plan.work else {

@@ -3,7 +3,6 @@
 //! Faults apply to the plan, so an invalid request still gets its validation error. Each fault counts the requests that it selects, and
 //! the first one that is due is injected. `effect.rs` has the kinds of fault.
 
-mod action;
 mod effect;
 mod exception;
 mod key;
@@ -13,12 +12,11 @@ pub use exception::Exception;
 pub use key::LostKey;
 
 use crate::error::Error;
-use crate::executor::{CallResult, Executor, Override, Request, with_arns};
-use crate::request::Operation;
-use crate::request::plan::{Plan, ShardAsk, Work};
+use crate::executor::{CallResult, Executor, ItemAction, Override, Request, with_arns};
+use crate::request::plan::{Control, Plan, ShardAsk, Work};
+use crate::request::{Operation, table_named};
 use crate::table::Origin;
 use crate::time::{Span, Time};
-use action::{Action, actions, names_table};
 use effect::{Injection, without_unprocessed};
 
 /// A fault to inject into requests.
@@ -200,15 +198,29 @@ impl Fault {
         if operation.is_some_and(|operation| operation != request.operation) {
             return None;
         }
-        let is_target = |action: &Action<'_>| table.is_none_or(|table| action.is_on(table));
+        let is_target = |action: ItemAction<'_>| table.is_none_or(|table| action.table().name.as_str() == table);
         let actions = actions(work)?.into_iter();
-        let actions: Vec<_> = actions.map(|action| (action, is_target(&action))).collect();
+        let actions: Vec<_> = actions.map(|action| (action, is_target(action))).collect();
         let accesses_table = match table {
             Some(table) if actions.is_empty() => names_table(request.tree, work, table),
             Some(_) => actions.iter().any(|(_, is_target)| *is_target),
             None => true,
         };
         accesses_table.then(|| self.effect.apply(request.operation, work, &actions))?
+    }
+}
+
+/// The actions of `work`; `None` for a transaction with an invalid action, which is cancelled anyway.
+fn actions(work: &Work) -> Option<Vec<ItemAction<'_>>> {
+    ItemAction::all(work).into_iter().collect()
+}
+
+/// Whether a request without item actions names a table.
+fn names_table(tree: &[u8], work: &Work, table: &str) -> bool {
+    match work {
+        Work::Control(Control::Create(spec)) => spec.name.as_str() == table,
+        Work::Control(Control::Of(of, _)) => of.name.as_str() == table,
+        _ => table_named(tree).is_some_and(|named| named == table),
     }
 }
 
