@@ -3,6 +3,7 @@
 mod budget;
 mod cluster;
 pub mod engine;
+pub mod explore;
 mod faults;
 pub mod journal;
 mod memory;
@@ -10,7 +11,6 @@ mod metrics;
 mod options;
 mod policy;
 mod regions;
-pub mod shaken;
 pub mod snapshot;
 mod subscriptions;
 pub mod transfers;
