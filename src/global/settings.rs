@@ -211,13 +211,13 @@ fn apply(link: &mut Link<'_>, replica: &Table, number: u64, change: &SharedChang
 
 /// Plans another region's request. No caller has sent it here, so neither policies nor injected faults apply.
 fn plan(executor: &Executor, operation: &str, request: &[u8], sharing: Sharing) -> Result<Work, Error> {
-    let operation = Operation::ALL.iter().find(|known| known.name() == operation);
+    let operation = Operation::named(operation).ok_or(Error::UnknownOperationException)?;
     let context = Context {
         expressions: &mut ExpressionCache::default(),
         catalog: executor.cluster.latest_catalog(),
         origin: executor.origin(),
     };
-    let Plan { work, .. } = dispatch(*operation.ok_or(Error::UnknownOperationException)?, request, context)?;
+    let Plan { work, .. } = dispatch(operation, request, context)?;
     executor.admit(MemoryEstimate::of(&work, &executor.cluster))?;
     match work {
         Work::Control(Control::Of(table, ask)) => {

@@ -7,7 +7,7 @@
 
 use super::memory::{self, Memory};
 use super::options::EngineOptions;
-use super::policy;
+use super::{policy, to_js};
 use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
 use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
@@ -288,8 +288,7 @@ impl Engine {
     /// # Errors
     /// None that data can cause.
     pub fn describe(&self) -> Result<JsValue, JsValue> {
-        let serializer = serde_wasm_bindgen::Serializer::json_compatible();
-        Ok(serde::Serialize::serialize(&self.region.describe(), &serializer)?)
+        to_js(&self.region.describe())
     }
 
     /// Notes what [`Engine::view`] tells, from now on or no more.
@@ -307,9 +306,8 @@ impl Engine {
     /// # Errors
     /// None that data can cause.
     pub fn view(&mut self, whole: bool) -> Result<JsValue, JsValue> {
-        let serializer = serde_wasm_bindgen::Serializer::json_compatible();
         let view = self.region.cluster_mut().view(whole);
-        Ok(serde::Serialize::serialize(&view, &serializer)?)
+        to_js(&view)
     }
 
     /// What happened after the first `after` things that did, as far as it is kept: a JS object.
@@ -317,11 +315,7 @@ impl Engine {
     /// # Errors
     /// None that data can cause.
     pub fn trace(&self, after: f64) -> Result<JsValue, JsValue> {
-        let serializer = serde_wasm_bindgen::Serializer::json_compatible();
-        Ok(serde::Serialize::serialize(
-            &self.region.event_log(after as u64),
-            &serializer,
-        )?)
+        to_js(&self.region.event_log(after as u64))
     }
 
     /// What Contributor Insights have counted, as a JS object; `undefined` if there is no such table or index.
@@ -341,14 +335,13 @@ impl Engine {
     /// # Errors
     /// None that data can cause.
     pub fn feeds(&mut self) -> Result<JsValue, JsValue> {
-        let serializer = serde_wasm_bindgen::Serializer::json_compatible();
         // Without a readable state, subscribers get the error when they read a shard.
         let feeds = self
             .fallback
             .readable(&mut self.region)
             .map(|region| list_streams(&region.executor));
         let feeds = feeds.unwrap_or_else(|_| list_streams(&self.region.executor));
-        Ok(serde::Serialize::serialize(&feeds, &serializer)?)
+        to_js(&feeds)
     }
 
     /// Changes the simulated network: `{ latencyMs: [min, max], loss, reorder }`.

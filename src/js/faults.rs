@@ -9,14 +9,14 @@ use crate::time::Span;
 use serde::Deserialize;
 use wasm_bindgen::prelude::*;
 
-/// What `db.faults` hands to an engine. The package has checked the types.
+/// The options of a fault. The package has checked the types.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct FaultOptions {
     operation: Option<String>,
     table: Option<String>,
     after: u32,
-    /// For ever, if it is absent.
+    /// Unlimited if absent.
     times: Option<u32>,
     error: Option<String>,
     carried_out: bool,
@@ -26,7 +26,7 @@ struct FaultOptions {
 
 #[wasm_bindgen]
 impl Engine {
-    /// Sets a fault; returns its number.
+    /// Adds a fault, and returns its id.
     ///
     /// # Errors
     /// A JS `TypeError` for names that are unknown or do not go together.
@@ -37,7 +37,7 @@ impl Engine {
         Ok(self.region.faults.add(fault).0)
     }
 
-    /// Takes a key from the tables that are encrypted with it; returns the number of that fault.
+    /// Makes a KMS key unusable, and returns the id of that fault.
     ///
     /// # Errors
     /// A JS `TypeError` for an unknown trouble.
@@ -111,9 +111,8 @@ impl FaultOptions {
 }
 
 fn operation(name: &str) -> Result<Operation, String> {
-    let mut operations = Operation::ALL.iter().copied();
-    let found = operations.find(|operation| operation.name() == name);
-    found.ok_or_else(|| format!("Unknown operation '{name}'; expected a DynamoDB operation such as 'PutItem'"))
+    Operation::named(name)
+        .ok_or_else(|| format!("Unknown operation '{name}'; expected a DynamoDB operation such as 'PutItem'"))
 }
 
 fn exception(name: &str, operation: Option<Operation>) -> Result<Exception, String> {

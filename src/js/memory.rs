@@ -55,10 +55,10 @@ thread_local! {
 
 impl Shared {
     /// Whether there is room to write so much without a look, and to gather so much.
-    fn spend(&self, bytes: usize, gathered: usize) -> bool {
+    fn spend(&self, bytes: usize, buffer: usize) -> bool {
         let left = self.unspent_bytes.get().checked_sub(bytes);
         self.unspent_bytes.set(left.unwrap_or(0));
-        left.is_some_and(|left| left >= gathered)
+        left.is_some_and(|left| left >= buffer)
     }
 
     /// Makes room to grow, and for `growth` at once. Returns false if the host has not as much.
@@ -158,10 +158,7 @@ impl Memory {
         let whole = self.reserve_bytes();
         let (reserve, growth) = match need {
             MemoryEstimate::Grow(bytes) => (whole, bytes),
-            MemoryEstimate::GrowWithBuffer {
-                growth,
-                buffer: gathered,
-            } => (whole.saturating_add(gathered), growth),
+            MemoryEstimate::GrowWithBuffer { growth, buffer } => (whole.saturating_add(buffer), growth),
             MemoryEstimate::Delete => (whole / 2, 0),
             MemoryEstimate::Read => (whole / 4, 0),
         };
@@ -194,19 +191,16 @@ impl HostMemory for Memory {
         if need == MemoryEstimate::Read && memory_size(0) < self.scarce_pages() {
             return true;
         }
-        let (growth, gathered) = match need {
+        let (growth, buffer) = match need {
             MemoryEstimate::Grow(bytes) => (bytes, 0),
-            MemoryEstimate::GrowWithBuffer {
-                growth,
-                buffer: gathered,
-            } => (growth, gathered),
+            MemoryEstimate::GrowWithBuffer { growth, buffer } => (growth, buffer),
             MemoryEstimate::Read | MemoryEstimate::Delete => (0, 0),
         };
-        let is_plenty = memory_size(0) + growth.saturating_add(gathered) / PAGE_BYTES < self.scarce_pages();
+        let is_plenty = memory_size(0) + growth.saturating_add(buffer) / PAGE_BYTES < self.scarce_pages();
         let has_room = SHARED.with(|shared| {
-            shared.spend(growth, gathered) || is_plenty && shared.make_room(growth.saturating_add(gathered))
+            shared.spend(growth, buffer) || is_plenty && shared.make_room(growth.saturating_add(buffer))
         });
-        is_plenty && has_room || self.finds(need, growth.saturating_add(gathered))
+        is_plenty && has_room || self.finds(need, growth.saturating_add(buffer))
     }
     fn limit_bytes(&self) -> u64 {
         let ends_early = SHARED.with(|shared| shared.end_pages.get()) < PAGES_MAX;

@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use super::options::type_error;
+use super::to_js;
 use crate::cluster::{self, Trial};
 use crate::error::throttling::Access;
 use crate::metrics::{Metric, Names, Query, Sample, Series, Unit, consumed};
@@ -100,10 +101,6 @@ fn numbers(unit: Unit, percentile: u32, at: Time, sample: &Sample) -> [f64; 6] {
     ]
 }
 
-fn to_js(value: &impl Serialize) -> Result<JsValue, JsValue> {
-    Ok(value.serialize(&serde_wasm_bindgen::Serializer::json_compatible())?)
-}
-
 #[wasm_bindgen]
 impl Engine {
     /// The metrics, as a JS array.
@@ -129,18 +126,12 @@ impl Engine {
         let asked: Asked = serde_wasm_bindgen::from_value(asked)?;
         let metric = Metric::from_name(&asked.metric).ok_or_else(|| type_error("Unknown metric"))?;
         let operation = asked.operation.as_deref();
-        let named = |name: &str| {
-            Operation::ALL
-                .iter()
-                .copied()
-                .find(|operation| operation.name() == name)
-        };
         let query = Query {
             metric,
             table: asked.table.as_deref(),
             index: asked.index.as_deref(),
             operation: operation
-                .map(|name| named(name).ok_or_else(|| type_error("Unknown operation")))
+                .map(|name| Operation::named(name).ok_or_else(|| type_error("Unknown operation")))
                 .transpose()?,
             partition: asked.partition.map(PartitionId),
             region: asked.region.as_deref(),

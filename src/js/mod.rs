@@ -14,3 +14,10 @@ mod regions;
 pub mod snapshot;
 mod subscriptions;
 pub mod transfers;
+
+use wasm_bindgen::JsValue;
+
+/// Converts a value to plain JS objects and arrays. No data can make it fail.
+fn to_js(value: &(impl serde::Serialize + ?Sized)) -> Result<JsValue, JsValue> {
+    Ok(value.serialize(&serde_wasm_bindgen::Serializer::json_compatible())?)
+}

@@ -14,32 +14,30 @@ impl Engine {
         self.region.global.join(&other.region.global);
     }
 
-    /// Whether something has happened since the last call for which all pairs of regions are to be coordinated.
+    /// Whether a change since the last call requires all pairs of regions to be coordinated.
     #[wasm_bindgen(js_name = needsCoordination)]
     pub fn needs_coordination(&mut self) -> bool {
         self.region.global.needs_coordination(&self.region.executor)
     }
 
-    /// Does what the definitions of this region's global tables need of another region. Returns when it is to be called again in any case.
+    /// Reconciles this region's global tables with another region. Returns when to call it again even if nothing changes.
     pub fn coordinate(&mut self, now_ms: f64, other: &mut Engine) -> Option<f64> {
         self.region
             .coordinate(Time::from_ms(now_ms), &mut other.region)
             .map(Time::as_ms)
     }
 
-    /// Applies what was received. Returns whether something is still to be applied.
+    /// Applies received rows. Returns whether any remain.
     #[wasm_bindgen(js_name = settleGlobal)]
     pub fn settle_global(&mut self, now_ms: f64) -> bool {
         self.region.settle_global(Time::from_ms(now_ms))
     }
 
-    /// A mark for the present state, if other regions wait for it to be stored.
+    /// A mark for the current state, if other regions wait for it to be stored.
     #[wasm_bindgen(js_name = storageMark)]
     pub fn storage_mark(&mut self) -> Option<f64> {
-        self.region
-            .global
-            .storage_mark(&mut self.region.executor)
-            .map(|mark| mark.0 as f64)
+        let mark = self.region.global.storage_mark(&mut self.region.executor);
+        mark.map(|mark| mark.0 as f64)
     }
 
     /// The state of a mark is stored.
@@ -65,31 +63,28 @@ impl Engine {
         self.region.global.forget_versions(horizon as u64);
     }
 
-    /// What another region has yet to get; `undefined` if it has everything.
+    /// The next batch for another region; `undefined` if there is nothing to send.
     #[wasm_bindgen(js_name = takeBatch)]
     pub fn take_batch(&mut self, to: &str) -> Option<ReplicationBatch> {
-        self.region
-            .global
-            .take_batch(&mut self.region.executor, to)
-            .map(ReplicationBatch)
+        let batch = self.region.global.take_batch(&mut self.region.executor, to);
+        batch.map(ReplicationBatch)
     }
 
-    /// Takes note that another region has got what was written here.
+    /// Records the replication latency of a batch that has reached another region.
     #[wasm_bindgen(js_name = noteArrival)]
     pub fn note_arrival(&mut self, now_ms: f64, to: &str, batch: &ReplicationBatch) {
-        batch
-            .0
-            .record_latency(&mut self.region.executor, Time::from_ms(now_ms), &Rc::from(to));
+        let (now, batch) = (Time::from_ms(now_ms), &batch.0);
+        batch.record_latency(&mut self.region.executor, now, &Rc::from(to));
     }
 
-    /// Takes in what another region has written. Returns how many more writes of this region are lost, because later ones did not know of them.
+    /// Receives a batch. Returns the change in the number of local writes that were lost to concurrent ones.
     #[wasm_bindgen(js_name = receiveBatch)]
     pub fn receive_batch(&mut self, now_ms: f64, batch: &ReplicationBatch) -> i32 {
         self.region.receive_batch(Time::from_ms(now_ms), &batch.0)
     }
 }
 
-/// Rows on their way to another region.
+/// Rows in transit to another region.
 #[wasm_bindgen]
 pub struct ReplicationBatch(Batch);
 

@@ -52,7 +52,6 @@ impl SnapshotJob {
 pub struct RestoreJob {
     reader: SnapshotReader,
     restoring: Restoring,
-    options: EngineOptions,
 }
 
 #[wasm_bindgen]
@@ -63,11 +62,9 @@ impl RestoreJob {
     /// A JS `TypeError` for wrong options.
     #[wasm_bindgen(constructor)]
     pub fn new(options: JsValue) -> Result<RestoreJob, JsValue> {
-        let options = EngineOptions::read(options)?;
         Ok(RestoreJob {
             reader: SnapshotReader::new(),
-            restoring: Restoring::begin(&options)?,
-            options,
+            restoring: Restoring::begin(EngineOptions::read(options)?)?,
         })
     }
 
@@ -76,8 +73,7 @@ impl RestoreJob {
     /// # Errors
     /// A JS `Error` for bytes that are damaged, foreign or of another version, or if memory is full.
     pub fn feed(&mut self, piece: &[u8]) -> Result<(), JsValue> {
-        check_room(&self.restoring.memory, piece.len())?;
-        self.reader.feed(piece, self.restoring.sink()).map_err(corrupt)
+        self.reader.feed(piece, self.restoring.sink(piece)?).map_err(corrupt)
     }
 
     /// The database.
@@ -86,7 +82,7 @@ impl RestoreJob {
     /// A JS `Error` if the bytes end too early.
     pub fn finish(self) -> Result<Engine, JsValue> {
         self.reader.finish().map_err(corrupt)?;
-        Engine::recovered(self.restoring, &self.options)
+        self.restoring.finish()
     }
 }
 
@@ -113,7 +109,6 @@ pub fn generation_of(database: &str, key: &str) -> Option<f64> {
 pub struct RecoveryJob {
     recovery: ChunkedRecovery,
     restoring: Restoring,
-    options: EngineOptions,
     database: String,
     generation: Generation,
     chunk_count: u32,
@@ -136,8 +131,7 @@ impl RecoveryJob {
         Ok(RecoveryJob {
             chunk_count: manifest.chunk_count,
             recovery: ChunkedRecovery::new(manifest),
-            restoring: Restoring::begin(&options)?,
-            options,
+            restoring: Restoring::begin(options)?,
             database,
             generation,
         })
@@ -160,8 +154,7 @@ impl RecoveryJob {
     /// # Errors
     /// A JS `Error` if it is not exactly what was written in its place, or if memory is full.
     pub fn feed(&mut self, chunk: &[u8]) -> Result<(), JsValue> {
-        check_room(&self.restoring.memory, chunk.len())?;
-        self.recovery.feed(chunk, self.restoring.sink()).map_err(corrupt)
+        self.recovery.feed(chunk, self.restoring.sink(chunk)?).map_err(corrupt)
     }
 
     /// The recovered database.
@@ -170,26 +163,42 @@ impl RecoveryJob {
     /// A JS `Error` if anything is missing.
     pub fn finish(self) -> Result<Engine, JsValue> {
         self.recovery.finish().map_err(corrupt)?;
-        Engine::recovered(self.restoring, &self.options)
+        self.restoring.finish()
     }
 }
 
-/// A region coming out of a snapshot's stream.
-pub(super) struct Restoring {
+/// A database being restored from a snapshot's records.
+struct Restoring {
     region: Restore,
     memory: Rc<Memory>,
+    options: EngineOptions,
 }
 
 impl Restoring {
-    /// # Errors
-    /// A JS `TypeError` for wrong options.
-    pub(super) fn begin(options: &EngineOptions) -> Result<Self, JsValue> {
+    fn begin(options: EngineOptions) -> Result<Self, JsValue> {
         let memory = Rc::new(options.memory());
         let region = Region::restore(options.region(&memory)?);
-        Ok(Restoring { region, memory })
+        Ok(Restoring {
+            region,
+            memory,
+            options,
+        })
     }
-    pub(super) fn sink(&mut self) -> &mut dyn Sink {
-        &mut self.region
+
+    /// The sink for a chunk's records, if there is memory for them.
+    fn sink(&mut self, chunk: &[u8]) -> Result<&mut dyn Sink, JsValue> {
+        check_room(&self.memory, chunk.len())?;
+        Ok(&mut self.region)
+    }
+
+    fn finish(self) -> Result<Engine, JsValue> {
+        let region = self.region.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
+        Ok(Engine::around(
+            region,
+            self.memory,
+            self.options.edge(),
+            self.options.seed,
+        ))
     }
 }
 
@@ -208,13 +217,6 @@ pub(super) fn check_room(memory: &Memory, piece_bytes: usize) -> Result<(), JsVa
     // What is stored is whole: nobody is to open an older snapshot in its place.
     error.set_name("MemoryFullError");
     Err(error.into())
-}
-
-impl Engine {
-    pub(super) fn recovered(restoring: Restoring, options: &EngineOptions) -> Result<Engine, JsValue> {
-        let region = restoring.region.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
-        Ok(Engine::around(region, restoring.memory, options.edge(), options.seed))
-    }
 }
 
 /// Stored data that was refused, as a JS error. Its `isNewer` is true for data of a later release.

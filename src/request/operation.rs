@@ -267,12 +267,14 @@ operations! {
 }
 
 impl Operation {
+    /// The operation with this name, in either API.
+    pub fn named(name: &str) -> Option<Operation> {
+        Operation::ALL.iter().copied().find(|known| known.name() == name)
+    }
+
     /// The operation of a name, in one of the two APIs.
     pub fn from_name(service: Service, name: &str) -> Option<Operation> {
-        Operation::ALL
-            .iter()
-            .copied()
-            .find(|operation| operation.service() == service && operation.name() == name)
+        Operation::named(name).filter(|operation| operation.service() == service)
     }
 }
 
