@@ -6,7 +6,7 @@
 mod bulk;
 mod export;
 mod import;
-mod ion;
+pub mod ion;
 
 pub use bulk::put_line;
 pub use export::ExportWriter;
