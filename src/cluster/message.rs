@@ -1,14 +1,11 @@
-//! The messages between actors, and the envelope in which they travel. Replicas declare their own (`replica::Message`).
-//! docs/internals/replication.md says who sends which, and what must have happened before.
+//! The messages between actors. Replicas define their own (`replica::Message`). docs/internals/replication.md lists
+//! each message's sender and preconditions.
 
-use super::consumers::propagator::Start;
-use super::consumers::stream::StreamMessage;
-use super::runtime::trace::SplitReason;
-use super::topology::{Layout, PartitionSplit, Route, TableOrIndex};
-use crate::error::{Error, Invalid};
+use super::topology::{Layout, PartitionSplit, Route, SplitReason, TableOrIndex};
+use crate::error::{Error, Invalid, Missing};
 use crate::replica;
-use crate::request::plan::{Control, Get, Outcome, TransactWrite};
-use crate::table::{Catalog, IndexId, Table, TableStatistics};
+use crate::request::plan::{Control, Get, Outcome, ShardRead, ShardTold, TransactWrite};
+use crate::table::{Catalog, FedIndex, IndexId, Shard, StreamId, Table, TableId, TableStatistics};
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
 
@@ -17,87 +14,75 @@ pub use crate::replica::{
     SweeperId, TransactionId,
 };
 
-/// A message on its way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub struct Envelope {
-    /// Who says it.
     pub from: ActorId,
-    /// Who is told.
     pub to: ActorId,
-    /// What is said.
     pub message: Message,
 }
 
-/// Anything that is said.
+/// Any message. The `request` field of a response repeats that of its request.
 #[derive(Clone, Debug)]
 pub enum Message {
     /// To a replica.
     Replica(replica::Message),
-    /// An item that a replica was asked for.
+    /// A replica's response to a get.
     Got(replica::Got),
-    /// What else a replica answers.
+    /// Any other response of a replica.
     Reply(replica::Reply),
-    /// A request for the router or the admin actor, or their answer.
+    /// Control plane messages and timers.
     Control(ControlMessage),
-    /// A transaction for its coordinator, or what concerns the coordinator itself.
+    /// To or from the transaction coordinator.
     Transaction(TransactionMessage),
-    /// About streams, or between the admin actor and those that read logs.
+    /// Streams and TTL.
     Stream(StreamMessage),
-    /// From the admin actor to everybody who talks to a partition's leader: there is another one.
+    /// Admin actor to a partition's clients: it has a new leader.
     Moved(Route),
-    /// From the admin actor to those who write to a partition: two others have taken its place.
+    /// Admin actor to a partition's writers: it was split.
     Halved(Rc<PartitionSplit>),
 }
 
-/// What the transaction coordinator is told and what it says, beside its talk with replicas.
+/// The coordinator's messages, except those exchanged with replicas. `layout` is the router's current layout.
 #[derive(Clone, Debug)]
 pub enum TransactionMessage {
-    /// Writes that happen together or not at all, from the router.
+    /// Router to coordinator: a write transaction.
     Write {
-        /// To be handed back.
         request: RequestId,
-        /// The writes.
         transaction: Box<TransactWrite>,
-        /// Where everything is, as the router knows it.
         layout: Rc<Layout>,
     },
-    /// Reads of one moment, from the router.
+    /// Router to coordinator: a read transaction.
     Read {
-        /// To be handed back.
         request: RequestId,
-        /// The reads.
         gets: Vec<Result<Get, Invalid>>,
-        /// Where everything is, as the router knows it.
         layout: Rc<Layout>,
     },
-    /// What has become of a transaction.
+    /// Coordinator to router: the result.
     Done {
-        /// From the request.
         request: RequestId,
-        /// What it came to.
         result: Box<Result<Outcome, Error>>,
     },
-    /// The coordinator asks the admin actor for its ledger, which is made if there is none.
+    /// Coordinator to admin actor: open the ledger, creating it if necessary.
     OpenLedger,
-    /// The ledger.
+    /// The response to `OpenLedger`.
     Ledger(Box<OpenedLedger>),
 }
 
-/// The coordinator's ledger, as the admin actor hands it over.
+/// The coordinator's ledger.
 #[derive(Clone, Debug)]
 pub struct OpenedLedger {
-    /// Its table.
     pub table: Rc<Table>,
-    /// The way to its one partition.
+    /// The route to its only partition.
     pub route: Route,
-    /// Counts those that it was handed to, from one.
+    /// Number of coordinators that have opened it, including this one.
     pub incarnation: u32,
-    /// Where everything is: transactions may have been left half-way.
+    /// Needed to recover unfinished transactions.
     pub layout: Rc<Layout>,
 }
 
 impl TransactionMessage {
-    /// The request that waits for an answer.
+    /// The client request that this message belongs to.
     pub(super) fn request(&self) -> Option<RequestId> {
         match self {
             TransactionMessage::Write { request, .. }
@@ -108,70 +93,128 @@ impl TransactionMessage {
     }
 }
 
-/// What the admin actor is told, what it answers, and what concerns tables and indexes as a whole.
+/// Control plane messages, and the timers of all actors but replicas.
 #[derive(Clone, Debug)]
 pub enum ControlMessage {
-    /// A table operation, from the router.
-    Request {
-        /// To be handed back.
-        request: RequestId,
-        /// The operation.
-        control: Box<Control>,
-    },
-    /// The table as the operation leaves it.
+    /// Router to admin actor: a table operation.
+    Request { request: RequestId, control: Box<Control> },
+    /// Admin actor to router: the table after the operation.
     Table {
-        /// From the request.
         request: RequestId,
-        /// The table.
         table: Rc<Table>,
-        /// What it holds.
         statistics: Box<TableStatistics>,
     },
-    /// What has come of a request about backups.
-    Backups {
-        /// From the request.
-        request: RequestId,
-        /// What is answered.
-        outcome: Box<Outcome>,
-    },
-    /// The tables and partitions that there are, for the router.
-    Published {
-        /// Tables by name.
-        catalog: Rc<Catalog>,
-        /// Partitions by table and index.
-        layout: Rc<Layout>,
-    },
-    /// Some keys have been too much for one partition for too long, the router says.
+    /// Admin actor to router: the result of a backup operation.
+    Backups { request: RequestId, outcome: Box<Outcome> },
+    /// Admin actor to router: the current catalog and layout.
+    Published { catalog: Rc<Catalog>, layout: Rc<Layout> },
+    /// Router to admin actor: a partition has been under sustained load.
     Hot {
-        /// What they belong to.
         place: TableOrIndex,
-        /// Where half of their load lies on either side.
+        /// The hash that divides the load evenly.
         at: PartitionHash,
-        /// Whether it is reads or writes.
         reason: SplitReason,
     },
-    /// Some tables or indexes have had so much traffic that they serve more, the router says.
+    /// Router to admin actor: traffic has raised the warm throughput of some tables or indexes.
     Grown,
-    /// Start feeding an index, to a new propagator.
-    Start(Box<Start>),
-    /// Stop: the index is being dropped.
+    /// Admin actor to a new propagator.
+    Start(Box<PropagatorConfig>),
+    /// Admin actor to propagator: the index is being deleted.
     Stop,
-    /// A propagator has copied everything that was there when it started.
-    Filled {
-        /// The index it feeds.
-        index: IndexId,
-    },
-    /// The next step in the life of a table, at its time: the admin actor's own timer.
-    Step(super::admin::Step),
-    /// A propagator's own timer.
+    /// Propagator to admin actor: its backfill is complete.
+    Filled { index: IndexId },
+    /// The admin actor's timer.
+    Step(Step),
+    /// The timer of any other actor.
     Tick,
-    /// Go on with work that was too long for the call before.
+    /// Resumes postponed work. To a replica: check the disk for corruption.
     GoOn,
 }
 
+/// The admin actor's timers. Most end a transient state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// CREATING ends.
+    Created(TableId),
+    /// A restored or imported table becomes ACTIVE.
+    Restored(TableId),
+    /// UPDATING ends, and the backfill of a new index may start.
+    Updated(TableId),
+    /// A backfilled index becomes ACTIVE.
+    Filled(TableId, IndexId),
+    /// DELETING ends.
+    Deleted(TableId),
+    /// A table's Kinesis destinations reach their final status.
+    Kinesis(TableId),
+    /// A stream was disabled 24 hours ago.
+    StreamExpired(StreamId),
+    /// Contributor Insights reach their final status.
+    Observed(TableId),
+    /// The system backup of a deleted table expires.
+    BackupExpired(TableId),
+    /// Start or retry a split.
+    Split(PartitionId),
+    /// Continue a repair.
+    Repair(PartitionId),
+    /// Auto scaling evaluates the minute that has ended.
+    Scale(TableId),
+    /// Auto scaling raises capacity to its minimum.
+    RaiseToMinimum(TableId),
+    /// Retry a statistics query for one partition.
+    MeasureAgain(u32, PartitionId),
+}
+
+/// Messages about streams and TTL.
+#[derive(Clone, Debug)]
+pub enum StreamMessage {
+    /// Admin actor to sweeper: subscribe to the log.
+    Begin,
+    /// Admin actor to sweeper: stop.
+    End,
+    /// Shard chain to admin actor: its current shards, oldest first.
+    Shards {
+        stream: StreamId,
+        shard_chain: ShardChainId,
+        shards: Vec<Shard>,
+    },
+    /// Router to shard chain: a read request.
+    Ask { request: RequestId, read: Box<ShardRead> },
+    /// Shard chain to router: the response.
+    Told { request: RequestId, told: ShardTold },
+}
+
+/// The configuration of a propagator.
+#[derive(Clone, Debug)]
+pub struct PropagatorConfig {
+    /// The base partition.
+    pub base: Route,
+    /// The log position to start after; `None` to start with a backfill.
+    pub after: Option<SequenceNumber>,
+    pub table: Rc<Table>,
+    pub index: FedIndex,
+    /// The index's partitions, in hash order.
+    pub targets: Vec<IndexPartition>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct IndexPartition {
+    /// The start of its hash range.
+    pub first: PartitionHash,
+    pub route: Route,
+}
+
+/// Identifies a request to its caller until it completes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Ticket(pub u32);
+
+/// The error for a request whose table was deleted after the request was planned.
+pub fn not_found() -> Error {
+    Error::ResourceNotFoundException(Missing::Resource)
+}
+
 impl Message {
-    /// True for what one side of a protocol sends again until it is acknowledged. The network may lose it. Requests, answers and
-    /// what the admin actor says travel over connections, which lose nothing but time.
+    /// True for messages that their sender retransmits until they are acknowledged. Requests, responses and the admin
+    /// actor's messages use connections, on which loss only causes delay.
     pub(super) fn may_be_lost(&self) -> bool {
         match self {
             Message::Replica(message) => message.may_be_lost(),
@@ -185,15 +228,21 @@ impl Message {
         }
     }
 
-    /// True for a timer that a replica or the router sets only because something might be wrong.
-    pub(super) fn is_upkeep(&self) -> bool {
+    /// True for a timer that a replica or the router needs only while a partition is active.
+    pub(super) fn is_maintenance_timer(&self) -> bool {
         matches!(
             self,
             Message::Replica(replica::Message::Election(_)) | Message::Control(ControlMessage::Tick)
         )
     }
 
-    /// What kind of message it is, for the trace.
+    /// Each actor is sent only the messages that it handles.
+    #[cold]
+    pub(super) fn unexpected(&self) -> ! {
+        unreachable!("unexpected message {}", self.kind())
+    }
+
+    /// The message's name in the trace.
     pub fn kind(&self) -> &'static str {
         match self {
             Message::Replica(message) => message.kind(),

@@ -1,9 +1,11 @@
 //! Adds tables and streams that have content from the start: recovery, restores, imports and new replicas of global tables.
 
 use super::Cluster;
+use super::transaction::tokens::ledger_state;
 use crate::replica::State;
 use crate::rows::{Row, TableSnapshot};
 use crate::store::snapshot::RegionRecord;
+use crate::store::token::StoredToken;
 use crate::table::{ChangeStream, History, Table, TableSpec};
 use crate::time::Time;
 use crate::value::Item;
@@ -115,6 +117,14 @@ fn owner(partitions: &mut [(PartitionHash, State)], hash: PartitionHash) -> Resu
 }
 
 impl Cluster {
+    /// Creates the coordinator's ledger from stored idempotency tokens, oldest first, before any request is served.
+    pub fn restore_tokens(&mut self, tokens: Vec<StoredToken>) {
+        let state = ledger_state(tokens, self.now());
+        if !state.rows.is_empty() {
+            self.with_admin(|admin, out| admin.create_ledger(&state, out));
+        }
+    }
+
     /// Continues at `now` with the id counters of a snapshot, so that no id is used twice.
     pub fn resume(&mut self, record: &RegionRecord, now: Time) {
         self.step(now);

@@ -12,6 +12,7 @@ mod planner;
 mod request;
 mod snapshot_query;
 
+pub use crate::cluster::RequestMeter;
 pub use action::ItemAction;
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use pending::{Override, Pending};
@@ -163,15 +164,15 @@ impl Executor {
         let Plan { work, reply } = match planned {
             Ok(plan) => plan,
             Err(error) => {
-                self.cluster.count_refused(now, &error);
+                self.cluster.counters().count_rejected(now, &error);
                 return CallResult::rejected(error);
             }
         };
         let estimate = MemoryEstimate::of(&work, &self.cluster);
         let is_write = estimate != MemoryEstimate::Read;
-        let measured = self.cluster.measure(now, request.operation, &work);
+        let meter = RequestMeter::start(&self.cluster, now, request.operation, &work);
         if let Err(error) = self.admit(estimate.with_journal(self.unpersisted_bytes)) {
-            self.cluster.count_error(&measured, now, &error);
+            meter.fail(&mut self.cluster.counters(), now, &error);
             return CallResult {
                 response: Response::Failed(error),
                 is_write,
@@ -186,7 +187,7 @@ impl Executor {
         let response = loop {
             match self.cluster.next_completion() {
                 Some(completion) if completion.ticket == ticket => {
-                    self.cluster.count(&measured, completion.at, &completion.result);
+                    meter.finish(&mut self.cluster.counters(), completion.at, &completion.result);
                     if is_watched {
                         self.report(&completion);
                     }
@@ -202,7 +203,7 @@ impl Executor {
                         ticket,
                         reply,
                         origin: self.origin_of(request).clone(),
-                        measured,
+                        meter,
                         is_write,
                         is_watched,
                         change: None,
@@ -242,7 +243,9 @@ impl Executor {
         let Some(request) = self.pending.in_flight.remove(&completion.ticket) else {
             return self.reports.push_back(completion);
         };
-        self.cluster.count(&request.measured, completion.at, &completion.result);
+        request
+            .meter
+            .finish(&mut self.cluster.counters(), completion.at, &completion.result);
         if request.is_watched {
             self.report(&completion);
         }

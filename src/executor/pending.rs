@@ -1,7 +1,7 @@
 //! Tracks pending requests, from their submission until the host takes their responses.
 
-use super::Completed;
-use crate::cluster::{Measured, Ticket};
+use super::{Completed, RequestMeter};
+use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::ordered::OrderedMap;
 use crate::request::respond::Reply;
@@ -25,7 +25,7 @@ pub(super) struct InFlight {
     pub ticket: Ticket,
     pub reply: Reply,
     pub origin: Origin,
-    pub measured: Measured,
+    pub meter: RequestMeter,
     pub is_write: bool,
     pub is_watched: bool,
     pub change: Option<Box<Override>>,

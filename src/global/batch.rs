@@ -3,9 +3,9 @@
 use super::arrivals::WriteOutcome;
 use super::quorum::Envelope;
 use super::{GlobalTables, VersionedRow, global_tables, region_name};
-use crate::cluster::{Completion, Measured};
+use crate::cluster::Completion;
 use crate::error::Error;
-use crate::executor::Executor;
+use crate::executor::{Executor, RequestMeter};
 use crate::request::Operation;
 use crate::request::plan::{Action, OnFailure, Replacement, Work, Write};
 use crate::table::{Table, TableId, TableName};
@@ -40,7 +40,7 @@ pub(super) struct SentRow {
 pub(super) struct ReplicatedWrite {
     table: TableId,
     row: OrderedBytes,
-    measured: Measured,
+    meter: RequestMeter,
 }
 
 impl Batch {
@@ -65,7 +65,10 @@ impl Batch {
             if let Some(table) = sender.catalog().get(table.as_str()).cloned() {
                 // The time of a version can be ahead of the clock.
                 let written = row.version.at.min(self.sent);
-                sender.cluster.count_sent(&table, to, now, now.since(written));
+                sender
+                    .cluster
+                    .counters()
+                    .count_replication_latency(&table, to, now, now.since(written));
             }
         }
     }
@@ -165,7 +168,7 @@ impl GlobalTables {
         let write = ReplicatedWrite {
             table: table.id,
             row: row.bytes,
-            measured: executor.cluster.measure(now, Operation::PutItem, &work),
+            meter: RequestMeter::start(&executor.cluster, now, Operation::PutItem, &work),
         };
         self.writes.insert(executor.cluster.submit(now, work), write);
         self.collect(executor);
@@ -179,7 +182,9 @@ impl GlobalTables {
             Err(_) => WriteOutcome::Failed,
         };
         if outcome != WriteOutcome::Overtaken {
-            executor.cluster.count_replicated(&write.measured, *at, result);
+            write
+                .meter
+                .finish_replicated(&mut executor.cluster.counters(), *at, result);
         }
         if let Some(table) = self.tables.get_mut(&write.table) {
             table.finish(write.row, *at, outcome);

@@ -77,7 +77,7 @@ impl Engine {
         let (Some(some), Some(others)) = (named(some), named(others)) else {
             return false;
         };
-        self.region.cluster_mut().mend(&some, &others).is_ok()
+        self.region.cluster_mut().heal_cut(&some, &others).is_ok()
     }
 
     /// Ends cuts, slow links and wrong clocks.
@@ -147,9 +147,14 @@ impl Engine {
             let typed = values.into_iter().map(|(name, value)| (name, typed(value)));
             typed.collect()
         });
-        match self.region.cluster().leader_of(table, index.as_deref(), key.as_ref()) {
+        match self
+            .region
+            .cluster()
+            .inspect()
+            .leader_of(table, index.as_deref(), key.as_ref())
+        {
             Ok(leader) => Ok(Some(leader.0)),
-            Err(LeaderLookupError::Place) => Ok(None),
+            Err(LeaderLookupError::NotFound) => Ok(None),
             Err(LeaderLookupError::Key { name, key_type }) => Err(type_error(&format!(
                 "The key requires the attribute {name} of type {key_type:?}"
             ))),
@@ -160,7 +165,7 @@ impl Engine {
     /// applied. NaN stands for a leader or members that are missing.
     pub fn standings(&self) -> Vec<f64> {
         let number = |sequence: Option<SequenceNumber>| sequence.map_or(f64::NAN, |own| own.0 as f64);
-        let standings = self.region.cluster().standings();
+        let standings = self.region.cluster().inspect().recovery_status();
         standings
             .flat_map(|own| [f64::from(own.partition.0), number(own.committed), number(own.applied)])
             .collect()

@@ -293,12 +293,12 @@ impl Engine {
 
     /// Notes what [`Engine::view`] tells, from now on or no more.
     pub fn observe(&mut self, is_observed: bool) {
-        self.region.cluster_mut().observe(is_observed);
+        self.region.cluster_mut().set_watched(is_observed);
     }
 
     /// A number that grows whenever a view may have something new.
     pub fn activity(&self) -> f64 {
-        self.region.cluster().activity() as f64
+        self.region.cluster().inspect().activity() as f64
     }
 
     /// What is new in the cluster since the last view, as a JS object. If it is `whole`, partitions and network are there in any case.
@@ -306,7 +306,7 @@ impl Engine {
     /// # Errors
     /// None that data can cause.
     pub fn view(&mut self, whole: bool) -> Result<JsValue, JsValue> {
-        let view = self.region.cluster_mut().view(whole);
+        let view = self.region.cluster_mut().watch_update(whole);
         to_js(&view)
     }
 
@@ -503,7 +503,7 @@ impl Engine {
         );
         let recorded = self.region.cluster().recorded().wrapping_add(self.fallback.switches());
         self.set(Register::Recorded, recorded);
-        self.set(Register::Noted, self.region.trace().noted() as u32);
+        self.set(Register::Noted, self.region.trace().total() as u32);
         self.set(Register::IsWrite, u32::from(self.is_write));
         status as u32
     }

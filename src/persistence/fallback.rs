@@ -6,7 +6,7 @@
 use super::Journal;
 use super::stored_state::StoredState;
 use crate::error::{Error, Unavailable};
-use crate::executor::{CallResult, Request, Response};
+use crate::executor::{CallResult, Request, RequestMeter, Response};
 use crate::global;
 use crate::live::{LiveId, LiveUpdate};
 use crate::region::Region;
@@ -125,28 +125,28 @@ impl Fallback {
     #[inline(never)]
     pub fn call(&mut self, region: &mut Region, now: Time, request: Request<'_>) -> CallResult {
         let has_peers = region.catalog().regions().next().is_some();
-        let (response, may_be_stale, measured) = match self.readable(region) {
+        let (response, may_be_stale, meter) = match self.readable(region) {
             Err(error) => (Response::Failed(error), true, None),
             Ok(view) => {
                 let plan = view.executor.plan(request).ok();
-                let measured = plan
+                let meter = plan
                     .as_ref()
-                    .map(|plan| view.executor.cluster.measure(now, request.operation, &plan.work));
+                    .map(|plan| RequestMeter::start(&view.executor.cluster, now, request.operation, &plan.work));
                 match view.executor.write_rejection().map(str::to_owned) {
                     // Other regions may have acknowledged later writes.
                     Some(reason) if has_peers && plan.is_some_and(|plan| is_strong_read(&plan.work)) => {
                         let error = Error::ServiceUnavailable(Unavailable::Stale { reason });
-                        (Response::Failed(error), true, measured)
+                        (Response::Failed(error), true, meter)
                     }
                     _ => {
                         let call = view.handle(now, request);
-                        (call.response, call.may_be_stale, measured)
+                        (call.response, call.may_be_stale, meter)
                     }
                 }
             }
         };
-        if let (Response::Failed(error @ Error::ServiceUnavailable(_)), Some(measured)) = (&response, measured) {
-            region.executor.cluster.count_error(&measured, now, error);
+        if let (Response::Failed(error @ Error::ServiceUnavailable(_)), Some(meter)) = (&response, meter) {
+            meter.fail(&mut region.executor.cluster.counters(), now, error);
         }
         CallResult {
             // The view has no latency and no faults, and no caller would collect its ticket.

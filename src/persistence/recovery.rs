@@ -3,8 +3,8 @@
 use super::history::StoredHistory;
 use super::journal::{Journal, StoredStream, StoredTable, without_records};
 use super::pages::{Pages, RowPage};
+use crate::cluster::TableBuilder;
 use crate::cluster::backup::{self, BeforeImage, PitrHistory, jobs};
-use crate::cluster::{TableBuilder, restore_tokens};
 use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
@@ -254,7 +254,7 @@ impl Replay {
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
         self.versions.restore(&mut region.global, &region.executor, stored_time);
         journal.versions = StoredVersions::of(&region.global);
-        restore_tokens(region.cluster_mut(), self.tokens);
+        region.cluster_mut().restore_tokens(self.tokens);
         journal.ledger = region.executor.committed().ledger;
         Ok((region, journal))
     }

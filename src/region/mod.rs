@@ -259,15 +259,15 @@ impl Region {
     }
     /// Partitions and replicas.
     pub fn describe(&self) -> Description {
-        self.cluster().describe()
+        self.cluster().inspect().describe()
     }
     /// The retained events after the first `after`.
     pub fn event_log(&self, after: u64) -> EventLog {
-        self.cluster().event_log(after)
+        self.cluster().inspect().event_log(after)
     }
     /// The most accessed keys of a table or a GSI; `None` if it does not exist.
     pub fn contributors(&self, table: &str, index: Option<&str>) -> Option<Contributions> {
-        self.cluster().contributors(table, index)
+        self.cluster().inspect().contributors(table, index)
     }
     /// The cluster's trace.
     pub fn trace(&self) -> &Trace {

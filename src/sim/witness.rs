@@ -97,12 +97,12 @@ impl Witness {
 
     fn read_notes(&mut self, cluster: &Cluster) {
         let trace = cluster.trace();
-        let new = (trace.noted() - self.noted) as usize;
-        self.noted = trace.noted();
-        let notes = trace.notes();
+        let new = (trace.total() - self.noted) as usize;
+        self.noted = trace.total();
+        let notes = trace.events();
         let skipped = notes.len().saturating_sub(new);
         for note in notes.skip(skipped) {
-            let count = match &note.happened {
+            let count = match &note.kind {
                 EventKind::Replica(Event::AdoptedLog { .. }) => &mut self.reached.logs_adopted,
                 EventKind::Replica(Event::GaveUp { .. }) => &mut self.reached.gave_up,
                 EventKind::Replica(Event::Recognised { .. }) => &mut self.reached.recognised,
@@ -110,7 +110,7 @@ impl Witness {
                 EventKind::Retried { .. } => &mut self.reached.retried,
                 EventKind::ReplicaReplaced { .. } => &mut self.reached.replaced,
                 EventKind::Split { .. } => &mut self.reached.split,
-                EventKind::Calm => &mut self.reached.calmed,
+                EventKind::Quiescent => &mut self.reached.calmed,
                 _ => continue,
             };
             *count += 1;

@@ -95,7 +95,7 @@ const COUNTED: &str = r#"{"TableName":"counted","BillingMode":"PAY_PER_REQUEST",
 
 /// What was counted of one list: each key as JSON, and how often.
 fn counted(engine: &Engine, index: Option<&str>, list: &str) -> Vec<(String, u64)> {
-    let all = engine.cluster.contributors("counted", index).unwrap();
+    let all = engine.cluster.inspect().contributors("counted", index).unwrap();
     let all = serde_json::to_value(all).unwrap();
     let contributors = all[list].as_array().unwrap();
     let one = |contributor: &Value| {
@@ -172,8 +172,8 @@ fn insights_count_the_keys_that_requests_name() {
     );
     assert_eq!(counted(&engine, None, "throttledItems"), []);
     assert_eq!(counted(&engine, Some("kinds"), "accessedPartitions"), [], "not enabled");
-    assert_eq!(engine.cluster.contributors("counted", Some("none")), None);
-    assert_eq!(engine.cluster.contributors("none", None), None);
+    assert_eq!(engine.cluster.inspect().contributors("counted", Some("none")), None);
+    assert_eq!(engine.cluster.inspect().contributors("none", None), None);
 
     let mut disable = enable;
     disable["ContributorInsightsAction"] = json!("DISABLE");

@@ -197,7 +197,7 @@ fn single_items_take_no_messages_while_nobody_reads_the_log() {
     door.ok(CreateTable, TABLE);
     // With the first write, the followers begin to mirror their leader.
     door.put(0, "red");
-    let before = door.region.cluster().activity();
+    let before = door.region.cluster().inspect().activity();
     for number in 1..9 {
         door.put(number, "red");
     }
@@ -205,6 +205,6 @@ fn single_items_take_no_messages_while_nobody_reads_the_log() {
         GetItem,
         r#"{"TableName":"Things","Key":{"pk":{"S":"p1"},"sk":{"N":"1"}}}"#,
     );
-    assert_eq!(door.region.cluster().activity(), before);
+    assert_eq!(door.region.cluster().inspect().activity(), before);
     assert_eq!(door.ok(Scan, r#"{"TableName":"Things"}"#)["Count"], 9);
 }

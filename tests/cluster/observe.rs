@@ -6,7 +6,7 @@ use snowglobe::request::Operation;
 
 /// What happened to tables and indexes.
 fn lives(door: &Door) -> Vec<&'static str> {
-    let notes = door.region.event_log(0).notes.into_iter();
+    let notes = door.region.event_log(0).events.into_iter();
     notes
         .filter(|note| note.actor == "admin")
         .map(|note| note.event)
@@ -21,9 +21,9 @@ fn an_old_answer_is_never_given_without_a_stale_read_being_noted() {
     let mut old_answers = 0;
     for number in 0..40 {
         door.ok(Operation::PutItem, &put_body(number, "red"));
-        let before = door.region.event_log(0).noted;
+        let before = door.region.event_log(0).total;
         let answer = door.ok(Operation::GetItem, &get_body(number, false));
-        let noted = door.region.event_log(before).notes;
+        let noted = door.region.event_log(before).events;
         if answer.get("Item").is_none() {
             old_answers += 1;
             assert_eq!(noted.len(), 1);
@@ -37,10 +37,10 @@ fn an_old_answer_is_never_given_without_a_stale_read_being_noted() {
             assert!(partition.is_some_and(|one| note.id != one.leader.map(|leader| leader.0)));
             assert!(partition.is_some_and(|one| one.replicas.iter().any(|own| Some(own.id) == note.id.map(ReplicaId))));
         }
-        let before = door.region.event_log(0).noted;
+        let before = door.region.event_log(0).total;
         door.ok(Operation::GetItem, &get_body(number, true));
         assert_eq!(
-            door.region.event_log(before).notes,
+            door.region.event_log(before).events,
             [],
             "a consistent read is not stale"
         );
@@ -59,17 +59,17 @@ fn on_the_default_network_nothing_is_stale_and_tables_and_indexes_are_told() {
     door.ok(Operation::UpdateTable, ADD_INDEX);
     door.settle();
     let told = door.region.event_log(0);
-    assert_eq!(told.noted, 2, "{told:?}");
+    assert_eq!(told.total, 2, "{told:?}");
     door.ok(Operation::DeleteTable, r#"{"TableName":"Things"}"#);
     door.settle();
     assert_eq!(lives(&door), ["tableCreated", "indexFilled", "tableDeleted"]);
-    let filled = &told.notes[1];
+    let filled = &told.events[1];
     assert_eq!(
         (filled.table.as_deref(), filled.index.as_deref()),
         (Some("Things"), Some("by-colour"))
     );
-    let later = door.region.event_log(told.noted);
-    assert_eq!(later.notes[0].event, "tableDeleted");
+    let later = door.region.event_log(told.total);
+    assert_eq!(later.events[0].event, "tableDeleted");
     let after_all = door.region.event_log(u64::MAX);
-    assert_eq!((after_all.noted, after_all.notes), (later.noted, Vec::new()));
+    assert_eq!((after_all.total, after_all.events), (later.total, Vec::new()));
 }

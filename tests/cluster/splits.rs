@@ -202,7 +202,7 @@ fn a_partition_that_outgrows_its_size_is_split() {
     let splits = door
         .region
         .event_log(0)
-        .notes
+        .events
         .into_iter()
         .filter(|note| note.event == "split");
     for split in splits {

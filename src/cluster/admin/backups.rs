@@ -1,8 +1,7 @@
 //! Backups, point-in-time recovery and restores, as far as they are definitions: which there are, what may be asked of them, and when
 //! they go. `cluster::backup` keeps the rows.
 
-use super::{Admin, CREATING, Effect, Output, Step, take};
-use crate::cluster::backup::BackupEffect;
+use super::{Admin, BackupEffect, CREATING, Effect, Output, Step, take};
 use crate::cluster::message::{ActorId, ControlMessage, RequestId};
 use crate::error::Error;
 use crate::error::backup::NoBackup;

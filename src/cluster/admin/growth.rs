@@ -10,7 +10,7 @@ impl Admin {
     #[inline(never)]
     pub(super) fn grow(&mut self, out: &mut Output<'_>) {
         let now = out.runtime.now();
-        for (place, served) in out.runtime.metrics().take_served(now) {
+        for (place, served) in out.runtime.metrics_mut().take_served(now) {
             let Some(table) = self.table(place.table) else { continue };
             if table.billing != BillingMode::PayPerRequest {
                 continue;

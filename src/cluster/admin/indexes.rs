@@ -70,12 +70,12 @@ impl Admin {
                 *status = IndexStatus::Active;
                 let (table, index) = (own_name.clone(), name.clone());
                 out.runtime
-                    .note(ActorId::Admin, EventKind::IndexFilled { table, index });
+                    .record(ActorId::Admin, EventKind::IndexBackfilled { table, index });
             }
         }
         let now = out.runtime.now();
         let place = TableOrIndex::index(next.id, index);
-        let counts = out.runtime.metrics().of(&next, place, now);
+        let counts = out.runtime.metrics_mut().of(&next, place, now);
         counts.add(Metric::OnlineIndexPercentageProgress, 100);
         // Filling an index costs nothing, and is never throttled.
         counts.add(Metric::OnlineIndexConsumedWriteCapacity, 0);

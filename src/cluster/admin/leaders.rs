@@ -67,7 +67,7 @@ impl Admin {
             took: silence,
             waited,
         };
-        out.runtime.note(leader, elected);
+        out.runtime.record(leader, elected);
         let readers = self.readers.get(&route.partition).cloned().unwrap_or_default();
         // Who reads the log of half a partition is settled when the whole one's is worked off.
         if !self.is_half(route.partition) {

@@ -6,7 +6,6 @@
 //! transient states are shown.
 
 mod backups;
-mod census;
 mod growth;
 mod indexes;
 mod leaders;
@@ -21,27 +20,28 @@ mod scaling;
 mod settings;
 mod shard_succession;
 mod splits;
+mod statistics;
 mod streams;
 mod tables;
 mod transfers;
 
 pub use backups::BackUp;
-pub use output::Effect;
 pub(super) use output::Output;
+pub use output::{BackupEffect, Effect};
 pub use transfers::Exported;
 
 use repair::Repair;
 use splits::Closing;
 
-use crate::cluster::message::{ActorId, ControlMessage, PartitionId, PropagatorId, RequestId, SweeperId};
+use crate::cluster::message::{ActorId, ControlMessage, PartitionId, PropagatorId, RequestId, Step, SweeperId};
 use crate::cluster::runtime::random::{Purpose, Random};
-use crate::cluster::runtime::trace::SplitReason;
+use crate::cluster::topology::SplitReason;
 use crate::cluster::topology::statistics::{FollowUp, StatisticsQuery};
 use crate::cluster::topology::{Layout, Partition};
 use crate::error::{Error, Missing};
 use crate::ordered::{OrderedMap, OrderedSet};
 use crate::request::plan::{Control, TableAsk};
-use crate::table::{Catalog, Changes, IndexId, StreamId, Table, TableId, TableName, insights_settled, settled};
+use crate::table::{Catalog, Changes, IndexId, Table, TableId, TableName, insights_settled, settled};
 use crate::time::Span;
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
@@ -76,39 +76,6 @@ impl Default for AdminOptions {
             history_days: None,
         }
     }
-}
-
-/// What follows on a change after a while.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// A table is made.
-    Created(TableId),
-    /// A table that was made of rows can be used.
-    Restored(TableId),
-    /// A table is changed, and its new index can be filled.
-    Updated(TableId),
-    /// A new index is complete.
-    Filled(TableId, IndexId),
-    /// A table is dropped.
-    Deleted(TableId),
-    /// A table's Kinesis destinations are on, or off.
-    Kinesis(TableId),
-    /// A stream was disabled a day ago.
-    StreamExpired(StreamId),
-    /// Contributor Insights are switched.
-    Observed(TableId),
-    /// A backup of a deleted table has been kept long enough.
-    BackupExpired(TableId),
-    /// A partition is to be split.
-    Split(PartitionId),
-    /// A partition is being repaired.
-    Repair(PartitionId),
-    /// The capacity of a table is to follow what was consumed in the minute that is over.
-    Scale(TableId),
-    /// The capacity of a table is to be raised to its minimum.
-    RaiseToMinimum(TableId),
-    /// A partition that could not be counted is asked again.
-    MeasureAgain(u32, PartitionId),
 }
 
 /// The admin actor.
@@ -160,7 +127,7 @@ struct Next {
     stream: u32,
     shard_chain: u32,
     sweeper: u32,
-    census: u32,
+    statistics_query: u32,
     coordinator: u32,
 }
 
@@ -289,7 +256,7 @@ impl Admin {
             TableAsk::Update(change) => self.update(request, &table, &change, out),
             TableAsk::Replicas(change) => self.change_replicas(request, &table, *change, out),
             TableAsk::Delete => self.delete(request, &table, out),
-            TableAsk::Describe => self.census(request, table, FollowUp::Answer, out),
+            TableAsk::Describe => self.query_statistics(request, table, FollowUp::Respond, out),
             TableAsk::TimeToLive(change) => self.change_time_to_live(request, &table, change, out),
             TableAsk::Kinesis(change) => self.change_kinesis(request, &table, &change, out),
             TableAsk::Scale(change) => self.change_scaling(request, &table, &change, out),

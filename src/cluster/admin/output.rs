@@ -1,45 +1,62 @@
 //! The admin actor's output: messages to other actors, and which actors to start or stop.
 
-use super::Step;
-use crate::cluster::backup::BackupEffect;
+use super::{BackUp, Exported, Step};
+use crate::cluster::consumers::stream::ShardChain;
 use crate::cluster::consumers::stream::boundary::ShardChainEnd;
-use crate::cluster::consumers::stream::{ShardChain, StreamMessage};
 use crate::cluster::consumers::ttl::Sweeper;
 use crate::cluster::message::{
-    ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId, RequestId, ShardChainId,
+    ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId, RequestId, ShardChainId, StreamMessage,
 };
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Route;
 use crate::error::Error;
 use crate::replica::{Replica, Reply};
+use crate::request::plan::Restore;
+use crate::table::{Recovery, Table, TableId, TransferId};
 use crate::time::Span;
+use std::rc::Rc;
 
-/// What the admin actor has the cluster do: actors come and go.
+/// An action that the admin actor delegates to the cluster, mostly starting or stopping an actor.
 #[derive(Debug)]
 pub enum Effect {
-    /// A replica comes to life.
+    /// Start a replica.
     Replica(Box<Replica>),
-    /// A propagator comes to life.
+    /// Start a propagator.
     Propagator(PropagatorId),
-    /// A partition that was split is not needed any more.
+    /// Remove the replicas of a partition that was split.
     Close(PartitionId, Vec<ReplicaId>),
-    /// A partition is gone with all its replicas: they answer no more.
+    /// Remove the replicas of a deleted table or index.
     Retire(Vec<ReplicaId>),
-    /// A replica is not counted any more: its process ends.
+    /// Remove a replica that is no longer a member.
     Dismiss(ReplicaId),
-    /// A shard chain starts, and reads the log of this partition unless it is closed.
+    /// Start a shard chain. It subscribes to the given partition; a closed chain has none.
     ShardChain(Box<ShardChain>, Option<Route>),
-    /// A shard chain records what is committed, and closes.
+    /// Record the remaining committed entries, and close a shard chain.
     EndShardChain(Box<ShardChainEnd>),
-    /// A shard chain is gone, with all its records.
-    Forget(ShardChainId),
-    /// A sweeper comes to life.
+    /// Remove a shard chain and its records.
+    DropShardChain(ShardChainId),
+    /// Start a TTL sweeper.
     Sweeper(Box<Sweeper>),
     /// Work on the rows of backups, PITR histories and exports.
     Backup(BackupEffect),
 }
 
-/// Where the admin actor's effects go.
+/// Work on rows that the admin actor delegates, because it cannot read them.
+#[derive(Debug)]
+pub enum BackupEffect {
+    /// Take a backup.
+    Create(Box<BackUp>),
+    /// Release the rows of a deleted backup.
+    Delete(TableId),
+    /// Apply a table's PITR setting.
+    SetPitr(TableId, Option<Recovery>),
+    /// Create a table from a backup or a point in time.
+    Restore(RequestId, Box<Restore>),
+    /// Pin the rows of an export.
+    Export(TransferId, Rc<Table>, Exported),
+}
+
+/// Collects the admin actor's messages and effects.
 pub(in crate::cluster) struct Output<'a> {
     pub(in crate::cluster) runtime: &'a mut Runtime,
     pub(in crate::cluster) effects: &'a mut Vec<Effect>,

@@ -1,8 +1,8 @@
 //! Makes and removes the partitions of tables and indexes, and the propagators that feed indexes.
 
 use super::{Admin, Effect, Output, REPLICAS, take};
-use crate::cluster::consumers::propagator::{Start, Target};
 use crate::cluster::message::{ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId};
+use crate::cluster::message::{IndexPartition, PropagatorConfig};
 use crate::cluster::topology::{Partition, Partitions, TableOrIndex, even_shares};
 use crate::replica::{Member, Replica, Seat, State};
 use crate::table::{IndexId, Table, TableId};
@@ -100,7 +100,7 @@ impl Admin {
         let targets = self.targets(place);
         let base = self.layout.get(TableOrIndex::table(table.id)).cloned();
         for partition in base.iter().flat_map(|base| base.all()) {
-            let start = Start {
+            let start = PropagatorConfig {
                 base: partition.route(),
                 after: None,
                 table: Rc::clone(&table),
@@ -112,9 +112,9 @@ impl Admin {
     }
 
     /// Where the partitions of an index are, for those who feed it.
-    pub(super) fn targets(&self, index: TableOrIndex) -> Vec<Target> {
+    pub(super) fn targets(&self, index: TableOrIndex) -> Vec<IndexPartition> {
         let partitions = self.layout.get(index);
-        let target = |partition: &Partition| Target {
+        let target = |partition: &Partition| IndexPartition {
             first: partition.first,
             route: partition.route(),
         };
@@ -125,7 +125,7 @@ impl Admin {
             .collect()
     }
 
-    pub(super) fn start_propagator(&mut self, index: IndexId, start: Start, out: &mut Output<'_>) {
+    pub(super) fn start_propagator(&mut self, index: IndexId, start: PropagatorConfig, out: &mut Output<'_>) {
         let id = PropagatorId(take(&mut self.next.propagator));
         out.effects.push(Effect::Propagator(id));
         self.add_reader(start.base.partition, ActorId::Propagator(id));

@@ -1,13 +1,13 @@
-//! What the cluster does for tables that have replicas in other regions.
+//! Catalog changes that global tables make directly, without a request.
 
-use super::Output;
-use crate::cluster::{Admin, Cluster, Network};
+use super::{Admin, Output};
+use crate::cluster::{Cluster, Network};
 use crate::ordered::OrderedSet;
 use crate::table::{ReplicaOverrides, Table, TableId, TableName};
 use std::rc::Rc;
 
 impl Cluster {
-    /// Does something whose messages take no time, whatever the network's latency: requests that follow must see its result.
+    /// Runs `act` with an instant network, so that subsequent requests see its result.
     pub fn without_latency<T>(&mut self, act: impl FnOnce(&mut Cluster) -> T) -> T {
         let network = *self.network();
         let is_slow = network != Network::default();
@@ -22,56 +22,56 @@ impl Cluster {
         result
     }
 
-    /// Takes note of another region, and of the tables that it has now.
+    /// Registers another region and the names of its tables.
     pub fn know_region(&mut self, name: &str, tables: OrderedSet<Rc<str>>) {
         self.without_latency(|cluster| cluster.with_admin(|admin, out| admin.know_region(name, tables, out)));
     }
 
-    /// Forgets the other regions: a copy of this one has no way to them.
+    /// Unregisters all other regions, which a fork cannot reach.
     pub fn forget_regions(&mut self) {
         if self.latest_catalog().regions().next().is_some() {
             self.without_latency(|cluster| cluster.with_admin(|admin, out| admin.forget_regions(out)));
         }
     }
 
-    /// Whether CREATING, UPDATING and DELETING are shown for a while.
+    /// Whether CREATING, UPDATING and DELETING last for a while.
     pub fn shows_transient_states(&self) -> bool {
         self.admin.shows_transient_states()
     }
 
-    /// Makes the image version change, because versions of rows are to be stored.
+    /// Changes the image version, so that new row versions are persisted.
     pub fn bump_image_version(&mut self) {
         self.changes += 1;
     }
 
-    /// Changes what a table knows of other regions. Returns false if that has made no difference.
+    /// Edits a table's replication state. Returns false if nothing changed.
     pub fn edit_table(&mut self, table: &TableName, edit: impl FnOnce(&mut Table)) -> bool {
         let edited = self.with_table(table.as_str(), |admin, id, out| admin.edit_table(id, edit, out));
         edited == Some(true)
     }
 
-    /// Takes note of whether another region has a replica.
-    pub fn set_replica(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+    /// Records whether another region has a replica of the table.
+    pub fn set_replica(&mut self, table: &TableName, region: &Rc<str>, is_present: bool) {
         self.with_table(table.as_str(), |admin, id, out| {
-            admin.set_replica(id, region, is_there, out)
+            admin.set_replica(id, region, is_present, out)
         });
     }
 
-    /// Takes note of whether another region keeps the latest writes of a table.
-    pub fn set_witness(&mut self, table: &TableName, region: &Rc<str>, is_there: bool) {
+    /// Records whether another region is a witness for the table.
+    pub fn set_witness(&mut self, table: &TableName, region: &Rc<str>, is_present: bool) {
         self.with_table(table.as_str(), |admin, id, out| {
-            admin.set_witness(id, region, is_there, out)
+            admin.set_witness(id, region, is_present, out)
         });
     }
 
-    /// Takes note of what the replica in a region has instead of the table's own settings; `None` for this region.
+    /// Records the setting overrides of a region's replica; `None` is this region.
     pub fn set_overrides(&mut self, table: &TableName, region: Option<&Rc<str>>, overrides: ReplicaOverrides) {
         self.with_table(table.as_str(), |admin, id, out| {
             admin.set_overrides(id, region, overrides, out)
         });
     }
 
-    /// Deletes the replica that is here.
+    /// Deletes this region's replica of a table.
     pub fn drop_replica(&mut self, table: &str) {
         self.with_table(table, |admin, id, out| admin.discard(id, out));
     }

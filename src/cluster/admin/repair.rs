@@ -166,10 +166,10 @@ impl Admin {
                 out.effects.push(Effect::Dismiss(before.replica));
                 let replaced = before.replica;
                 out.runtime
-                    .note(ActorId::Replica(now.replica), EventKind::ReplicaReplaced { replaced });
+                    .record(ActorId::Replica(now.replica), EventKind::ReplicaReplaced { replaced });
             } else if now.has_rows && !before.has_rows {
                 out.runtime
-                    .note(ActorId::Replica(now.replica), EventKind::ReplicaCopied);
+                    .record(ActorId::Replica(now.replica), EventKind::ReplicaCopied);
             }
         }
         if let Some(repair) = self.repairs.get_mut(&partition) {

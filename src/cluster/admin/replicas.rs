@@ -179,7 +179,7 @@ impl Admin {
         &mut self,
         id: TableId,
         region: &Rc<str>,
-        is_there: bool,
+        is_present: bool,
         out: &mut Output<'_>,
     ) {
         let Some(table) = self.table(id) else { return };
@@ -188,7 +188,7 @@ impl Admin {
         // Only the region that was asked for a replica knows with which settings.
         let mut own = ReplicaOverrides::default();
         match global.replicas.iter_mut().find(|known| known.region == *region) {
-            _ if !is_there => {
+            _ if !is_present => {
                 next.end_sync(region);
                 global.replicas.retain(|known| known.region != *region);
             }
@@ -216,14 +216,14 @@ impl Admin {
         &mut self,
         id: TableId,
         region: &Rc<str>,
-        is_there: bool,
+        is_present: bool,
         out: &mut Output<'_>,
     ) {
         let Some(table) = self.table(id).cloned() else { return };
         let Some(mut settings) = table.regions.as_deref().cloned() else {
             return;
         };
-        settings.witness = is_there.then(|| RegionWitness {
+        settings.witness = is_present.then(|| RegionWitness {
             region: Rc::clone(region),
             status: RegionReplicaStatus::Active,
         });

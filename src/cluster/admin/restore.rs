@@ -31,7 +31,7 @@ impl Admin {
         let id = table.id;
         self.publish(table, out);
         self.begin_sweepers(id, out);
-        self.follow_capacity(id, out);
+        self.follow_capacity(id, out.runtime);
         self.begin_history(id, out);
     }
 

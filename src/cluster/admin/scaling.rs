@@ -5,6 +5,8 @@
 
 use super::{Admin, Output, Step};
 use crate::cluster::message::RequestId;
+use crate::cluster::message::{ActorId, ControlMessage};
+use crate::cluster::runtime::Runtime;
 use crate::error::throttling::Access;
 use crate::metrics::{Query, consumed};
 use crate::table::{
@@ -37,7 +39,7 @@ impl Admin {
         let next = Rc::new(next);
         self.publish(Table::clone(&next), out);
         self.raise_to_minimum(id, out);
-        self.follow_capacity(id, out);
+        self.follow_capacity(id, out.runtime);
         let shown = if change.shows_new { next } else { Rc::clone(table) };
         self.answer(request, shown, TableStatistics::default(), out);
     }
@@ -57,11 +59,11 @@ impl Admin {
     }
 
     /// Has the capacity of a table looked at when the present minute is over.
-    pub(in crate::cluster) fn follow_capacity(&mut self, id: TableId, out: &mut Output<'_>) {
+    pub(in crate::cluster) fn follow_capacity(&mut self, id: TableId, runtime: &mut Runtime) {
         let is_scaled = self.table(id).is_some_and(|table| table.scaled().next().is_some());
         if is_scaled && self.followed.insert(id) {
-            let into = out.runtime.now().micros() % MINUTE.micros();
-            out.set_timer(Span::from_micros(MINUTE.micros() - into), Step::Scale(id));
+            let after = Span::from_micros(MINUTE.micros() - runtime.now().micros() % MINUTE.micros());
+            runtime.set_timer(ActorId::Admin, after, ControlMessage::Step(Step::Scale(id)).into());
         }
     }
 
@@ -92,7 +94,7 @@ impl Admin {
             self.carry_out(&table, &change, out);
         }
         if !is_at_rest {
-            self.follow_capacity(id, out);
+            self.follow_capacity(id, out.runtime);
         }
     }
 
@@ -129,7 +131,7 @@ fn last_minutes(table: &Table, target: &ScalableTarget, now: Time, out: &Output<
     let this = now.micros() / MINUTE.micros();
     let start = |minutes_ago: u64| Time::from_micros(this.saturating_sub(minutes_ago) * MINUTE.micros());
     let span = (start(MINUTES_BELOW as u64), start(0));
-    let known = out.runtime.measured().get(&query, span, 1, now);
+    let known = out.runtime.metrics().get(&query, span, 1, now);
     let of = |minutes_ago: u64| {
         let at = start(minutes_ago);
         known

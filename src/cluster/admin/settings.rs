@@ -2,8 +2,8 @@
 //! Insights. Also when a changed setting takes effect.
 
 use super::{Admin, Effect, OBSERVING, Output, STREAM_SETTLING, Step, take};
-use crate::cluster::consumers::stream::StreamMessage;
 use crate::cluster::consumers::ttl::Sweeper;
+use crate::cluster::message::StreamMessage;
 use crate::cluster::message::{ActorId, RequestId, SweeperId};
 use crate::cluster::topology::TableOrIndex;
 use crate::error::Error;

@@ -4,9 +4,10 @@
 //! Here is also decided how many partitions a warm throughput needs.
 
 use super::{Admin, Effect, Output, Step};
-use crate::cluster::consumers::propagator::Start;
+use crate::cluster::message::PropagatorConfig;
 use crate::cluster::message::{ActorId, ControlMessage, Message, PartitionId, PropagatorId, SequenceNumber};
-use crate::cluster::runtime::trace::{EventKind, SplitReason};
+use crate::cluster::runtime::trace::EventKind;
+use crate::cluster::topology::SplitReason;
 use crate::cluster::topology::split_points::SplitPoints;
 use crate::cluster::topology::{Partition, PartitionSplit, TableOrIndex};
 use crate::limits;
@@ -79,7 +80,7 @@ impl Admin {
             if needed <= NEW.partitions() {
                 continue;
             }
-            let split_points = SplitPoints::into_shares(needed.min(WARM_PARTITIONS_MAX));
+            let split_points = SplitPoints::for_ranges(needed.min(WARM_PARTITIONS_MAX));
             for (partition, own) in partitions.iter().flat_map(|partitions| partitions.ranges()) {
                 if let Some(at) = split_points.cut((*own.start(), *own.end())) {
                     self.split(partition.id, at, SplitReason::WarmThroughput, out);
@@ -128,7 +129,7 @@ impl Admin {
             return;
         };
         let halves = Rc::new(PartitionSplit {
-            whole: partition,
+            parent: partition,
             at,
             routes: [first.route(), second.route()],
         });
@@ -138,7 +139,7 @@ impl Admin {
             at,
             reason: reason.unwrap_or(SplitReason::Manual),
         };
-        out.runtime.note(ActorId::Replica(place.leader), split);
+        out.runtime.record(ActorId::Replica(place.leader), split);
         let children = [first, second];
         self.end_shard_chains(&place, None, &children, out);
         self.layout.split(of, Rc::clone(&halves), children);
@@ -235,7 +236,7 @@ impl Admin {
             return;
         };
         for route in closing.halves.routes {
-            let start = Start {
+            let start = PropagatorConfig {
                 base: self.layout.partition(route.partition).map_or(route, Partition::route),
                 after: Some(closing.last),
                 table: Rc::clone(&table),

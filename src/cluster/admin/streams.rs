@@ -2,7 +2,8 @@
 
 use super::{Admin, Effect, Output, Step, shard_succession, take};
 use crate::cluster::consumers::stream::boundary::ShardChainEnd;
-use crate::cluster::consumers::stream::{RETENTION, Recording, ShardChain, StreamMessage};
+use crate::cluster::consumers::stream::{RETENTION, Recording, ShardChain};
+use crate::cluster::message::StreamMessage;
 use crate::cluster::message::{ActorId, ShardChainId};
 use crate::cluster::topology::{Partition, Route, TableOrIndex};
 use crate::sort;
@@ -27,7 +28,7 @@ impl Admin {
                     return;
                 }
                 if shards.is_empty() {
-                    out.effects.push(Effect::Forget(shard_chain));
+                    out.effects.push(Effect::DropShardChain(shard_chain));
                 }
                 self.replace_shards(stream, shard_chain, shards);
                 self.tell_router(out);
@@ -283,7 +284,7 @@ impl Admin {
         let gone = self.catalog.streams().iter().filter(|stream| stream.id == id);
         let shard_chains = gone.flat_map(|stream| stream.shards.iter().map(|shard| shard.shard_chain));
         for shard_chain in shard_chains.collect::<Vec<_>>() {
-            out.effects.push(Effect::Forget(shard_chain));
+            out.effects.push(Effect::DropShardChain(shard_chain));
         }
         self.catalog.streams_mut().retain(|stream| stream.id != id);
         self.tell_router(out);

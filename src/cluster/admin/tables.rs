@@ -22,7 +22,7 @@ impl Admin {
         self.build(&table, &[], out);
         self.begin_stream(&mut table, out);
         out.runtime
-            .note(ActorId::Admin, EventKind::TableCreated(table.name.clone()));
+            .record(ActorId::Admin, EventKind::TableCreated(table.name.clone()));
         if self.options.transient_states {
             self.publish(table.clone(), out);
             out.set_timer(CREATING, Step::Created(table.id));
@@ -67,7 +67,7 @@ impl Admin {
         }
         let updating = self.carry_out(&table, change, out);
         // Partitions are counted for the answer before they are split.
-        self.census(request, Rc::new(updating), FollowUp::Answer, out);
+        self.query_statistics(request, Rc::new(updating), FollowUp::Respond, out);
         self.warm_up(table.id, out);
     }
 
@@ -94,7 +94,7 @@ impl Admin {
         } else {
             self.settle(&updating, out);
         }
-        self.follow_capacity(id, out);
+        self.follow_capacity(id, out.runtime);
         updating
     }
 
@@ -110,13 +110,13 @@ impl Admin {
         let then = if self.options.transient_states {
             self.publish(deleting.clone(), out);
             out.set_timer(DELETING, Step::Deleted(id));
-            FollowUp::Answer
+            FollowUp::Respond
         } else {
             // Requests stop here; the replicas go once they have been counted for the answer.
             self.forget(id, out);
-            FollowUp::AnswerAndRetire
+            FollowUp::RespondAndRetire
         };
-        self.census(request, Rc::new(deleting), then, out);
+        self.query_statistics(request, Rc::new(deleting), then, out);
     }
 
     /// Takes a table from the catalog: nothing finds it any more.
@@ -127,7 +127,7 @@ impl Admin {
         if let Some(name) = self.names.remove(&id) {
             self.catalog.remove(name.as_str());
             self.tell_router(out);
-            out.runtime.note(ActorId::Admin, EventKind::TableDeleted(name));
+            out.runtime.record(ActorId::Admin, EventKind::TableDeleted(name));
         }
     }
 }

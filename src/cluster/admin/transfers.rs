@@ -1,7 +1,6 @@
 //! Exports and imports, as far as they are records: which there are, what may be begun, and how they end. The host moves the data.
 
-use super::{Admin, Effect, Output};
-use crate::cluster::backup::BackupEffect;
+use super::{Admin, BackupEffect, Effect, Output};
 use crate::cluster::message::{ActorId, ControlMessage, RequestId};
 use crate::error::Error;
 use crate::error::backup::NoBackup;

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 /// One action of a request.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct Claim {
+pub(crate) struct Claim {
     pub table: Rc<Table>,
     pub place: TableOrIndex,
     pub hash: PartitionHash,
@@ -23,7 +23,7 @@ pub(in crate::cluster) struct Claim {
 
 /// What kind of action it is.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::cluster) enum Kind {
+pub(crate) enum Kind {
     /// Reads an item.
     Get { consistent: bool },
     /// Reads an item in a transaction.

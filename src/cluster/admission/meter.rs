@@ -166,7 +166,7 @@ impl Meter {
 
 /// The key range that owns a hash: the part of its partition that lies in one share.
 fn key_range(terms: &Terms, partitions: &Partitions, hash: PartitionHash) -> HashRange {
-    let (first, last) = terms.split_points.share(hash);
+    let (first, last) = terms.split_points.range_of(hash);
     match partitions.owner_with_range(hash) {
         Some((_, own)) => (first.max(*own.start()), last.min(*own.end())),
         None => (first, last),

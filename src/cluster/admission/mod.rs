@@ -23,11 +23,10 @@ mod outcome;
 mod replay;
 mod terms;
 
-use super::message::{ActorId, ControlMessage};
-use super::router::Ticket;
+use super::message::{ActorId, ControlMessage, Ticket};
 use super::runtime::Runtime;
-use super::runtime::trace::{EventKind, SplitReason};
-use super::topology::{Layout, TableOrIndex};
+use super::runtime::trace::EventKind;
+use super::topology::{Layout, SplitReason, TableOrIndex};
 use crate::error::Error;
 use crate::error::throttling::Access;
 use crate::ordered::OrderedMap;
@@ -36,11 +35,11 @@ use crate::request::plan::{Outcome, Work, Written};
 use crate::table::{Catalog, Table};
 use crate::time::Time;
 use crate::value::key::PartitionHash;
-pub(super) use claim::{Claim, Kind};
+pub(crate) use claim::{Claim, Kind};
 use door::{Admitted, Door, Verdict};
 use meter::Meter;
 use outcome::told;
-pub(super) use outcome::{End, end, throttled};
+pub(crate) use outcome::{End, end, throttled};
 pub use replay::{MinuteDemand, Replayed, Trial, replay};
 use terms::Terms;
 
@@ -111,13 +110,13 @@ impl Admission {
         let mut is_throttled = false;
         for reason in told(result) {
             is_throttled = true;
-            out.note(ActorId::Router, EventKind::Throttled(Box::new(reason)));
+            out.record(ActorId::Router, EventKind::Throttled(Box::new(reason)));
         }
         let now = out.now();
-        if out.metrics().has_served_more(now) {
+        if out.metrics_mut().has_served_more(now) {
             out.send(ActorId::Router, ActorId::Admin, ControlMessage::Grown.into());
         }
-        if is_throttled && let Some(flow) = out.flow() {
+        if is_throttled && let Some(flow) = out.traffic() {
             flow.second(now).throttled += 1;
         }
     }

@@ -5,7 +5,7 @@ use crate::request::plan::{Outcome, Walked, Written};
 use crate::value::Item;
 
 /// What came of one action.
-pub(in crate::cluster) enum End<'a> {
+pub(crate) enum End<'a> {
     Read(Option<&'a Item>),
     Wrote(&'a Written),
     /// A transaction that had been done before: it costs what reading the item then would have.
@@ -18,7 +18,7 @@ pub(in crate::cluster) enum End<'a> {
 }
 
 /// What came of an action that was let in.
-pub(in crate::cluster) fn end(result: &Result<Outcome, Error>, at: usize) -> End<'_> {
+pub(crate) fn end(result: &Result<Outcome, Error>, at: usize) -> End<'_> {
     let failed = |error: &Error| {
         if error.is_throttling() {
             End::Throttled
@@ -56,7 +56,7 @@ pub(in crate::cluster) fn end(result: &Result<Outcome, Error>, at: usize) -> End
 }
 
 /// Why a request was throttled, by its parts.
-pub(in crate::cluster) fn throttled(result: &Result<Outcome, Error>) -> Vec<(usize, &[ThrottlingReason])> {
+pub(crate) fn throttled(result: &Result<Outcome, Error>) -> Vec<(usize, &[ThrottlingReason])> {
     fn errors<T>(parts: &[Result<T, Error>]) -> Vec<(usize, &[ThrottlingReason])> {
         let errors = parts.iter().map(|part| part.as_ref().err());
         let reasons = errors.map(|error| error.map_or(&[][..], Error::throttling_reasons));

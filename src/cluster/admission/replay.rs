@@ -138,12 +138,7 @@ fn flow_of(access: Access, is_provisioned: bool, units: Throughput) -> Flow {
         BillingMode::PayPerRequest
     };
     let warm = starting_warmth(billing, units);
-    let terms = Terms::new(
-        billing,
-        units,
-        None,
-        (warm, SplitPoints::into_shares(warm.partitions())),
-    );
+    let terms = Terms::new(billing, units, None, (warm, SplitPoints::for_ranges(warm.partitions())));
     match access {
         Access::Read => terms.read.whole,
         Access::Write => terms.write.whole,

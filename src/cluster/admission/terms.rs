@@ -42,9 +42,9 @@ impl Terms {
             }
         };
         // Each cut that was not made for the sake of warm throughput has given it another partition.
-        let split_points = SplitPoints::into_shares(warm.partitions());
+        let split_points = SplitPoints::for_ranges(warm.partitions());
         let cuts = partitions.all().iter().map(|partition| partition.first);
-        let added = cuts.filter(|first| split_points.share(*first).0 != *first).count() as u64;
+        let added = cuts.filter(|first| split_points.range_of(*first).0 != *first).count() as u64;
         let warm = WarmThroughput {
             read: warm.read.saturating_add(added * limits::PARTITION_READ_UNITS),
             write: warm.write.saturating_add(added * limits::PARTITION_WRITE_UNITS),
@@ -108,7 +108,7 @@ mod tests {
             read: 12_000,
             write: 50_000,
         };
-        let warm = (warm, SplitPoints::into_shares(50));
+        let warm = (warm, SplitPoints::for_ranges(50));
         let ceiling = Some(OnDemandThroughput {
             read_max: Some(7),
             write_max: None,

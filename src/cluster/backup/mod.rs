@@ -10,31 +10,15 @@ mod store;
 pub use pitr::{BeforeImage, NetChange, PitrHistory, UndoBatch};
 pub use store::{BackupStore, ExportRows};
 
-use super::admin::{BackUp, Exported};
-use super::message::RequestId;
+use super::admin::BackupEffect;
 use super::{Cluster, TableBuilder};
-use crate::request::plan::{Restore, Source};
+use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
-use crate::table::{Backup, Counts, Recovery, Table, TableId, TransferId};
+use crate::table::{Backup, Counts, Recovery, Table, TableId};
 use std::rc::Rc;
 
-/// Work on rows that the admin actor delegates, because it cannot read them.
-#[derive(Debug)]
-pub(super) enum BackupEffect {
-    /// Take a backup.
-    Create(Box<BackUp>),
-    /// Release the rows of a deleted backup.
-    Delete(TableId),
-    /// Apply a table's PITR setting.
-    SetPitr(TableId, Option<Recovery>),
-    /// Create a table from a backup or a point in time.
-    Restore(RequestId, Box<Restore>),
-    /// Pin the rows of an export.
-    Export(TransferId, Rc<Table>, Exported),
-}
-
 impl BackupEffect {
-    pub fn apply(self, cluster: &mut Cluster) {
+    pub(super) fn apply(self, cluster: &mut Cluster) {
         match self {
             BackupEffect::Create(request) => {
                 let rows = cluster.snapshot(&request.table, Source::Table);

@@ -1,7 +1,104 @@
-//! Consumers of a partition's log: GSI propagation, stream shards and TTL deletion.
+//! Consumers of a partition's committed log: index propagators, stream shard chains and TTL sweepers.
 
 mod backfill;
 pub mod propagator;
 pub mod stream;
 pub mod subscription;
 pub mod ttl;
+
+use super::message::{
+    ActorId, Ballot, ControlMessage, Message, PropagatorId, ShardChainId, StreamMessage, SweeperId, not_found,
+};
+use super::runtime::Runtime;
+use super::runtime::trace::EventKind;
+use super::slots::{SlotId, Slots};
+use crate::replica::{Replica, Reply};
+use crate::table::{Shard, StreamId};
+use propagator::Propagator;
+use stream::ShardChain;
+use ttl::Sweeper;
+
+/// All log consumers. Timers and replies may still arrive for one that has stopped.
+#[derive(Clone, Debug, Default)]
+pub struct Consumers {
+    pub propagators: Slots<Propagator>,
+    pub shard_chains: Slots<ShardChain>,
+    sweepers: Slots<Sweeper>,
+    /// Number of stream records written; wraps.
+    pub recorded: u32,
+}
+
+impl SlotId<Propagator> for PropagatorId {
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+impl SlotId<ShardChain> for ShardChainId {
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+impl SlotId<Sweeper> for SweeperId {
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Consumers {
+    pub fn start_propagator(&mut self, id: PropagatorId) {
+        self.propagators.push(id, Propagator::new(id));
+    }
+    pub fn start_sweeper(&mut self, sweeper: Sweeper) {
+        self.sweepers.push(sweeper.id(), sweeper);
+    }
+
+    /// Ends a shard chain after the last entry that `source` has committed. Returns its stream and its final shards.
+    pub fn end_shard_chain(
+        &mut self,
+        id: ShardChainId,
+        source: Option<&Replica>,
+        out: &mut Runtime,
+    ) -> Option<(StreamId, Vec<Shard>)> {
+        let chain = self.shard_chains.get_mut(id)?;
+        self.recorded = self.recorded.wrapping_add(chain.finish(source, out) as u32);
+        Some((chain.stream(), chain.history().shards.clone()))
+    }
+
+    #[inline(never)]
+    pub fn deliver_to_propagator(&mut self, id: PropagatorId, from: ActorId, message: Message, out: &mut Runtime) {
+        let Some(propagator) = self.propagators.get_mut(id) else {
+            let kind = message.kind();
+            return out.record(ActorId::Propagator(id), EventKind::Undeliverable { kind });
+        };
+        let stops = matches!(message, Message::Control(ControlMessage::Stop));
+        propagator.handle(from, message, out);
+        if stops {
+            self.propagators.remove(id);
+        }
+    }
+
+    #[inline(never)]
+    pub fn deliver_to_shard_chain(&mut self, id: ShardChainId, from: ActorId, message: Message, out: &mut Runtime) {
+        if let Some(chain) = self.shard_chains.get_mut(id) {
+            self.recorded = self.recorded.wrapping_add(chain.handle(message, out) as u32);
+            return;
+        }
+        let (actor, kind) = (ActorId::ShardChain(id), message.kind());
+        out.record(actor, EventKind::Undeliverable { kind });
+        if let Message::Stream(StreamMessage::Ask { request, .. }) = message {
+            out.send(actor, from, Reply::failed(request, 0, Ballot::NONE, not_found()).into());
+        }
+    }
+
+    #[inline(never)]
+    pub fn deliver_to_sweeper(&mut self, id: SweeperId, message: Message, out: &mut Runtime) {
+        let Some(sweeper) = self.sweepers.get_mut(id) else {
+            return;
+        };
+        let stops = matches!(message, Message::Stream(StreamMessage::End));
+        sweeper.handle(message, out);
+        if stops {
+            self.sweepers.remove(id);
+        }
+    }
+}

@@ -10,7 +10,7 @@ mod sketch;
 pub use report::{Contributions, Contributor};
 pub use sketch::CONTRIBUTORS_MAX;
 
-use super::router::Ticket;
+use super::message::Ticket;
 use super::topology::TableOrIndex;
 use crate::error::{CancellationReason, Error};
 use crate::ordered::{OrderedMap, OrderedSet};

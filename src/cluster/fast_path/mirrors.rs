@@ -1,110 +1,82 @@
-//! Which followers mirror their leaders, and when they part. See [`crate::replica::Likeness`].
+//! Mirrors: followers that share their leader's log and rows instead of replicating them. See [`Likeness`].
 //!
-//! They mirror while the network is instant, no partition is watched, and nobody looks at messages. Whatever ends that parts all of them first.
+//! Followers mirror while the network is instant, every partition is quiescent and nothing observes messages. Any
+//! operation that ends one of these conditions must first call `unmirror_all`.
 
-use crate::cluster::Cluster;
 use crate::cluster::message::ReplicaId;
-use crate::cluster::runtime::trace::TraceLevel;
+use crate::cluster::slots::Replicas;
 use crate::replica::{Likeness, Message, Reach, Replica};
 use std::borrow::Cow;
 
-impl Cluster {
-    /// A replica that is there, with log and rows.
-    pub fn replica(&self, id: ReplicaId) -> Option<Cow<'_, Replica>> {
-        let actor = self.actor(id)?;
-        let Likeness::Mirror(leader) = actor.likeness() else {
-            return Some(Cow::Borrowed(actor));
+impl Replicas {
+    /// A replica with its log and rows, which are cloned from the leader if it is a mirror.
+    pub fn materialized(&self, id: ReplicaId) -> Option<Cow<'_, Replica>> {
+        let replica = self.get(id)?;
+        let Likeness::Mirror(leader) = replica.likeness() else {
+            return Some(Cow::Borrowed(replica));
         };
-        let mut own = actor.clone();
-        own.part_from(self.actor(leader)?);
-        Some(Cow::Owned(own))
+        let mut copy = replica.clone();
+        copy.part_from(self.get(leader)?);
+        Some(Cow::Owned(copy))
     }
 
-    /// A replica as the cluster has it: a mirror is without log and rows.
-    pub(in crate::cluster) fn actor(&self, id: ReplicaId) -> Option<&Replica> {
-        self.replicas.get(id.0 as usize)?.as_ref()
-    }
-
-    /// Who handles a message to a replica: its leader, if that has the rows. Parts a partition if the message needs all its members, and
-    /// has followers mirror a leader that is about to write.
+    /// Returns the replica that handles a message to `id`: its leader, for a read from a mirror. Starts mirroring
+    /// before a leader writes, and stops it if the message involves every member.
     #[inline]
-    pub(in crate::cluster) fn handler(&mut self, id: ReplicaId, message: &Message) -> ReplicaId {
-        let Some(actor) = self.actor(id) else { return id };
-        match (actor.likeness(), message.reach()) {
-            (Likeness::Apart, Reach::Leader) if self.may_mirror() => self.mirror(id),
+    pub fn prepare_handler(&mut self, id: ReplicaId, message: &Message, may_mirror: bool) -> ReplicaId {
+        let Some(replica) = self.get(id) else { return id };
+        match (replica.likeness(), message.reach()) {
+            (Likeness::Apart, Reach::Leader) if may_mirror => self.mirror(id),
             (Likeness::Apart, _) | (Likeness::Mirrored, Reach::Rows | Reach::Leader) => {}
             (Likeness::Mirror(leader), Reach::Rows) => return leader,
-            (Likeness::Mirrored, Reach::All) | (Likeness::Mirror(_), Reach::Leader | Reach::All) => {
-                self.part_from_others(id)
-            }
+            (Likeness::Mirrored, Reach::All) | (Likeness::Mirror(_), Reach::Leader | Reach::All) => self.unmirror(id),
         }
         id
     }
 
-    /// True while nobody could tell a follower from its leader. The simulator looks at replicas only between messages, and is shown them whole.
-    fn may_mirror(&self) -> bool {
-        self.runtime.is_plain() && (self.is_stepped || self.runtime.trace().detail == TraceLevel::Events)
-    }
-
-    /// Has the followers of a leader mirror it, if they have what it has.
+    /// Turns a leader's followers into mirrors, if all of them are in sync with it.
     #[cold]
-    fn mirror(&mut self, leader: ReplicaId) {
-        let Some(led) = self.actor(leader) else { return };
-        let followers = led.others();
-        let is_like = |id: &ReplicaId| self.actor(*id).is_some_and(|follower| follower.is_in_step_with(led));
-        if !led.is_in_step_with(led) || !followers.iter().all(is_like) {
+    fn mirror(&mut self, id: ReplicaId) {
+        let Some(leader) = self.get(id) else { return };
+        let followers = leader.others();
+        let is_in_sync = |id: &ReplicaId| self.get(*id).is_some_and(|follower| follower.is_in_step_with(leader));
+        if !leader.is_in_step_with(leader) || !followers.iter().all(is_in_sync) {
             return;
         }
-        for id in followers {
-            if let Some(Some(follower)) = self.replicas.get_mut(id.0 as usize) {
-                follower.mirror(leader);
+        for follower in followers {
+            if let Some(follower) = self.get_mut(follower) {
+                follower.mirror(id);
             }
         }
-        if let Some(Some(leader)) = self.replicas.get_mut(leader.0 as usize) {
+        if let Some(leader) = self.get_mut(id) {
             leader.set_mirrored(true);
         }
     }
 
-    /// Gives the mirrors of a leader log and rows of their own.
+    /// Gives every replica in the partition of `member` its own log and rows.
     #[cold]
-    fn part(&mut self, leader: ReplicaId) {
-        let place = self.replicas.get_mut(leader.0 as usize);
-        let Some(mut led) = place.and_then(Option::take) else {
-            return;
+    pub fn unmirror(&mut self, member: ReplicaId) {
+        let id = match self.get(member).map(Replica::likeness) {
+            Some(Likeness::Mirrored) => member,
+            Some(Likeness::Mirror(leader)) => leader,
+            Some(Likeness::Apart) | None => return,
         };
-        for id in led.others() {
-            if let Some(Some(mirror)) = self.replicas.get_mut(id.0 as usize) {
-                mirror.part_from(&led);
+        let Some(mut leader) = self.remove(id) else { return };
+        for mirror in leader.others() {
+            if let Some(mirror) = self.get_mut(mirror) {
+                mirror.part_from(&leader);
             }
         }
-        led.set_mirrored(false);
-        if let Some(place) = self.replicas.get_mut(leader.0 as usize) {
-            *place = Some(led);
-        }
+        leader.set_mirrored(false);
+        self.replace(id, Some(leader));
     }
 
-    /// Gives a replica and the others of its partition logs and rows of their own, because one of them goes.
-    pub(in crate::cluster) fn part_from_others(&mut self, id: ReplicaId) {
-        match self.actor(id).map(Replica::likeness) {
-            Some(Likeness::Mirrored) => self.part(id),
-            Some(Likeness::Mirror(leader)) => self.part(leader),
-            Some(Likeness::Apart) | None => {}
-        }
-    }
-
-    /// Gives every replica log and rows of its own, because something is about to set them apart, or to look at how they agree.
+    /// Gives every replica its own log and rows, before replicas can diverge or replication is observed.
     #[cold]
-    pub(in crate::cluster) fn part_all(&mut self) {
-        let mirrored = |actor: &&Replica| actor.likeness() == Likeness::Mirrored;
-        let leaders: Vec<ReplicaId> = self
-            .replicas
-            .iter()
-            .flatten()
-            .filter(mirrored)
-            .map(Replica::id)
-            .collect();
-        for leader in leaders {
-            self.part(leader);
+    pub fn unmirror_all(&mut self) {
+        let leaders = self.iter().filter(|replica| replica.likeness() == Likeness::Mirrored);
+        for leader in leaders.map(Replica::id).collect::<Vec<_>>() {
+            self.unmirror(leader);
         }
     }
 }

@@ -1,61 +1,54 @@
-//! Reads and writes single items without messages, while messages take no time and nobody looks at them. What comes of it is the same.
+//! The fast path: single-item reads and writes that bypass the message queue.
+//!
+//! It applies while the network is instant and nothing observes messages. Results are the same as with messages.
 
 mod mirrors;
 
 use super::Cluster;
-use super::deliver::ReplicaOutbox;
-use super::router::Ticket;
+use super::message::Ticket;
 use crate::replica::Likeness;
 use crate::request::plan::{Get, Outcome, Work, Write};
 
 impl Cluster {
-    /// Answers a request without messages; none if it takes some.
+    /// Completes a request without messages, or returns `None` if it needs them.
     #[inline]
-    pub(super) fn answer_at_once(&mut self, work: &Work) -> Option<Ticket> {
-        if self.is_stepped || !self.runtime.is_unseen() || !self.router.only_routes() {
+    pub(super) fn try_fast_path(&mut self, work: &Work) -> Option<Ticket> {
+        if self.is_stepped || !self.runtime.allows_fast_path() || !self.router.only_routes() {
             return None;
         }
         match work {
-            Work::Get(get) => self.get_at_once(get),
-            Work::Write(write) => self.write_at_once(write),
+            Work::Get(get) => self.fast_get(get),
+            Work::Write(write) => self.fast_write(write),
             _ => None,
         }
     }
 
     #[inline]
-    fn get_at_once(&mut self, get: &Get) -> Option<Ticket> {
+    fn fast_get(&mut self, get: &Get) -> Option<Ticket> {
         let id = self.router.reader_of(get)?;
-        let mut out = ReplicaOutbox {
-            id,
-            runtime: &mut self.runtime,
-        };
-        let mut replica = self.replicas.get(id.0 as usize)?.as_ref()?;
+        let mut replica = self.replicas.get(id)?;
         if let Likeness::Mirror(leader) = replica.likeness() {
-            replica = self.replicas.get(leader.0 as usize)?.as_ref()?;
+            replica = self.replicas.get(leader)?;
         }
-        let item = replica.read(get, &mut out)?;
+        let item = replica.read(get, &mut self.runtime.outbox(id))?;
         Some(self.router.take_in(Ok(Outcome::Got(item)), self.runtime.now()))
     }
 
-    fn write_at_once(&mut self, write: &Write) -> Option<Ticket> {
+    fn fast_write(&mut self, write: &Write) -> Option<Ticket> {
         let now = self.runtime.now();
         if self.backups.is_due(now) {
             return None;
         }
         let route = self.router.writer_of(write)?;
-        let leader = self.replicas.get_mut(route.leader.0 as usize)?.as_mut()?;
+        let leader = self.replicas.get_mut(route.leader)?;
         if leader.likeness() != Likeness::Mirrored {
             return None;
         }
-        let mut out = ReplicaOutbox {
-            id: route.leader,
-            runtime: &mut self.runtime,
-        };
         let before = leader.applied();
-        let result = leader.write_at_once(route.ballot, write, &mut out)?;
+        let result = leader.write_at_once(route.ballot, write, &mut self.runtime.outbox(route.leader))?;
         if leader.applied() != before {
-            self.count_change(route.leader);
-            // It may have asked for a split: the messages for that are delivered before the answer.
+            self.on_leader_applied(route.leader);
+            // The write may have started a split, whose messages are delivered before the response.
             self.drain(now);
         }
         Some(self.router.take_in(result.map(Outcome::Wrote), now))

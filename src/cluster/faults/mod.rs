@@ -1,63 +1,98 @@
-//! Faults: what a user, a test or the simulator makes go wrong. Nothing here can lose what was acknowledged.
+//! Fault injection for replicas, links and clocks. No fault can lose an acknowledged write.
 //!
-//! Replicas can be down or paused; links between them can be cut or slow; clocks can stand apart. All faults go through one door: before
-//! one takes effect, the partitions that it touches are [watched](Cluster::touch). When a partition is well again, it becomes calm.
+//! A partition is *quiescent* until a fault affects it: it sends no heartbeats and its lease never expires. Every
+//! fault first makes its partitions *active* (`Supervisor::activate`). A partition becomes quiescent again once it is
+//! healthy. `control` has the commands; `supervisor` and `quiescence` implement them.
 
-mod conditions;
 mod control;
-mod find;
-mod links;
-mod watch;
+mod quiescence;
+mod supervisor;
 
-pub use control::{SplitError, Target, UnknownTarget};
-pub use find::{KeyValues, LeaderLookupError, RecoveryStatus};
-pub(super) use links::LinkFaults;
+pub use control::{SplitError, UnknownTarget};
+pub use supervisor::Supervisor;
 
 use super::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};
+use super::slots::Replicas;
+use super::topology::Partition;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::replica::Message;
+use crate::replica::{Message, Replica};
 use crate::time::Time;
 use std::collections::VecDeque;
 
-/// What is wrong with replicas.
+/// The faults of replicas. The runtime holds those of links and clocks.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Faults {
-    /// Partitions that a fault touches, or may have touched.
-    watched: OrderedSet<PartitionId>,
-    /// Replicas that are not up.
-    conditions: OrderedMap<ReplicaId, Condition>,
-    /// Replicas whose disk has a damaged block that nobody has noticed.
-    damaged: OrderedSet<ReplicaId>,
-    /// Replicas that have come back and lack something that was committed meanwhile.
-    behind: OrderedMap<ReplicaId, Missing>,
-    /// Replicas that others have replaced. Callers may still know their names.
+pub struct Faults {
+    /// Partitions that a fault affects or may have affected.
+    active: OrderedSet<PartitionId>,
+    outages: OrderedMap<ReplicaId, Outage>,
+    /// Replicas with disk corruption that has not been detected yet.
+    corrupted: OrderedSet<ReplicaId>,
+    /// Replicas that have returned and lack committed entries.
+    catching_up: OrderedMap<ReplicaId, Backlog>,
+    /// Replicas that were replaced. Callers may still use their ids.
     dismissed: OrderedSet<ReplicaId>,
 }
 
-/// A replica that is not up.
+/// Why a replica is not up.
 #[derive(Clone, Debug)]
-enum Condition {
-    /// The process is gone, its disk is there.
-    Down,
-    /// The process is gone, and so is its disk.
-    Broken,
-    /// It handles nothing; messages wait.
-    Paused(VecDeque<Waiting>),
+enum Outage {
+    /// The process has crashed; the disk is intact.
+    Crashed,
+    /// The process has crashed and the disk is lost.
+    DiskLost,
+    /// The process is suspended, and its messages queue up.
+    Paused(VecDeque<Queued>),
 }
 
-/// What a replica lacks that has come back.
+/// The `entries` log entries up to `last` that a replica missed.
 #[derive(Clone, Copy, Debug)]
-struct Missing {
-    /// Up to here.
+struct Backlog {
     last: SequenceNumber,
-    /// So many log entries.
     entries: u64,
 }
 
-/// A message that waits for a paused replica.
+/// A message for a paused replica.
 #[derive(Clone, Debug)]
-struct Waiting {
+struct Queued {
     since: Time,
     from: ActorId,
     message: Message,
+}
+
+impl Faults {
+    pub fn is_up(&self, id: ReplicaId) -> bool {
+        !self.outages.contains_key(&id)
+    }
+
+    pub fn has_active_partitions(&self) -> bool {
+        !self.active.is_empty()
+    }
+
+    /// See [`Cluster::most_advanced`](super::Cluster::most_advanced).
+    pub fn most_advanced<'a>(&self, replicas: &'a Replicas, partition: &Partition) -> Option<&'a Replica> {
+        if !self.has_active_partitions() {
+            return replicas.get(partition.leader);
+        }
+        let members = partition.replicas.iter().filter_map(|id| replicas.get(*id));
+        // A replacement is listed before its rows arrive.
+        let members = members.filter(|member| member.has_rows());
+        members.max_by_key(|member| (member.applied(), member.id() == partition.leader))
+    }
+
+    /// Each paused replica, with the number of reads in its queue.
+    pub fn queued_reads(&self) -> impl Iterator<Item = (ReplicaId, u32)> {
+        let is_read = |queued: &&Queued| matches!(queued.message, Message::Get { .. } | Message::Walk { .. });
+        self.outages.iter().filter_map(move |(id, outage)| match outage {
+            Outage::Paused(queue) => Some((*id, queue.iter().filter(is_read).count() as u32)),
+            Outage::Crashed | Outage::DiskLost => None,
+        })
+    }
+
+    /// Ends a replica's outage, and returns the messages that were queued for it.
+    fn end_outage(&mut self, id: ReplicaId) -> VecDeque<Queued> {
+        match self.outages.remove(&id) {
+            Some(Outage::Paused(queue)) => queue,
+            Some(Outage::Crashed | Outage::DiskLost) | None => VecDeque::new(),
+        }
+    }
 }

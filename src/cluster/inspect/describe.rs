@@ -1,18 +1,17 @@
-//! Describes the cluster for callers: partitions, replicas, and how far each log is.
+//! `db.cluster.describe()`: partitions, replicas and their log positions.
 
-use super::events::zone_name;
-use crate::cluster::Cluster;
+use super::{Inspector, zone_name};
 use crate::cluster::message::{PartitionId, ReplicaId, SequenceNumber};
 use crate::cluster::topology::{Partition, TableOrIndex};
 use crate::replica::RoleName;
 use serde::Serialize;
 
-/// The cluster at a moment.
+/// A snapshot of the topology.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Description {
-    /// The moment, in milliseconds since the epoch.
+    /// Milliseconds since the epoch.
     pub now: f64,
-    /// Every partition, tables in the order they were made, their indexes behind them.
+    /// All partitions: tables in creation order, each followed by its indexes.
     pub partitions: Vec<PartitionDescription>,
 }
 
@@ -20,50 +19,50 @@ pub struct Description {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PartitionDescription {
-    /// Identifies it.
+    /// Its id.
     pub id: PartitionId,
     /// The table.
     pub table: String,
-    /// The global index or vector index, if it is a part of one.
+    /// The GSI or vector index, if it belongs to one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<String>,
-    /// The first and the last hash it owns, as 16 hexadecimal digits each: JavaScript's numbers cannot hold them.
+    /// Its first and last hash, as 16 hexadecimal digits each, since they exceed JavaScript's safe integers.
     pub hash_range: [String; 2],
-    /// The replica that leads; none while nobody does.
+    /// The leader, if there is one.
     pub leader: Option<ReplicaId>,
-    /// Which leadership it is, or was last, counted from one.
+    /// The current or most recent ballot, starting at one.
     pub ballot: u32,
-    /// Requests that wait for a leader.
+    /// Requests waiting for a leader.
     pub waiting: u32,
-    /// Its replicas, in the order of their zones.
+    /// Its replicas, in zone order.
     pub replicas: Vec<ReplicaDescription>,
 }
 
-/// A replica. The last three members are sequence numbers in the partition's log.
+/// A replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplicaDescription {
-    /// Identifies it.
+    /// Its id.
     pub id: ReplicaId,
-    /// The zone it is in.
+    /// Its Availability Zone.
     pub zone: String,
-    /// What it does for the partition.
+    /// Its role.
     pub role: RoleName,
-    /// True if it asks the others for their votes.
+    /// True if it is a candidate in an election.
     pub is_candidate: bool,
-    /// The newest entry of its log.
+    /// The last entry in its log.
     pub appended: SequenceNumber,
-    /// The newest entry it knows to be committed.
+    /// The last entry that it knows to be committed.
     pub committed: SequenceNumber,
-    /// The newest entry it has applied.
+    /// The last entry that it has applied.
     pub applied: SequenceNumber,
 }
 
-impl Cluster {
-    /// What the cluster looks like now.
+impl Inspector<'_> {
+    /// The current partitions and replicas.
     pub fn describe(&self) -> Description {
         let mut partitions = Vec::new();
-        let waiting = self.waiting();
+        let waiting = self.blocked_requests();
         for (place, places) in self.admin.layout().iter() {
             let Some((table, index)) = self.names(place) else {
                 continue;
@@ -84,13 +83,13 @@ impl Cluster {
             }
         }
         Description {
-            now: self.now().as_ms(),
+            now: self.runtime.now().as_ms(),
             partitions,
         }
     }
 
-    /// Names of a table, and of an index where the place is one; none once they are gone.
-    pub(in crate::cluster) fn names(&self, place: TableOrIndex) -> Option<(String, Option<String>)> {
+    /// The table name and the index name, if any; `None` if either was deleted.
+    pub(super) fn names(&self, place: TableOrIndex) -> Option<(String, Option<String>)> {
         let table = self.admin.table(place.table)?;
         let index = match place.index {
             None => None,
@@ -102,19 +101,23 @@ impl Cluster {
         Some((table.name.as_str().to_owned(), index))
     }
 
-    /// The leader of a partition, if it is up and serves.
-    pub(in crate::cluster) fn serving_leader(&self, partition: &Partition) -> Option<ReplicaId> {
-        let leader = self.actor(partition.leader)?;
-        (self.is_up(partition.leader) && leader.serves()).then_some(partition.leader)
+    /// A partition's leader, if it is up and serving.
+    pub(super) fn serving_leader(&self, partition: &Partition) -> Option<ReplicaId> {
+        let leader = self.replicas.get(partition.leader)?;
+        (self.faults.is_up(partition.leader) && leader.serves()).then_some(partition.leader)
     }
 
     fn describe_replica(&self, id: ReplicaId) -> Option<ReplicaDescription> {
-        let replica = self.replica(id)?;
+        let replica = self.replicas.materialized(id)?;
         Some(ReplicaDescription {
             id,
             zone: zone_name(replica.zone()),
-            role: if self.is_up(id) { replica.role() } else { RoleName::Down },
-            is_candidate: self.is_up(id) && replica.is_candidate(),
+            role: if self.faults.is_up(id) {
+                replica.role()
+            } else {
+                RoleName::Down
+            },
+            is_candidate: self.faults.is_up(id) && replica.is_candidate(),
             appended: replica.appended(),
             committed: replica.committed(),
             applied: replica.applied(),

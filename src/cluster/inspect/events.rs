@@ -1,34 +1,36 @@
-//! The trace in the words of callers: `db.cluster.trace()` and `db.cluster.on()`.
+//! The event log: the trace as `db.cluster.trace()` and `db.cluster.on()` present it.
 
-use crate::cluster::Cluster;
-use crate::cluster::faults::Target;
+use super::{Inspector, zone_name};
 use crate::cluster::message::{ActorId, PartitionId, ReplicaId, SequenceNumber};
 use crate::cluster::runtime::trace::{EventKind, TraceEvent};
+use crate::cluster::topology::Target;
 use crate::replica::{Event, Replica};
 use serde::Serialize;
 
-/// A part of the trace.
+/// A suffix of the trace.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct EventLog {
-    /// How much was ever noted: where to go on from.
-    pub noted: u64,
-    /// Notes that are kept, oldest first.
-    pub notes: Vec<EventDescription>,
+    /// Number of events ever recorded: the cursor for the next call.
+    #[serde(rename = "noted")]
+    pub total: u64,
+    /// The events, oldest first.
+    #[serde(rename = "notes")]
+    pub events: Vec<EventDescription>,
 }
 
-/// A note. Which members there are depends on what happened.
+/// An event. Which fields are present depends on its type.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct EventDescription {
-    /// What happened.
+    /// The event type.
     pub event: &'static str,
-    /// When, in milliseconds since the epoch.
+    /// Milliseconds since the epoch.
     pub at: f64,
-    /// What kind of actor it happened to.
+    /// The kind of actor that it concerns.
     pub actor: &'static str,
-    /// Which of that kind.
+    /// The actor's id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<u32>,
-    /// The partition that a replica belongs to.
+    /// The replica's partition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub partition: Option<PartitionId>,
     /// The table.
@@ -37,94 +39,94 @@ pub struct EventDescription {
     /// The index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<String>,
-    /// Committed by the leader.
+    /// The leader's commit index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub committed: Option<SequenceNumber>,
-    /// Applied by the replica.
+    /// The replica's applied index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied: Option<SequenceNumber>,
-    /// The kind of a message.
+    /// The message type.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<&'static str>,
-    /// Why something was throttled, or a replica is down.
+    /// The cause of throttling, an outage or a split.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The zone of a replica that is down, or up again.
+    /// The replica's zone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// The replica that leads now.
+    /// The current leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<ReplicaId>,
-    /// The replica that led before.
+    /// The previous leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub former: Option<ReplicaId>,
-    /// Which leadership of the partition it is, counted from one.
+    /// The ballot, starting at one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ballot: Option<u32>,
-    /// For an election: how many requests waited for it.
+    /// Requests that waited for the election.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waited: Option<u32>,
-    /// For an election: the milliseconds since the former leader was heard.
+    /// Time from the previous leader's last message to the election.
     #[serde(rename = "tookMs", skip_serializing_if = "Option::is_none")]
     pub took_ms: Option<f64>,
-    /// The partitions that have taken the place of another.
+    /// The children of a split.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub children: Option<[PartitionId; 2]>,
-    /// The first hash of the second of them.
+    /// The first hash of the second child.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// The replica in whose place another is.
+    /// The replica that was replaced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced: Option<ReplicaId>,
-    /// The other.
+    /// Its replacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<ReplicaId>,
-    /// How many members of a partition are up.
+    /// Members of the partition that are up.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub up: Option<u32>,
-    /// How many log entries a replica lacked.
+    /// Log entries that the replica had missed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<u64>,
-    /// Between which replicas links are cut or whole again.
+    /// The two sides of a network partition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub between: Option<[Vec<TargetDescription>; 2]>,
-    /// True if the second ones still reach the first.
+    /// True if the second side still reaches the first.
     #[serde(rename = "oneWay", skip_serializing_if = "Option::is_none")]
     pub one_way: Option<bool>,
 }
 
-/// What a fault is about, as callers name it.
+/// The target of a fault, as callers name it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum TargetDescription {
     /// A replica.
     Replica(ReplicaId),
-    /// A zone.
+    /// A zone, `coordinator` or `all`.
     Named(String),
 }
 
-impl Cluster {
-    /// What was noted after the first `after` notes, as far as it is kept.
+impl Inspector<'_> {
+    /// The retained events, except the first `after` ever recorded.
     pub fn event_log(&self, after: u64) -> EventLog {
-        let trace = self.trace();
-        let noted = trace.noted();
-        let kept = trace.notes().len();
-        let wanted = usize::try_from(noted.saturating_sub(after)).unwrap_or(usize::MAX);
-        let notes = trace.notes().skip(kept.saturating_sub(wanted));
-        let notes = notes.filter(|note| helps_callers(&note.happened));
+        let trace = self.runtime.trace();
+        let total = trace.total();
+        let retained = trace.events().len();
+        let wanted = usize::try_from(total.saturating_sub(after)).unwrap_or(usize::MAX);
+        let events = trace.events().skip(retained.saturating_sub(wanted));
+        let events = events.filter(|event| is_public(&event.kind));
         EventLog {
-            noted,
-            notes: notes.map(|note| self.describe_note(note)).collect(),
+            total,
+            events: events.map(|event| self.describe_event(event)).collect(),
         }
     }
 
-    fn describe_note(&self, note: &TraceEvent) -> EventDescription {
-        let (actor, id) = match note.happened {
+    fn describe_event(&self, event: &TraceEvent) -> EventDescription {
+        let (actor, id) = match event.kind {
             EventKind::Cut(_) | EventKind::Healed(_) => ("network", None),
-            _ => name_of(note.actor),
+            _ => actor_name(event.actor),
         };
-        let replica = match note.actor {
-            ActorId::Replica(id) => self.actor(id),
+        let replica = match event.actor {
+            ActorId::Replica(id) => self.replicas.get(id),
             ActorId::Router
             | ActorId::Admin
             | ActorId::Propagator(_)
@@ -132,27 +134,29 @@ impl Cluster {
             | ActorId::Sweeper(_)
             | ActorId::Coordinator => None,
         };
-        let partition = match note.happened {
-            // The one that was split is gone.
+        let partition = match event.kind {
+            // The parent no longer exists.
             EventKind::Split { children, .. } => Some(children[0]),
             _ => replica.map(Replica::partition),
         };
-        // It may have been split since.
-        let descendants = partition.map_or_else(Vec::new, |partition| self.layout().descendants(partition));
-        let place = descendants.first().and_then(|heir| self.place_of(heir.id));
+        // The partition may have been split since.
+        let descendants = partition.map_or_else(Vec::new, |partition| self.admin.layout().descendants(partition));
+        let place = descendants
+            .first()
+            .and_then(|descendant| self.admin.layout().find(descendant.id));
         let names = place.and_then(|(place, _)| self.names(place));
         let (table, index) = names.map_or((None, None), |(table, index)| (Some(table), index));
         let has_zone = matches!(
-            note.happened,
+            event.kind,
             EventKind::ReplicaDown { .. }
                 | EventKind::ReplicaUp
                 | EventKind::ReplicaReplaced { .. }
                 | EventKind::CaughtUp { .. }
                 | EventKind::StaleRead { .. }
         );
-        let own = EventDescription {
-            event: event_of(&note.happened),
-            at: note.at.as_ms(),
+        let mut description = EventDescription {
+            event: type_name(&event.kind),
+            at: event.at.as_ms(),
             actor,
             id,
             partition: replica.map(Replica::partition),
@@ -161,13 +165,9 @@ impl Cluster {
             zone: replica.filter(|_| has_zone).map(|replica| zone_name(replica.zone())),
             ..EventDescription::default()
         };
-        add_particulars(own, &note.happened)
+        description.add_details(&event.kind);
+        description
     }
-}
-
-/// The letter by which callers know a zone.
-pub(in crate::cluster) fn zone_name(zone: u8) -> String {
-    char::from(b'a' + zone).to_string()
 }
 
 fn describe_target(target: &Target) -> TargetDescription {
@@ -179,7 +179,7 @@ fn describe_target(target: &Target) -> TargetDescription {
     }
 }
 
-fn name_of(actor: ActorId) -> (&'static str, Option<u32>) {
+fn actor_name(actor: ActorId) -> (&'static str, Option<u32>) {
     match actor {
         ActorId::Router => ("router", None),
         ActorId::Admin => ("admin", None),
@@ -191,9 +191,9 @@ fn name_of(actor: ActorId) -> (&'static str, Option<u32>) {
     }
 }
 
-/// False for the steps of an election that only tell its own tests something.
-fn helps_callers(happened: &EventKind) -> bool {
-    let EventKind::Replica(event) = happened else {
+/// False for the internal steps of an election, which only tests use.
+fn is_public(kind: &EventKind) -> bool {
+    let EventKind::Replica(event) = kind else {
         return true;
     };
     !matches!(
@@ -202,8 +202,8 @@ fn helps_callers(happened: &EventKind) -> bool {
     )
 }
 
-fn event_of(happened: &EventKind) -> &'static str {
-    match happened {
+fn type_name(kind: &EventKind) -> &'static str {
+    match kind {
         EventKind::Replica(Event::StaleBallot { .. }) => "staleBallot",
         EventKind::Replica(Event::SteppedDown { .. }) => "steppedDown",
         EventKind::Replica(Event::LogGap { .. }) => "logGap",
@@ -219,7 +219,7 @@ fn event_of(happened: &EventKind) -> &'static str {
         EventKind::ReplicaUp => "replicaUp",
         EventKind::Unavailable { .. } => "unavailable",
         EventKind::Available { .. } => "available",
-        EventKind::Calm => "recovered",
+        EventKind::Quiescent => "recovered",
         EventKind::Split { .. } => "split",
         EventKind::ReplicaReplaced { .. } => "replicaReplaced",
         EventKind::ReplicaCopied => "replicaCopied",
@@ -231,99 +231,76 @@ fn event_of(happened: &EventKind) -> &'static str {
         EventKind::Undeliverable { .. } => "undeliverable",
         EventKind::TableCreated(_) => "tableCreated",
         EventKind::TableDeleted(_) => "tableDeleted",
-        EventKind::IndexFilled { .. } => "indexFilled",
+        EventKind::IndexBackfilled { .. } => "indexFilled",
         EventKind::StaleRead { .. } => "staleRead",
         EventKind::Throttled(_) => "throttled",
     }
 }
 
-fn add_particulars(note: EventDescription, happened: &EventKind) -> EventDescription {
-    let named = |name: &str| Some(name.to_owned());
-    match happened {
-        EventKind::Replica(
-            Event::StaleBallot { ballot } | Event::SteppedDown { ballot } | Event::LeaderLost { ballot },
-        ) => EventDescription {
-            ballot: Some(ballot.round()),
-            ..note
-        },
-        EventKind::Replica(_)
-        | EventKind::ReplicaUp
-        | EventKind::ReplicaCopied
-        | EventKind::Calm
-        | EventKind::Healed(None) => note,
-        EventKind::CaughtUp { missed } => EventDescription {
-            missed: Some(*missed),
-            ..note
-        },
-        EventKind::Cut(cut) | EventKind::Healed(Some(cut)) => EventDescription {
-            between: Some(
-                cut.between
-                    .each_ref()
-                    .map(|targets| targets.iter().map(describe_target).collect()),
-            ),
-            one_way: cut.one_way.then_some(true),
-            ..note
-        },
-        EventKind::Split { children, at, reason } => EventDescription {
-            children: Some(*children),
-            from: Some(format!("{:016x}", at.0)),
-            reason: named(reason.name()),
-            ..note
-        },
-        EventKind::ReplicaReplaced { replaced } => EventDescription {
-            replaced: Some(*replaced),
-            by: note.id.map(ReplicaId),
-            ..note
-        },
-        EventKind::ReplicaDown { reason } => EventDescription {
-            reason: named(reason.name()),
-            ..note
-        },
-        EventKind::Unavailable { up } | EventKind::Available { up } => EventDescription { up: Some(*up), ..note },
-        EventKind::Elected {
-            former,
-            ballot,
-            took,
-            waited,
-        } => EventDescription {
-            waited: Some(*waited),
-            leader: note.id.map(ReplicaId),
-            former: Some(*former),
-            ballot: Some(ballot.round()),
-            took_ms: Some(took.as_ms()),
-            ..note
-        },
-        EventKind::Lost { kind }
-        | EventKind::Received { kind, .. }
-        | EventKind::Undeliverable { kind }
-        | EventKind::Retried { kind } => EventDescription {
-            message: Some(kind),
-            ..note
-        },
-        EventKind::TableCreated(table) | EventKind::TableDeleted(table) => EventDescription {
-            table: named(table.as_str()),
-            ..note
-        },
-        EventKind::IndexFilled { table, index } => EventDescription {
-            table: named(table.as_str()),
-            index: named(index.as_str()),
-            ..note
-        },
-        EventKind::StaleRead {
-            leader,
-            committed,
-            applied,
-        } => EventDescription {
-            leader: Some(*leader),
-            committed: Some(*committed),
-            applied: Some(*applied),
-            ..note
-        },
-        EventKind::Throttled(reason) => EventDescription {
-            table: named(&reason.table),
-            index: reason.index.clone(),
-            reason: Some(reason.name()),
-            ..note
-        },
+impl EventDescription {
+    fn add_details(&mut self, kind: &EventKind) {
+        let string = |name: &str| Some(name.to_owned());
+        match kind {
+            EventKind::Replica(
+                Event::StaleBallot { ballot } | Event::SteppedDown { ballot } | Event::LeaderLost { ballot },
+            ) => self.ballot = Some(ballot.round()),
+            EventKind::Replica(_)
+            | EventKind::ReplicaUp
+            | EventKind::ReplicaCopied
+            | EventKind::Quiescent
+            | EventKind::Healed(None) => {}
+            EventKind::CaughtUp { missed } => self.missed = Some(*missed),
+            EventKind::Cut(cut) | EventKind::Healed(Some(cut)) => {
+                let sides = cut.between.each_ref();
+                self.between = Some(sides.map(|targets| targets.iter().map(describe_target).collect()));
+                self.one_way = cut.one_way.then_some(true);
+            }
+            EventKind::Split { children, at, reason } => {
+                self.children = Some(*children);
+                self.from = Some(format!("{:016x}", at.0));
+                self.reason = string(reason.name());
+            }
+            EventKind::ReplicaReplaced { replaced } => {
+                self.replaced = Some(*replaced);
+                self.by = self.id.map(ReplicaId);
+            }
+            EventKind::ReplicaDown { reason } => self.reason = string(reason.name()),
+            EventKind::Unavailable { up } | EventKind::Available { up } => self.up = Some(*up),
+            EventKind::Elected {
+                former,
+                ballot,
+                took,
+                waited,
+            } => {
+                self.waited = Some(*waited);
+                self.leader = self.id.map(ReplicaId);
+                self.former = Some(*former);
+                self.ballot = Some(ballot.round());
+                self.took_ms = Some(took.as_ms());
+            }
+            EventKind::Lost { kind }
+            | EventKind::Received { kind, .. }
+            | EventKind::Undeliverable { kind }
+            | EventKind::Retried { kind } => self.message = Some(kind),
+            EventKind::TableCreated(table) | EventKind::TableDeleted(table) => self.table = string(table.as_str()),
+            EventKind::IndexBackfilled { table, index } => {
+                self.table = string(table.as_str());
+                self.index = string(index.as_str());
+            }
+            EventKind::StaleRead {
+                leader,
+                committed,
+                applied,
+            } => {
+                self.leader = Some(*leader);
+                self.committed = Some(*committed);
+                self.applied = Some(*applied);
+            }
+            EventKind::Throttled(reason) => {
+                self.table = string(&reason.table);
+                self.index = reason.index.clone();
+                self.reason = Some(reason.name());
+            }
+        }
     }
 }

@@ -86,7 +86,7 @@ impl Router {
         if self.held.is_empty() && self.is_ticking {
             self.is_ticking = false;
             self.avoided.clear();
-            out.forget_upkeep(ActorId::Router);
+            out.cancel_maintenance_timers(ActorId::Router);
         }
     }
 
@@ -103,7 +103,7 @@ impl Router {
         self.avoided.clear();
         self.give_up_old(out);
         self.send_held(out);
-        if !self.held.is_empty() || out.is_watched() {
+        if !self.held.is_empty() || out.has_active_partitions() {
             self.set_timer(out);
         }
     }
@@ -254,7 +254,7 @@ impl Router {
 /// Notes that writes go to another leader than before. That the same one is asked again says nothing.
 fn note_if_moved(kind: &'static str, former: Route, route: Route, out: &mut Runtime) {
     if route != former {
-        out.note(ActorId::Replica(route.leader), EventKind::Retried { kind });
+        out.record(ActorId::Replica(route.leader), EventKind::Retried { kind });
     }
 }
 

@@ -3,7 +3,7 @@
 
 use super::Router;
 use super::requests::Gathered;
-use crate::cluster::consumers::stream::StreamMessage;
+use crate::cluster::message::StreamMessage;
 use crate::cluster::message::{ActorId, Ballot, ControlMessage, RequestId, TransactionMessage};
 use crate::cluster::runtime::Runtime;
 use crate::error::Error;
@@ -47,7 +47,7 @@ impl Router {
             ControlMessage::Published { catalog, layout } => {
                 self.contributors.publish(&catalog);
                 let now = out.now();
-                out.metrics().publish(&catalog, now);
+                out.metrics_mut().publish(&catalog, now);
                 if let Some(admission) = &mut self.admission {
                     admission.publish(&catalog, &layout, out.now());
                 }

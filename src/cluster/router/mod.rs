@@ -12,23 +12,20 @@ mod requests;
 use requests::{Batch, Gathered, InFlight, Parts, Requests, Visiting};
 
 use crate::cluster::admission::Admission;
-use crate::cluster::consumers::stream::StreamMessage;
 use crate::cluster::contributors::Contributors;
+use crate::cluster::message::StreamMessage;
 use crate::cluster::message::{ActorId, ControlMessage, ReplicaId, RequestId, TransactionMessage};
+use crate::cluster::message::{Ticket, not_found};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::runtime::random::{Purpose, Random};
 use crate::cluster::topology::{Layout, Partition, Route, TableOrIndex};
-use crate::error::{Error, Missing};
+use crate::error::Error;
 use crate::replica::{self, Part, ToLeader};
 use crate::request::plan::{Control, Get, Outcome, ShardRead, Source, Walk, Walked, Work, Write};
 use crate::table::Catalog;
 use crate::time::Time;
 use std::collections::VecDeque;
 use std::rc::Rc;
-
-/// Names a request to whoever made it, until it is answered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Ticket(pub u32);
 
 /// A request that has been answered.
 #[derive(Clone, Debug)]
@@ -86,10 +83,6 @@ impl Router {
     /// The tables, as requests are to be planned.
     pub fn catalog(&self) -> &Rc<Catalog> {
         &self.catalog
-    }
-    /// The partitions, as requests are routed.
-    pub fn layout(&self) -> &Rc<Layout> {
-        &self.layout
     }
     /// The keys that were asked for most.
     pub fn contributors(&self) -> &Contributors {
@@ -399,9 +392,4 @@ fn by_route(layout: &Layout, writes: impl Iterator<Item = (Part, Write)>) -> Opt
 
 fn send(out: &mut Runtime, replica: ReplicaId, message: replica::Message) {
     out.send(ActorId::Router, ActorId::Replica(replica), message.into());
-}
-
-/// The table was deleted between planning and routing, or between routing and arrival.
-pub(in crate::cluster) fn not_found() -> Error {
-    Error::ResourceNotFoundException(Missing::Resource)
 }

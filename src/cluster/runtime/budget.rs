@@ -1,35 +1,34 @@
-//! How much background work one call does. A large table's rows are copied into a new index in slices, so that no call holds its thread for
-//! long; requests go on between them.
+//! Limits the background work of one call. A large table is backfilled in slices, so that no call blocks its thread for
+//! long and requests run in between.
 
 use crate::cluster::message::{ActorId, Envelope, Message};
 
-/// Rows that a new copy takes at once, whatever the pace: small tables have their index at once.
-pub const ROWS_AT_ONCE: usize = 4_096;
-/// Rows that are copied when time passes: some 30 milliseconds.
-const ROWS_A_STEP: usize = 2_048;
-/// Rows that are copied beside a request.
-const ROWS_A_REQUEST: usize = 128;
+/// Rows that a backfill copies regardless of the budget, so that small tables get their index synchronously.
+pub const UNBUDGETED_ROWS: usize = 4_096;
+/// Rows copied per time step: about 30 ms of work.
+const ROWS_PER_STEP: usize = 2_048;
+/// Rows copied per request.
+const ROWS_PER_REQUEST: usize = 128;
 
-/// What a call is made for.
+/// Why the cluster was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallKind {
-    /// Somebody waits for an answer.
+    /// A caller is waiting for a response.
     Request,
-    /// Time passes.
+    /// Time advances.
     Step,
 }
 
-/// The rows that the present call may still copy, and who waits for the next call.
+/// The rows that the current call may still copy, and the work postponed to the next call.
 #[derive(Clone, Debug)]
 pub struct WorkBudget {
-    /// False if each call does all there is: a virtual clock stands until everything has happened.
+    /// False if each call finishes all work, as with a virtual clock.
     is_bounded: bool,
     rows: usize,
     postponed: Vec<Envelope>,
 }
 
 impl WorkBudget {
-    /// The pace of a cluster.
     pub fn new(is_bounded: bool) -> Self {
         WorkBudget {
             is_bounded,
@@ -38,21 +37,21 @@ impl WorkBudget {
         }
     }
 
-    /// Begins a call. Returns whom it is to remind of their work.
+    /// Resets the budget, and returns the postponed messages.
     #[inline]
-    pub fn begin(&mut self, turn: CallKind) -> Vec<Envelope> {
+    pub fn begin(&mut self, kind: CallKind) -> Vec<Envelope> {
         if !self.is_bounded {
             return Vec::new();
         }
-        self.rows = match turn {
-            CallKind::Request => ROWS_A_REQUEST,
-            CallKind::Step => ROWS_A_STEP,
+        self.rows = match kind {
+            CallKind::Request => ROWS_PER_REQUEST,
+            CallKind::Step => ROWS_PER_STEP,
         };
         std::mem::take(&mut self.postponed)
     }
 
-    /// Whether the present call may copy so many rows more.
-    pub fn may_copy(&mut self, rows: usize) -> bool {
+    /// Takes `rows` from the budget; false if it is insufficient.
+    pub fn try_take(&mut self, rows: usize) -> bool {
         if self.is_bounded && self.rows < rows {
             return false;
         }
@@ -60,7 +59,7 @@ impl WorkBudget {
         true
     }
 
-    /// Reminds an actor of its work in the next call.
+    /// Sends an actor a message from itself at the start of the next call.
     pub fn postpone(&mut self, actor: ActorId, message: Message) {
         self.postponed.push(Envelope {
             from: actor,
@@ -69,7 +68,6 @@ impl WorkBudget {
         });
     }
 
-    /// Whether somebody waits for the next call.
     pub fn has_postponed(&self) -> bool {
         !self.postponed.is_empty()
     }

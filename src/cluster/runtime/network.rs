@@ -1,48 +1,43 @@
-//! The simulated network: how long a message takes, whether it arrives, and whether it may overtake.
+//! The simulated network: latency, loss and reordering.
 //!
-//! By default a message takes no time and the network is as good as absent. A link (from one actor to another) keeps the
-//! order of its messages unless `reorder` lets one of them run free.
+//! By default messages take no time. A link from one actor to another is FIFO unless `reorder` exempts a message.
 
 use super::random::{MILLION, Random};
 use crate::cluster::message::ActorId;
 use crate::ordered::OrderedMap;
 use crate::time::{Span, Time};
 
-/// What the network does to messages.
+/// Network conditions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Network {
-    /// Shortest time a message takes.
+    /// Minimum latency.
     pub latency_min: Span,
-    /// Longest time a message takes.
+    /// Maximum latency.
     pub latency_max: Span,
-    /// How many of a million messages are lost. Over connections (requests and their answers) a lost message comes late
-    /// instead: it is sent again below the surface.
+    /// Loss rate. On a connection (requests and responses) a lost message is retransmitted, so it only arrives late.
     pub loss_millionths: u32,
-    /// How many of a million messages do not wait for those sent before them on their link. Connections keep their order.
+    /// Rate of messages that may overtake earlier ones on their link. Connections stay in order.
     pub reorder_millionths: u32,
 }
 
-/// Why a network is refused.
+/// Why network options are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InvalidNetwork {
-    /// The least latency is above the greatest, or one of them is no length of time.
+    /// The minimum latency exceeds the maximum, or either is out of range.
     Latency,
-    /// A loss that is not from 0 up to, and without, 1: a network that loses everything never answers.
+    /// Loss is outside `[0, 1)`. A network that loses everything would never respond.
     Loss,
-    /// A share of reordered messages that is not from 0 to 1.
+    /// Reordering is outside `[0, 1]`.
     Reorder,
 }
 
-/// How long a lost message stays unnoticed, beside the network's own latency both ways.
+/// Lower bound of the retransmission timeout.
 const RETRANSMISSION_MIN: Span = Span::from_ms(20);
-/// Longest latency that can be set: a day.
+/// One day.
 const LATENCY_MAX: Span = Span::from_ms(86_400_000);
 
 impl Network {
-    /// The network of the option `network: { latencyMs: [min, max], loss, reorder }`, loss and reorder as shares of one.
-    ///
-    /// # Errors
-    /// [`InvalidNetwork`] when a figure is out of range.
+    /// Validates the option `network: { latencyMs: [min, max], loss, reorder }`. Loss and reorder are probabilities.
     pub fn new(latency_ms: [f64; 2], loss: f64, reorder: f64) -> Result<Self, InvalidNetwork> {
         let [min, max] = latency_ms;
         let longest = LATENCY_MAX.micros() as f64 / 1000.0;
@@ -60,32 +55,32 @@ impl Network {
         Ok(Network {
             latency_min: span(min),
             latency_max: span(max),
-            // A share that rounds up to certainty would lose everything.
+            // Rounding up to 1 would lose every message.
             loss_millionths: millionths(loss).min(MILLION - 1),
             reorder_millionths: millionths(reorder),
         })
     }
 
-    /// True if every message arrives at once and in order.
+    /// True if every message arrives without delay and in order.
     pub fn is_instant(&self) -> bool {
         self.latency_max == Span::ZERO && self.loss_millionths == 0
     }
 
-    /// After what time a sender without an acknowledgement sends again; `None` on a network that loses nothing.
+    /// The retransmission timeout; `None` on a lossless network.
     pub fn retransmission(&self) -> Option<Span> {
         let round_trip = Span::from_micros(self.latency_max.micros() * 3);
         (self.loss_millionths > 0).then(|| round_trip.max(RETRANSMISSION_MIN))
     }
 }
 
-/// The state of links: when the last message on each arrives.
+/// The arrival time of the latest message on each link.
 #[derive(Clone, Debug, Default)]
-pub(in crate::cluster) struct Links {
+pub(super) struct Links {
     arrivals: OrderedMap<(ActorId, ActorId), Time>,
 }
 
 impl Links {
-    /// When a message that is sent now arrives; `None` if it is lost.
+    /// The arrival time of a message sent now; `None` if it is lost.
     pub fn arrival(
         &mut self,
         network: &Network,
@@ -102,7 +97,7 @@ impl Links {
             }
             arrival = arrival + network.retransmission().unwrap_or_default();
         }
-        // A connection keeps its order: what the admin actor publishes before it answers is known before the answer.
+        // Connections are FIFO: a catalog that the admin actor publishes before a response also arrives before it.
         if may_be_lost && random.happens(network.reorder_millionths) {
             return Some(arrival);
         }
@@ -112,12 +107,11 @@ impl Links {
         Some(arrival)
     }
 
-    /// Forgets links on which everything has arrived.
-    pub fn forget(&mut self, now: Time) {
+    /// Drops links without messages in flight.
+    pub fn prune(&mut self, now: Time) {
         self.arrivals.retain(|_, last| *last > now);
     }
 
-    /// Number of links remembered.
     pub fn len(&self) -> usize {
         self.arrivals.len()
     }
@@ -131,7 +125,7 @@ mod tests {
     const LINK: (ActorId, ActorId) = (ActorId::Router, ActorId::Admin);
 
     #[test]
-    fn figures_out_of_range_are_refused() {
+    fn values_out_of_range_are_rejected() {
         assert_eq!(Network::new([5.0, 1.0], 0.0, 0.0), Err(InvalidNetwork::Latency));
         assert_eq!(Network::new([-1.0, 1.0], 0.0, 0.0), Err(InvalidNetwork::Latency));
         assert_eq!(
@@ -146,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_keeps_order_unless_told_not_to() {
+    fn a_link_is_fifo_without_reordering() {
         let arrivals = |reorder| {
             let network = Network::new([1.0, 50.0], 0.0, reorder).unwrap();
             let mut random = Random::new(3, Purpose::Network);

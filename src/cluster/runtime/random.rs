@@ -1,41 +1,41 @@
-//! Random numbers, all from the region's seed. Each purpose has a sequence of its own, so a simulated network does not change
-//! which identifiers a table gets.
+//! Pseudorandom numbers derived from the region's seed. Each purpose has its own sequence, so that enabling the
+//! simulated network, for example, does not change table ids.
 
 use oorandom::Rand64;
 
-/// What numbers are drawn for.
+/// Selects a sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// Latency, loss and order of messages.
+    /// Message latency, loss and reordering.
     Network = 1,
     /// Which replica serves a read.
     Reads = 2,
-    /// Identifiers of tables.
+    /// Table ids.
     Tables = 3,
-    /// Identifiers of requests over HTTP.
+    /// HTTP request ids.
     Requests = 4,
     /// A simulated workload.
     Workload = 5,
-    /// What goes wrong in a simulation.
+    /// Faults in a simulation.
     Faults = 6,
 }
 
-/// A sequence of numbers that looks random and follows from a seed.
+/// A seeded pseudorandom number generator.
 #[derive(Clone, Debug)]
 pub struct Random(Rand64);
 
 impl Random {
-    /// The sequence for a purpose.
+    /// The start of the sequence for a purpose.
     pub fn new(seed: u64, purpose: Purpose) -> Self {
         Random(Rand64::new((u128::from(seed) << 8) | purpose as u128))
     }
-    /// The same sequence from where another was, as [`Random::position`] told.
+    /// Resumes a sequence at a [`Random::position`].
     pub fn at(seed: u64, purpose: Purpose, position: [u64; 2]) -> Self {
         let (_, increment) = Random::new(seed, purpose).0.state();
         let [high, low] = position.map(u128::from);
         Random(Rand64::from_state((high << 64 | low, increment)))
     }
-    /// Where the sequence is.
+    /// The generator's state.
     pub fn position(&self) -> [u64; 2] {
         let (state, _) = self.0.state();
         [(state >> 64) as u64, state as u64]
@@ -44,14 +44,14 @@ impl Random {
     pub fn bits(&mut self) -> u64 {
         self.0.rand_u64()
     }
-    /// A number below `bound`; zero if there is none.
+    /// A number below `bound`, or zero if `bound` is zero.
     pub fn below(&mut self, bound: u64) -> u64 {
         match bound {
             0 | 1 => 0,
             _ => self.0.rand_range(0..bound),
         }
     }
-    /// A number from `low` to `high`, both included.
+    /// A number in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         match high.checked_sub(low) {
             None | Some(0) => low,
@@ -59,7 +59,7 @@ impl Random {
             Some(span) => low + self.below(span + 1),
         }
     }
-    /// True `millionths` times in a million. Draws nothing where there is nothing to decide.
+    /// True with the given probability. Consumes no randomness if that is 0 or 1.
     pub fn happens(&mut self, millionths: u32) -> bool {
         match millionths {
             0 => false,
@@ -74,7 +74,7 @@ impl Random {
     }
 }
 
-/// Certainty, in millionths.
+/// A probability of 1, in millionths.
 pub const MILLION: u32 = 1_000_000;
 
 #[cfg(test)]
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sequence_goes_on_where_it_was() {
+    fn a_sequence_resumes_at_its_position() {
         let mut random = Random::new(9, Purpose::Tables);
         random.bits();
         let mut again = Random::at(9, Purpose::Tables, random.position());

@@ -1,7 +1,7 @@
-//! The trace: a list of the latest events, of limited length, for people and tests. Nothing in the cluster reads it.
+//! The trace: a ring buffer of recent events, for users and tests. Nothing in the cluster reads it.
 
-use crate::cluster::faults::Target;
 use crate::cluster::message::{ActorId, Ballot, PartitionId, ReplicaId, SequenceNumber};
+use crate::cluster::topology::{SplitReason, Target};
 use crate::error::ThrottlingReason;
 use crate::replica;
 use crate::table::{IndexName, TableName};
@@ -9,63 +9,35 @@ use crate::time::{Span, Time};
 use crate::value::key::PartitionHash;
 use std::collections::VecDeque;
 
-/// Most notes kept.
+/// Capacity of the trace.
 pub const TRACE_EVENTS_MAX: usize = 1024;
 
-/// Something that happened.
+/// An entry of the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceEvent {
-    /// When.
+    /// When it occurred.
     pub at: Time,
-    /// To whom.
+    /// The actor that it concerns.
     pub actor: ActorId,
-    /// What.
-    pub happened: EventKind,
-}
-
-/// Why a partition is split.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SplitReason {
-    /// Somebody has asked for it.
-    Manual,
-    /// It holds too much.
-    Size,
-    /// It is read too often.
-    Reads,
-    /// It is written too often.
-    Writes,
-    /// Its table is to take more than its partitions can.
-    WarmThroughput,
-}
-
-impl SplitReason {
-    /// As callers know it.
-    pub fn name(self) -> &'static str {
-        match self {
-            SplitReason::Manual => "asked",
-            SplitReason::Size => "size",
-            SplitReason::Reads => "reads",
-            SplitReason::Writes => "writes",
-            SplitReason::WarmThroughput => "warmThroughput",
-        }
-    }
+    /// What occurred.
+    pub kind: EventKind,
 }
 
 /// Why a replica is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DownReason {
-    /// Its process was ended.
+    /// Its process was killed.
     Killed,
     /// Its process was paused.
     Paused,
-    /// A block of its disk is damaged.
+    /// Its disk is corrupt.
     Corrupt,
     /// Its zone was lost.
     Zone,
 }
 
 impl DownReason {
-    /// As callers know it.
+    /// The name in the JavaScript API.
     pub fn name(self) -> &'static str {
         match self {
             DownReason::Killed => "killed",
@@ -76,155 +48,161 @@ impl DownReason {
     }
 }
 
-/// Replicas between which links are cut or whole again, as whoever asked for it has named them.
+/// A network partition, with its sides as the caller named them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cut {
-    /// Some, and others.
+    /// The two sides.
     pub between: [Vec<Target>; 2],
-    /// True if the others still reach the first.
+    /// True if the second side still reaches the first.
     pub one_way: bool,
 }
 
-/// What can happen.
+impl Cut {
+    pub(in crate::cluster) fn new(from: &[Target], to: &[Target], one_way: bool) -> Box<Self> {
+        let between = [from.to_vec(), to.to_vec()];
+        Box::new(Cut { between, one_way })
+    }
+}
+
+/// The type and details of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EventKind {
-    /// A replica noticed something.
+    /// A replica reported a protocol event.
     Replica(replica::Event),
-    /// The network lost a message on its way to the actor.
+    /// The network lost a message to the actor.
     Lost {
-        /// What kind of message.
+        /// The message type.
         kind: &'static str,
     },
-    /// A replica leads its partition from now on.
+    /// The replica won an election.
     Elected {
-        /// Who led before.
+        /// The previous leader.
         former: ReplicaId,
-        /// Its ballot.
+        /// The new ballot.
         ballot: Ballot,
-        /// How long ago the leader before it was heard.
+        /// Time since the last message from the previous leader.
         took: Span,
-        /// How many requests waited for it.
+        /// Requests that waited for the election.
         waited: u32,
     },
-    /// The replica gets a write that an earlier leader was sent and has not answered.
+    /// The replica is sent a write that the previous leader did not acknowledge.
     Retried {
-        /// What kind of message.
+        /// The message type.
         kind: &'static str,
     },
-    /// A replica handles nothing any more.
+    /// The replica went down.
     ReplicaDown {
-        /// Why.
+        /// The cause.
         reason: DownReason,
     },
-    /// A replica handles messages again.
+    /// The replica is up again.
     ReplicaUp,
-    /// Too few members of a partition are up for a leader.
+    /// The partition lost its quorum.
     Unavailable {
-        /// How many are.
+        /// Members that are up.
         up: u32,
     },
-    /// Enough members of a partition are up for a leader.
+    /// The partition regained its quorum.
     Available {
-        /// How many are.
+        /// Members that are up.
         up: u32,
     },
-    /// Two partitions have taken the place of one.
+    /// The partition was split.
     Split {
-        /// The two.
+        /// The new partitions.
         children: [PartitionId; 2],
-        /// The first hash of the second.
+        /// The first hash of the second child.
         at: PartitionHash,
-        /// Why.
+        /// The cause.
         reason: SplitReason,
     },
-    /// A replica is counted in place of another.
+    /// The replica replaced another as a member.
     ReplicaReplaced {
-        /// The other.
+        /// The former member.
         replaced: ReplicaId,
     },
-    /// A replica that held the log only has all rows.
+    /// A log-only replica has received all rows.
     ReplicaCopied,
-    /// A replica that was down or cut off has what was committed meanwhile.
+    /// A replica that was down or unreachable has caught up.
     CaughtUp {
-        /// How many log entries it lacked.
+        /// Log entries that it had missed.
         missed: u64,
     },
-    /// Nothing arrives any more between some replicas and others.
+    /// A network partition began.
     Cut(Box<Cut>),
-    /// Links are whole again: between some replicas and others, or all. Then no replica is slow and no clock wrong, either.
+    /// A network partition ended. With `None` all of them did, as did all link delays and clock skew.
     Healed(Option<Box<Cut>>),
-    /// Nothing is wrong with a partition any more.
-    Calm,
-    /// A message arrived. Only noted when every message is traced.
+    /// The partition is healthy and quiescent again.
+    Quiescent,
+    /// A message arrived. Only at [`TraceLevel::Messages`].
     Received {
-        /// What kind of message.
+        /// The message type.
         kind: &'static str,
-        /// Who sent it.
+        /// The sender.
         from: ActorId,
     },
-    /// A message was for an actor that is gone.
+    /// A message arrived for an actor that no longer exists.
     Undeliverable {
-        /// What kind of message.
+        /// The message type.
         kind: &'static str,
     },
-    /// A table was made.
+    /// A table was created.
     TableCreated(TableName),
-    /// A table was dropped.
+    /// A table was deleted.
     TableDeleted(TableName),
-    /// A global or vector index is complete.
-    IndexFilled {
+    /// The backfill of a GSI or vector index finished.
+    IndexBackfilled {
         /// The table.
         table: TableName,
         /// The index.
         index: IndexName,
     },
-    /// A replica answers a read from rows that are behind what its leader has committed.
+    /// A follower served a read without having applied everything that its leader has committed.
     StaleRead {
-        /// The replica that leads.
+        /// The leader.
         leader: ReplicaId,
-        /// What it has committed.
+        /// The leader's commit index.
         committed: SequenceNumber,
-        /// What the replica has applied.
+        /// The follower's applied index.
         applied: SequenceNumber,
     },
-    /// Something of a request was throttled.
+    /// A request was throttled, in whole or in part.
     Throttled(Box<ThrottlingReason>),
 }
 
-/// How much is noted.
+/// Which events are traced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TraceLevel {
-    /// What is out of the ordinary.
+    /// Unusual events.
     #[default]
     Events,
-    /// Every message as well.
+    /// Also every message delivery.
     Messages,
 }
 
-/// The ring.
+/// The most recent events.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
-    notes: VecDeque<TraceEvent>,
-    /// How much is noted.
-    pub detail: TraceLevel,
-    noted: u64,
+    events: VecDeque<TraceEvent>,
+    pub(super) level: TraceLevel,
+    total: u64,
 }
 
 impl Trace {
-    /// Notes something; the oldest note gives way.
-    pub fn note(&mut self, note: TraceEvent) {
-        if self.notes.len() == TRACE_EVENTS_MAX {
-            self.notes.pop_front();
+    /// Appends an event, evicting the oldest if the buffer is full.
+    pub fn record(&mut self, event: TraceEvent) {
+        if self.events.len() == TRACE_EVENTS_MAX {
+            self.events.pop_front();
         }
-        self.notes.push_back(note);
-        self.noted += 1;
+        self.events.push_back(event);
+        self.total += 1;
     }
-    /// What is kept, oldest first.
-    pub fn notes(&self) -> impl ExactSizeIterator<Item = &TraceEvent> {
-        self.notes.iter()
+    /// The retained events, oldest first.
+    pub fn events(&self) -> impl ExactSizeIterator<Item = &TraceEvent> {
+        self.events.iter()
     }
-    /// How much was ever noted.
-    pub fn noted(&self) -> u64 {
-        self.noted
+    /// Number of events ever recorded.
+    pub fn total(&self) -> u64 {
+        self.total
     }
 }

@@ -1,6 +1,6 @@
-//! What passes through the cluster while somebody watches: messages between replicas, and requests by second.
+//! The traffic log of a watched cluster: messages to replicas, and request counts per second.
 //!
-//! The runtime has a [`Flow`] only then. Nothing in the cluster reads it, so a region goes the same way whether it is watched or not.
+//! Nothing in the cluster reads it, so a region behaves the same whether or not it is watched.
 
 use crate::cluster::message::{ActorId, Message, PartitionId, ReplicaId, SequenceNumber};
 use crate::replica::{self, Election, ToLeader};
@@ -8,104 +8,98 @@ use crate::request::plan::Work;
 use crate::time::Time;
 use std::collections::VecDeque;
 
-/// Most messages kept until somebody takes them.
-pub const PASSAGES_MAX: usize = 4096;
+/// Maximum number of buffered messages.
+pub const MESSAGES_MAX: usize = 4096;
 
-/// The time in which only so many messages are noted by themselves.
-const SLOT_MICROS: u64 = 100_000;
-/// So many of them, which makes 300 a second. A further one is counted with an earlier one on its way, if there is any.
-const SINGLE_MAX: usize = 30;
+/// Length of a sampling window.
+const WINDOW_MICROS: u64 = 100_000;
+/// Messages logged individually per window (300 per second). Further ones are merged into an earlier record with the
+/// same route, if there is one.
+const UNMERGED_MAX: usize = 30;
 
-/// Most seconds whose requests are kept until somebody takes them.
+/// Maximum number of buffered seconds.
 const SECONDS_MAX: usize = 600;
 
-/// What a message is about.
+/// The category of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum MessageKind {
-    /// A request that may change something.
+    /// A write request.
     Write,
-    /// A request that changes nothing.
+    /// A read request.
     Read,
     /// Log entries for a follower.
     Append,
     /// Changes for an index.
     Index,
-    /// Part of an election.
+    /// An election message.
     Vote,
 }
 
-/// Where a message comes from.
+/// The sender of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// From outside the partitions.
+    /// Any actor outside the partitions.
     Router,
-    /// From a replica.
     Replica(ReplicaId),
-    /// From whoever reads the log of that partition.
+    /// A consumer of this partition's log.
     LogOf(PartitionId),
 }
 
-/// A message to a replica, or several on the same way.
+/// A message to a replica, or `count` messages with the same route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessageRecord {
-    /// What it is about.
     pub kind: MessageKind,
-    /// Who sent it.
     pub from: Origin,
-    /// Who gets it.
     pub to: ReplicaId,
-    /// When it was sent.
     pub sent: Time,
-    /// When it arrives.
     pub due: Time,
     /// The last log entry that it carries.
     pub sequence: Option<SequenceNumber>,
-    /// True if it never arrives.
     pub is_lost: bool,
-    /// How many messages it stands for.
     pub count: u32,
 }
 
-/// The requests of a second.
+/// Request counts of one second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
-    /// The second, since the epoch.
+    /// Seconds since the epoch.
     pub second: u64,
-    /// Requests that may change items.
     pub writes: u32,
-    /// Requests that read items.
     pub reads: u32,
-    /// Reads that were answered from data that is older than its leader's.
     pub stale_reads: u32,
-    /// Requests of which something was throttled.
+    /// Requests throttled in whole or in part.
     pub throttled: u32,
 }
 
-/// What has passed and was not taken yet.
+/// Traffic that the watcher has not taken yet.
 #[derive(Clone, Debug, Default)]
-pub struct Flow {
-    passages: VecDeque<MessageRecord>,
-    slot: u64,
-    /// Messages that were noted by themselves in this slot.
-    singles: usize,
-    /// Passages of this slot that are still here: the last ones.
+pub struct TrafficLog {
+    messages: VecDeque<MessageRecord>,
+    window: u64,
+    /// Messages logged individually in the current window.
+    unmerged: usize,
+    /// How many of the last `messages` belong to the current window.
     recent: usize,
     traffic: VecDeque<Traffic>,
 }
 
-impl Flow {
-    /// Notes a message that was sent now, if it is of a kind that is told.
-    pub fn pass(&mut self, from: ActorId, to: ActorId, message: &Message, sent: Time, arrival: Option<Time>) {
+pub type Drained = (VecDeque<MessageRecord>, VecDeque<Traffic>);
+
+impl TrafficLog {
+    /// Logs a message, unless `classify` ignores it.
+    pub fn log(&mut self, from: ActorId, to: ActorId, message: &Message, sent: Time, arrival: Option<Time>) {
         let ActorId::Replica(to) = to else { return };
         let Message::Replica(message) = message else { return };
-        let Some((kind, sequence)) = told(message) else { return };
+        let Some((kind, sequence)) = classify(message) else {
+            return;
+        };
         let from = match (from, message) {
             (ActorId::Replica(id), _) => Origin::Replica(id),
             (_, replica::Message::ToLeader(ToLeader::IndexWrite(write))) => Origin::LogOf(write.source),
             _ => Origin::Router,
         };
-        self.note(MessageRecord {
+        self.push(MessageRecord {
             kind,
             from,
             to,
@@ -117,32 +111,31 @@ impl Flow {
         });
     }
 
-    fn note(&mut self, passage: MessageRecord) {
-        let slot = passage.sent.micros() / SLOT_MICROS;
-        if slot != self.slot {
-            self.slot = slot;
-            self.singles = 0;
+    fn push(&mut self, record: MessageRecord) {
+        let window = record.sent.micros() / WINDOW_MICROS;
+        if window != self.window {
+            self.window = window;
+            self.unmerged = 0;
             self.recent = 0;
         }
-        let way = |known: &MessageRecord| (known.kind, known.from, known.to, known.is_lost);
-        if self.singles >= SINGLE_MAX {
-            let mut recent = self.passages.iter_mut().rev().take(self.recent);
-            if let Some(same) = recent.find(|known| way(known) == way(&passage)) {
+        let route = |known: &MessageRecord| (known.kind, known.from, known.to, known.is_lost);
+        if self.unmerged >= UNMERGED_MAX {
+            let mut recent = self.messages.iter_mut().rev().take(self.recent);
+            if let Some(same) = recent.find(|known| route(known) == route(&record)) {
                 same.count += 1;
-                same.sequence = same.sequence.max(passage.sequence);
+                same.sequence = same.sequence.max(record.sequence);
                 return;
             }
         }
-        if self.passages.len() == PASSAGES_MAX {
-            self.passages.pop_front();
+        if self.messages.len() == MESSAGES_MAX {
+            self.messages.pop_front();
         }
-        self.passages.push_back(passage);
-        self.singles += 1;
-        self.recent = (self.recent + 1).min(PASSAGES_MAX);
+        self.messages.push_back(record);
+        self.unmerged += 1;
+        self.recent = (self.recent + 1).min(MESSAGES_MAX);
     }
 
-    /// Counts a request that comes in now.
-    pub fn request(&mut self, now: Time, work: &Work) {
+    pub fn count_request(&mut self, now: Time, work: &Work) {
         match work {
             Work::Write(_) | Work::BatchWrite(_) | Work::TransactWrite(_) => self.second(now).writes += 1,
             Work::Get(_) | Work::BatchGet(_) | Work::Walk(_) | Work::Walks(_) | Work::TransactGet(_) => {
@@ -152,7 +145,7 @@ impl Flow {
         }
     }
 
-    /// The requests of the second that a moment belongs to.
+    /// The counts of the second that contains `now`.
     pub fn second(&mut self, now: Time) -> &mut Traffic {
         let second = now.whole_ms() / 1000;
         if self.traffic.back().is_none_or(|last| last.second != second) {
@@ -168,19 +161,15 @@ impl Flow {
         &mut self.traffic[last]
     }
 
-    /// Hands out the messages since the last time, oldest first.
-    pub fn take_passages(&mut self) -> VecDeque<MessageRecord> {
+    /// Takes the buffered messages and request counts, oldest first.
+    pub fn drain(&mut self) -> Drained {
         self.recent = 0;
-        std::mem::take(&mut self.passages)
-    }
-    /// Hands out the requests since the last time, by second.
-    pub fn take_traffic(&mut self) -> VecDeque<Traffic> {
-        std::mem::take(&mut self.traffic)
+        (std::mem::take(&mut self.messages), std::mem::take(&mut self.traffic))
     }
 }
 
-/// What a message to a replica is told as, with the last log entry that it carries; `None` for what only keeps the protocols going.
-fn told(message: &replica::Message) -> Option<(MessageKind, Option<SequenceNumber>)> {
+/// A message's category and the last log entry that it carries; `None` for protocol overhead.
+fn classify(message: &replica::Message) -> Option<(MessageKind, Option<SequenceNumber>)> {
     match message {
         replica::Message::Get { .. } | replica::Message::Walk { .. } => Some((MessageKind::Read, None)),
         replica::Message::Append { entries, .. } => {
@@ -205,7 +194,7 @@ fn told(message: &replica::Message) -> Option<(MessageKind, Option<SequenceNumbe
             | ToLeader::Fed { .. }
             | ToLeader::Tick => None,
         },
-        replica::Message::Election(word) => match **word {
+        replica::Message::Election(message) => match **message {
             Election::Ask { .. }
             | Election::Silent { .. }
             | Election::Campaign { .. }
@@ -228,7 +217,7 @@ mod tests {
     use super::*;
     use crate::time::Span;
 
-    fn passage(to: u32, at: Time) -> MessageRecord {
+    fn record(to: u32, at: Time) -> MessageRecord {
         MessageRecord {
             kind: MessageKind::Read,
             from: Origin::Router,
@@ -241,56 +230,56 @@ mod tests {
         }
     }
 
-    fn counts(flow: &mut Flow) -> Vec<(u32, u32)> {
-        let passages = flow.take_passages();
-        passages.iter().map(|passage| (passage.to.0, passage.count)).collect()
+    fn counts(log: &mut TrafficLog) -> Vec<(u32, u32)> {
+        let messages = log.drain().0;
+        messages.iter().map(|record| (record.to.0, record.count)).collect()
     }
 
     #[test]
-    fn many_messages_on_one_way_are_counted_together() {
-        let mut flow = Flow::default();
-        let start = Time::from_micros(5 * SLOT_MICROS);
-        for _ in 0..SINGLE_MAX + 3 {
-            flow.note(passage(1, start));
+    fn excess_messages_on_one_route_are_merged() {
+        let mut log = TrafficLog::default();
+        let start = Time::from_micros(5 * WINDOW_MICROS);
+        for _ in 0..UNMERGED_MAX + 3 {
+            log.push(record(1, start));
         }
-        flow.note(passage(2, start));
-        let mut wanted = vec![(1, 1); SINGLE_MAX - 1];
+        log.push(record(2, start));
+        let mut wanted = vec![(1, 1); UNMERGED_MAX - 1];
         wanted.extend([(1, 4), (2, 1)]);
-        assert_eq!(counts(&mut flow), wanted);
-        // What was handed out is not counted up any more.
-        flow.note(passage(1, start));
-        flow.note(passage(1, start));
-        assert_eq!(counts(&mut flow), [(1, 2)]);
-        let later = start + Span::from_micros(SLOT_MICROS);
-        flow.note(passage(1, later));
-        flow.note(passage(1, later));
-        assert_eq!(counts(&mut flow), [(1, 1), (1, 1)]);
+        assert_eq!(counts(&mut log), wanted);
+        // Records that were taken are no longer merged into.
+        log.push(record(1, start));
+        log.push(record(1, start));
+        assert_eq!(counts(&mut log), [(1, 2)]);
+        let later = start + Span::from_micros(WINDOW_MICROS);
+        log.push(record(1, later));
+        log.push(record(1, later));
+        assert_eq!(counts(&mut log), [(1, 1), (1, 1)]);
     }
 
     #[test]
-    fn the_oldest_messages_give_way() {
-        let mut flow = Flow::default();
-        for at in 0..PASSAGES_MAX as u64 + 5 {
-            flow.note(passage(at as u32, Time::from_micros(at)));
+    fn the_oldest_messages_are_evicted() {
+        let mut log = TrafficLog::default();
+        for at in 0..MESSAGES_MAX as u64 + 5 {
+            log.push(record(at as u32, Time::from_micros(at)));
         }
-        let kept = counts(&mut flow);
-        assert_eq!((kept.len(), kept[0]), (PASSAGES_MAX, (5, 1)));
+        let kept = counts(&mut log);
+        assert_eq!((kept.len(), kept[0]), (MESSAGES_MAX, (5, 1)));
     }
 
     #[test]
     fn requests_are_counted_by_second() {
-        let mut flow = Flow::default();
+        let mut log = TrafficLog::default();
         for at in [1_000, 1_999_999, 2_000_000] {
-            flow.request(Time::from_micros(at), &Work::BatchWrite(Vec::new()));
+            log.count_request(Time::from_micros(at), &Work::BatchWrite(Vec::new()));
         }
-        flow.request(Time::from_micros(2_000_000), &Work::BatchGet(Vec::new()));
-        flow.request(Time::from_micros(2_000_000), &Work::Answer);
-        let traffic = flow.take_traffic();
-        let figures: Vec<_> = traffic
+        log.count_request(Time::from_micros(2_000_000), &Work::BatchGet(Vec::new()));
+        log.count_request(Time::from_micros(2_000_000), &Work::Answer);
+        let traffic = log.drain().1;
+        let counts: Vec<_> = traffic
             .iter()
             .map(|second| (second.second, second.writes, second.reads))
             .collect();
-        assert_eq!(figures, [(0, 1, 0), (1, 1, 0), (2, 1, 1)]);
-        assert!(flow.take_traffic().is_empty());
+        assert_eq!(counts, [(0, 1, 0), (1, 1, 0), (2, 1, 1)]);
+        assert!(log.drain().1.is_empty());
     }
 }

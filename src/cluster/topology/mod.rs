@@ -1,11 +1,10 @@
-//! The map of the cluster: the partitions of each table and index, by hash range, and the replicas of each.
+//! The topology: the partitions of each table and index by hash range, and the replicas of each partition.
 
 pub mod split_points;
 pub mod statistics;
 
-use super::message::{Ballot, PartitionId, ReplicaId};
 use crate::ordered::OrderedMap;
-use crate::replica::Member;
+use crate::replica::{Ballot, Member, PartitionId, ReplicaId};
 pub use crate::table::TableOrIndex;
 use crate::value::key::PartitionHash;
 use std::ops::RangeInclusive;
@@ -14,51 +13,79 @@ use std::rc::Rc;
 /// A partition and its replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// Identifies it.
+    /// Its id.
     pub id: PartitionId,
-    /// The first hash it owns. It owns all up to the next partition's first.
+    /// The start of its hash range, which ends where the next partition's starts.
     pub first: PartitionHash,
-    /// The replica that leads it, or led it last.
+    /// The current or most recent leader.
     pub leader: ReplicaId,
-    /// The ballot under which it leads.
+    /// The leader's ballot.
     pub ballot: Ballot,
-    /// Who is counted for majorities, one in each zone unless one is lost.
+    /// The voting members: one per zone, unless a zone is lost.
     pub members: Rc<[Member]>,
-    /// Those that can be read, the leader among them.
+    /// The replicas that serve reads, including the leader.
     pub replicas: Vec<ReplicaId>,
 }
 
-/// Whom to ask for what only a leader can do.
+/// The address of a partition's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Route {
     /// The partition.
     pub partition: PartitionId,
-    /// The replica that leads it.
+    /// Its leader.
     pub leader: ReplicaId,
-    /// Under which ballot: under another, the replica takes no request.
+    /// The leader rejects requests with any other ballot.
     pub ballot: Ballot,
 }
 
-/// A split: a partition, and the two that took its place.
+/// A split of one partition into two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionSplit {
-    /// The partition that there was.
-    pub whole: PartitionId,
-    /// The first hash of the second half.
+    /// The partition that was split.
+    pub parent: PartitionId,
+    /// The first hash of the second child.
     pub at: PartitionHash,
-    /// The ways to the halves, as they were then.
+    /// The children's routes at the time of the split.
     pub routes: [Route; 2],
 }
 
+/// Why a partition is split.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SplitReason {
+    /// Requested with `cluster.split()`.
+    Manual,
+    /// It exceeds the size limit.
+    Size,
+    /// Sustained read load.
+    Reads,
+    /// Sustained write load.
+    Writes,
+    /// The table's warm throughput exceeds the capacity of its partitions.
+    WarmThroughput,
+}
+
+impl SplitReason {
+    /// The name in the JavaScript API.
+    pub fn name(self) -> &'static str {
+        match self {
+            SplitReason::Manual => "asked",
+            SplitReason::Size => "size",
+            SplitReason::Reads => "reads",
+            SplitReason::Writes => "writes",
+            SplitReason::WarmThroughput => "warmThroughput",
+        }
+    }
+}
+
 impl PartitionSplit {
-    /// The half that owns a hash, as a position among the routes.
-    pub fn half_of(&self, hash: PartitionHash) -> usize {
+    /// The index in `routes` of the child that owns a hash.
+    pub fn child_of(&self, hash: PartitionHash) -> usize {
         usize::from(hash >= self.at)
     }
 }
 
 impl Partition {
-    /// The way to its leader.
+    /// The route to its leader.
     pub fn route(&self) -> Route {
         Route {
             partition: self.id,
@@ -68,18 +95,18 @@ impl Partition {
     }
 }
 
-/// The partitions of one table or index, in the order of their hashes. They cover every hash.
+/// The partitions of one table or index, in hash order. They cover the whole hash space.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partitions(Vec<Partition>);
 
 impl Partitions {
-    /// Takes partitions in the order of their hashes, the first of which starts at zero; `None` if they are not like that.
+    /// `None` unless the partitions are in hash order and the first starts at zero.
     pub fn new(partitions: Vec<Partition>) -> Option<Self> {
         let covers = partitions.first()?.first == PartitionHash(0);
         let sorted = partitions.is_sorted_by(|a, b| a.first < b.first);
         (covers && sorted).then_some(Partitions(partitions))
     }
-    /// All of them.
+    /// All partitions, in hash order.
     pub fn all(&self) -> &[Partition] {
         &self.0
     }
@@ -91,20 +118,20 @@ impl Partitions {
             several => several.get(self.owner_at(hash)),
         }
     }
-    /// The partition that owns a hash, and the hashes that it owns.
+    /// The partition that owns a hash, and its hash range.
     pub fn owner_with_range(&self, hash: PartitionHash) -> Option<(&Partition, RangeInclusive<PartitionHash>)> {
         let at = self.owner_at(hash);
         let owner = self.0.get(at)?;
         let next = self.0.get(at + 1).map_or(u64::MAX, |next| next.first.0 - 1);
         Some((owner, owner.first..=PartitionHash(next)))
     }
-    /// The place among [`Partitions::all`] of the partition that owns a hash.
+    /// The index in [`Partitions::all`] of the partition that owns a hash.
     pub fn owner_at(&self, hash: PartitionHash) -> usize {
         self.0
             .partition_point(|partition| partition.first <= hash)
             .saturating_sub(1)
     }
-    /// The partitions that own some of the hashes, in order.
+    /// The partitions that overlap a hash range, in order.
     pub fn owners(&self, hashes: &RangeInclusive<PartitionHash>) -> &[Partition] {
         if hashes.is_empty() {
             return &[];
@@ -112,7 +139,7 @@ impl Partitions {
         let (first, last) = (self.owner_at(*hashes.start()), self.owner_at(*hashes.end()));
         self.0.get(first..=last).unwrap_or_default()
     }
-    /// The hashes that each partition owns, in order.
+    /// Each partition with its hash range, in order.
     pub fn ranges(&self) -> impl Iterator<Item = (&Partition, RangeInclusive<PartitionHash>)> {
         let ends = self.0.iter().skip(1).map(|next| PartitionHash(next.first.0 - 1));
         let ends = ends.chain([PartitionHash(u64::MAX)]);
@@ -123,39 +150,39 @@ impl Partitions {
     }
 }
 
-/// The first hash of each of `count` partitions that share all hashes evenly.
+/// The first hashes of `count` partitions that divide the hash space evenly.
 pub fn even_shares(count: u32) -> impl Iterator<Item = PartitionHash> {
     let width = (u128::from(u64::MAX) + 1) / u128::from(count.max(1));
     (0..count.max(1)).map(move |at| PartitionHash((width * u128::from(at)) as u64))
 }
 
-/// The partitions of everything.
+/// The partitions of all tables and indexes.
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
     places: OrderedMap<TableOrIndex, Rc<Partitions>>,
-    halves: Vec<Rc<PartitionSplit>>,
+    splits: Vec<Rc<PartitionSplit>>,
 }
 
 impl Layout {
-    /// Where a table or an index is.
+    /// The partitions of a table or index.
     pub fn get(&self, place: TableOrIndex) -> Option<&Rc<Partitions>> {
         self.places.get(&place)
     }
-    /// Notes where a table or an index is.
+    /// Adds a table or index.
     pub fn insert(&mut self, place: TableOrIndex, partitions: Partitions) {
         self.places.insert(place, Rc::new(partitions));
     }
-    /// Forgets a table or an index.
+    /// Removes a table or index.
     pub fn remove(&mut self, place: TableOrIndex) -> Option<Rc<Partitions>> {
         self.places.remove(&place)
     }
-    /// A partition, to be changed.
+    /// A partition by id, for modification.
     pub fn partition_mut(&mut self, id: PartitionId) -> Option<&mut Partition> {
         let mut places = self.places.iter_mut();
         let (_, partitions) = places.find(|(_, partitions)| partitions.0.iter().any(|known| known.id == id))?;
         Rc::make_mut(partitions).0.iter_mut().find(|known| known.id == id)
     }
-    /// A partition, and what it belongs to.
+    /// A partition by id, with its table or index.
     pub fn find(&self, id: PartitionId) -> Option<(TableOrIndex, &Partition)> {
         let mut all = self.places.iter().flat_map(|(place, partitions)| {
             let of = *place;
@@ -163,33 +190,33 @@ impl Layout {
         });
         all.find(|(_, partition)| partition.id == id)
     }
-    /// Two partitions take the place of one.
-    pub fn split(&mut self, of: TableOrIndex, halves: Rc<PartitionSplit>, parts: [Partition; 2]) {
+    /// Replaces a partition with its two children.
+    pub fn split(&mut self, of: TableOrIndex, split: Rc<PartitionSplit>, children: [Partition; 2]) {
         if let Some(partitions) = self.places.get_mut(&of) {
             let known = &mut Rc::make_mut(partitions).0;
-            if let Some(at) = known.iter().position(|known| known.id == halves.whole) {
-                known.splice(at..=at, parts);
-                self.halves.push(halves);
+            if let Some(at) = known.iter().position(|known| known.id == split.parent) {
+                known.splice(at..=at, children);
+                self.splits.push(split);
             }
         }
     }
-    /// Every split that there was, the oldest first.
-    pub fn halves(&self) -> &[Rc<PartitionSplit>] {
-        &self.halves
+    /// All past splits, oldest first.
+    pub fn splits(&self) -> &[Rc<PartitionSplit>] {
+        &self.splits
     }
-    /// The partitions that hold today what a partition held.
+    /// The current partitions that cover the range of `id`, following its splits.
     pub fn descendants(&self, id: PartitionId) -> Vec<&Partition> {
-        let split = self.halves.iter().find(|halves| halves.whole == id);
+        let split = self.splits.iter().find(|split| split.parent == id);
         match split {
-            Some(halves) => halves
+            Some(split) => split
                 .routes
                 .iter()
-                .flat_map(|half| self.descendants(half.partition))
+                .flat_map(|child| self.descendants(child.partition))
                 .collect(),
             None => self.partition(id).into_iter().collect(),
         }
     }
-    /// True if partitions of this layout have other leaders in a newer one, or are not there.
+    /// True if any partition of this layout has a new ballot in `newer`, or is missing from it.
     pub fn has_moved(&self, newer: &Layout) -> bool {
         let of = |layout: &Layout, place| layout.places.get(&place).map(Rc::as_ptr);
         let changed = self
@@ -199,13 +226,38 @@ impl Layout {
         let mut known = changed.flat_map(|(_, partitions)| partitions.all());
         known.any(|known| newer.partition(known.id).is_none_or(|now| now.ballot != known.ballot))
     }
-    /// A partition, wherever it belongs.
+    /// A partition by id.
     pub fn partition(&self, id: PartitionId) -> Option<&Partition> {
         self.find(id).map(|(_, partition)| partition)
     }
-    /// Everything, tables before their indexes.
+    /// All tables and indexes, each table before its indexes.
     pub fn iter(&self) -> impl Iterator<Item = (TableOrIndex, &Partitions)> {
         self.places.iter().map(|(place, partitions)| (*place, &**partitions))
+    }
+}
+
+/// The target of a fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// One replica.
+    Replica(ReplicaId),
+    /// Every replica in a zone, numbered from zero.
+    Zone(u8),
+    /// The transaction coordinator.
+    Coordinator,
+    /// Every replica.
+    All,
+}
+
+impl Target {
+    /// Parses a replica id, a zone letter or `coordinator`. The empty string means every replica.
+    pub fn named(name: &str) -> Option<Target> {
+        match name.as_bytes() {
+            [] => Some(Target::All),
+            b"coordinator" => Some(Target::Coordinator),
+            [zone @ b'a'..=b'z'] => Some(Target::Zone(zone - b'a')),
+            _ => name.parse().ok().map(|id| Target::Replica(ReplicaId(id))),
+        }
     }
 }
 

@@ -1,49 +1,46 @@
-//! Counts the rows and bytes of a table and its indexes, partition by partition.
+//! Table statistics: sums the item counts and sizes of a table and its indexes over their partitions.
 
 use super::{Layout, TableOrIndex};
-use crate::cluster::message::{PartitionId, ReplicaId, RequestId};
-use crate::replica::Measure;
+use crate::replica::{Measure, PartitionId, ReplicaId, RequestId};
 use crate::table::{Counts, Table, TableStatistics};
 use std::rc::Rc;
 
-/// A count that is going on, and the request it is for.
+/// A scatter-gather query for the statistics in the response to a table operation.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct StatisticsQuery {
+pub struct StatisticsQuery {
     request: RequestId,
     table: Rc<Table>,
     then: FollowUp,
     statistics: TableStatistics,
-    missing: Vec<Missing>,
+    pending: Vec<Pending>,
 }
 
-/// What happens once everything is counted.
+/// The action when all partitions have reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum FollowUp {
-    /// The request is answered.
-    Answer,
-    /// The request is answered and the table's partitions go.
-    AnswerAndRetire,
+pub enum FollowUp {
+    Respond,
+    /// Respond, then remove the table's partitions.
+    RespondAndRetire,
 }
 
-/// A partition that has not been counted.
+/// A partition that has not reported yet.
 #[derive(Clone, Copy, Debug)]
-struct Missing {
+struct Pending {
     partition: PartitionId,
     leader: ReplicaId,
-    /// Position among the table's fed indexes of the one it belongs to; none for the table's own.
+    /// Position of its index in `Table::fed_indexes`; `None` for the base table.
     index: Option<usize>,
 }
 
 impl StatisticsQuery {
-    /// A census of the partitions of a table, none of which has answered.
-    pub(in crate::cluster) fn new(request: RequestId, table: Rc<Table>, then: FollowUp, layout: &Layout) -> Self {
+    pub fn new(request: RequestId, table: Rc<Table>, then: FollowUp, layout: &Layout) -> Self {
         let indexes = table.fed_indexes().enumerate();
         let indexes = indexes.map(|(at, index)| (Some(at), TableOrIndex::index(table.id, index.id)));
-        let missing = std::iter::once((None, TableOrIndex::table(table.id)))
+        let pending = std::iter::once((None, TableOrIndex::table(table.id)))
             .chain(indexes)
             .filter_map(|(index, place)| Some((index, layout.get(place)?)))
             .flat_map(|(index, partitions)| {
-                partitions.all().iter().map(move |partition| Missing {
+                partitions.all().iter().map(move |partition| Pending {
                     partition: partition.id,
                     leader: partition.leader,
                     index,
@@ -55,28 +52,27 @@ impl StatisticsQuery {
             then,
             statistics: TableStatistics::empty(&table),
             table,
-            missing,
+            pending,
         }
     }
 
-    /// The partitions that have not been counted, and their leaders.
-    pub(in crate::cluster) fn missing(&self) -> impl Iterator<Item = (PartitionId, ReplicaId)> {
-        self.missing.iter().map(|missing| (missing.partition, missing.leader))
+    /// The partitions that have not reported yet, with their leaders.
+    pub fn pending(&self) -> impl Iterator<Item = (PartitionId, ReplicaId)> {
+        self.pending.iter().map(|pending| (pending.partition, pending.leader))
     }
 
-    /// Whether every partition has answered.
-    pub(in crate::cluster) fn is_complete(&self) -> bool {
-        self.missing.is_empty()
+    pub fn is_complete(&self) -> bool {
+        self.pending.is_empty()
     }
 
-    /// Takes in the measure of a partition; one that has answered before is not counted again.
-    pub(in crate::cluster) fn count(&mut self, partition: PartitionId, measure: &Measure) {
-        let Some(at) = self.missing.iter().position(|missing| missing.partition == partition) else {
+    /// Adds a partition's report. Duplicates are ignored.
+    pub fn count(&mut self, partition: PartitionId, measure: &Measure) {
+        let Some(at) = self.pending.iter().position(|pending| pending.partition == partition) else {
             return;
         };
-        let missing = self.missing.swap_remove(at);
+        let pending = self.pending.swap_remove(at);
         let statistics = &mut self.statistics;
-        match missing.index {
+        match pending.index {
             Some(index) => add(statistics.fed_mut(index), measure.rows),
             None => {
                 add(Some(&mut statistics.table), measure.rows);
@@ -87,8 +83,7 @@ impl StatisticsQuery {
         }
     }
 
-    /// What was asked, by whom, and the sums.
-    pub(in crate::cluster) fn into_answer(self) -> (RequestId, Rc<Table>, FollowUp, TableStatistics) {
+    pub fn into_parts(self) -> (RequestId, Rc<Table>, FollowUp, TableStatistics) {
         (self.request, self.table, self.then, self.statistics)
     }
 }

@@ -73,8 +73,8 @@ impl Coordinator {
     /// Takes over what the admin actor knows of leaders.
     pub(super) fn learn_routes(&mut self, layout: &Layout) {
         // News of a split may have come before the ledger.
-        if layout.halves().len() > self.halves.len() {
-            self.halves = layout.halves().to_vec();
+        if layout.splits().len() > self.halves.len() {
+            self.halves = layout.splits().to_vec();
         }
         for partition in layout.iter().flat_map(|(_, partitions)| partitions.all()) {
             let route = self.route(partition);

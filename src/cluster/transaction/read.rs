@@ -2,8 +2,8 @@
 //! all items were like this at one moment between them. If one partition has all items, one read is enough.
 
 use super::{Coordinator, answer, owner};
+use crate::cluster::message::not_found;
 use crate::cluster::message::{ActorId, RequestId, TransactionId};
-use crate::cluster::router::not_found;
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{Layout, Route};
 use crate::error::{CancellationReason, Error, Invalid};

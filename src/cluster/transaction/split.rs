@@ -30,7 +30,7 @@ impl Coordinator {
 impl Live {
     /// The halves of a partition take part in its place.
     pub(super) fn split(&mut self, halves: &PartitionSplit) {
-        let is_whole = |known: &Participant| known.route.partition == halves.whole;
+        let is_whole = |known: &Participant| known.route.partition == halves.parent;
         if let Some(at) = self.participants.iter().position(is_whole) {
             let parts = self.participants.remove(at).split(halves);
             self.participants.splice(at..at, parts);
@@ -42,7 +42,7 @@ impl Participant {
     /// The halves, but for one that has nothing to do with the transaction. Of what was found in the ledger nobody knows that.
     fn split(self, halves: &PartitionSplit) -> Vec<Participant> {
         let part = |at: usize| {
-            let own = |(_, write): &&(Part, Write)| halves.half_of(write.key.hash) == at;
+            let own = |(_, write): &&(Part, Write)| halves.child_of(write.key.hash) == at;
             let owned =
                 |writes: &[(Part, Write)]| -> Vec<(Part, Write)> { writes.iter().filter(own).cloned().collect() };
             let route = halves.routes[at];
@@ -75,13 +75,13 @@ impl Participant {
 impl Reading {
     /// Each half is asked for the items that it has.
     pub(super) fn split(&mut self, halves: &PartitionSplit) {
-        let Some(at) = self.gets.iter().position(|(route, _)| route.partition == halves.whole) else {
+        let Some(at) = self.gets.iter().position(|(route, _)| route.partition == halves.parent) else {
             return;
         };
         let was_alone = self.gets.len() == 1;
         let (_, gets) = self.gets.remove(at);
         for (half, route) in halves.routes.iter().enumerate() {
-            let own = gets.iter().filter(|(_, get)| halves.half_of(get.key.hash) == half);
+            let own = gets.iter().filter(|(_, get)| halves.child_of(get.key.hash) == half);
             let own: Vec<_> = own.cloned().collect();
             if !own.is_empty() {
                 self.gets.push((*route, Rc::new(own)));

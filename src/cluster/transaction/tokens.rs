@@ -1,7 +1,6 @@
 //! Takes idempotency tokens out of the ledger for storage, and puts them back when a database is opened.
 
 use super::ledger::{self, Progress, Record};
-use crate::cluster::Cluster;
 use crate::cluster::message::TransactionId;
 use crate::replica::{Row, State};
 use crate::request::token::ContentDigest;
@@ -10,7 +9,7 @@ use crate::time::Time;
 
 /// The token in a ledger row, if its transaction has committed and the token has not expired.
 ///
-/// A transaction counts from its commit decision on, as its rows do in [`Cluster::committed`]: both reach storage in one group.
+/// A transaction counts from its commit decision on, as its rows do in `Cluster::committed`: both reach storage in one group.
 pub fn token_of(row: &Row, now: Time) -> Option<StoredToken> {
     let record = Record::read(row.item()).filter(|record| !record.is_expired(now))?;
     let committed_ms = match record.progress {
@@ -26,9 +25,9 @@ pub fn token_of(row: &Row, now: Time) -> Option<StoredToken> {
     })
 }
 
-/// Creates the ledger from stored tokens, oldest first, before any request is served.
-pub fn restore_tokens(cluster: &mut Cluster, tokens: Vec<StoredToken>) {
-    let (now, table) = (cluster.now(), ledger::table());
+/// The ledger's rows for stored tokens, given oldest first.
+pub fn ledger_state(tokens: Vec<StoredToken>, now: Time) -> State {
+    let table = ledger::table();
     let mut state = State::new(0);
     // Coordinators count their incarnations from one, so these identifiers are never given out.
     for (id, token) in (1..).zip(tokens) {
@@ -45,7 +44,5 @@ pub fn restore_tokens(cluster: &mut Cluster, tokens: Vec<StoredToken>) {
             state.load(&table, Row::stored(&table, key.bytes.as_bytes(), item));
         }
     }
-    if !state.rows.is_empty() {
-        cluster.with_admin(|admin, out| admin.create_ledger(&state, out));
-    }
+    state
 }

@@ -3,8 +3,8 @@
 use super::ledger::{Progress, Record};
 use super::live::{Live, Participant, Phase};
 use super::{Access, BEGIN, Coordinator, DECIDE, END, MARK, answer, log, owner};
+use crate::cluster::message::not_found;
 use crate::cluster::message::{PartitionId, RequestId, TransactionId};
-use crate::cluster::router::not_found;
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Layout;
 use crate::error::{CancellationReason, Error, Invalid};

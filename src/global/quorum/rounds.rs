@@ -3,9 +3,9 @@
 use super::message::Message;
 use super::scope::Scope;
 use super::{Execute, Participant, Quorum, RoundNumber};
-use crate::cluster::{Measured, Ticket};
+use crate::cluster::Ticket;
 use crate::error::Error;
-use crate::executor::{CallResult, Completed, OwnedRequest, Request};
+use crate::executor::{CallResult, Completed, OwnedRequest, Request, RequestMeter};
 use crate::global::region_name;
 use crate::request::plan::Work;
 use crate::table::TableName;
@@ -55,7 +55,7 @@ pub struct Round {
 struct RoundRequest {
     ticket: Ticket,
     request: OwnedRequest,
-    measured: Measured,
+    meter: RequestMeter,
     /// The ticket of its local execution. It differs from the caller's, who may get a timeout while the execution continues.
     execution: Option<Ticket>,
     response: Option<Completed>,
@@ -141,7 +141,7 @@ impl Quorum {
 impl Participant<'_> {
     /// Starts a round for one request.
     pub(super) fn begin(&mut self, request: Request<'_>, work: &Work, scope: Scope) -> CallResult {
-        let measured = self.executor.cluster.measure(self.now, request.operation, work);
+        let meter = RequestMeter::start(&self.executor.cluster, self.now, request.operation, work);
         let ticket = self.executor.new_ticket(self.now);
         self.global.process_reports(self.executor);
         let number = self.global.clock.tick();
@@ -149,7 +149,7 @@ impl Participant<'_> {
         round.requests.push(RoundRequest {
             ticket,
             request: OwnedRequest::new(request),
-            measured,
+            meter,
             execution: None,
             response: None,
         });
@@ -432,7 +432,7 @@ impl Participant<'_> {
                     self.executor.pending.completed.extend(entry.response.take());
                     continue;
                 };
-                self.executor.cluster.count_error(&entry.measured, self.now, error);
+                entry.meter.fail(&mut self.executor.cluster.counters(), self.now, error);
                 self.executor.pending.completed.push_back(Completed {
                     ticket: entry.ticket,
                     result: Err(error.clone()),

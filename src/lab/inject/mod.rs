@@ -12,7 +12,7 @@ pub use exception::Exception;
 pub use key::LostKey;
 
 use crate::error::Error;
-use crate::executor::{CallResult, Executor, ItemAction, Override, Request, with_arns};
+use crate::executor::{CallResult, Executor, ItemAction, Override, Request, RequestMeter, with_arns};
 use crate::request::plan::{Control, Plan, ShardAsk, Work};
 use crate::request::{Operation, table_named};
 use crate::table::Origin;
@@ -126,11 +126,14 @@ impl FaultInjector {
             return execute(executor, planned);
         };
         let cluster = &mut executor.cluster;
-        let measured = cluster.measure(now, request.operation, &plan.work);
+        let meter = RequestMeter::start(cluster, now, request.operation, &plan.work);
         for error in [&injection.rejection, &injection.replacement].into_iter().flatten() {
-            cluster.count_fault(&measured, error);
+            meter.fail_injected(&mut cluster.counters(), error);
         }
-        cluster.count_throttled_parts(&measured, injection.unprocessed.iter().map(|(at, error)| (*at, error)));
+        meter.throttle_parts(
+            &mut cluster.counters(),
+            injection.unprocessed.iter().map(|(at, error)| (*at, error)),
+        );
 
         let origin = executor.origin_of(request);
         let error = injection.replacement.map(|error| with_arns(error, origin));

@@ -100,8 +100,8 @@ pub fn run(options: SimOptions) -> Result<Report, Finding> {
     Ok(Report {
         writes: run.history.done(),
         stale_reads,
-        noted: run.cluster.trace().noted(),
-        notes: run.cluster.trace().notes().cloned().collect(),
+        noted: run.cluster.trace().total(),
+        notes: run.cluster.trace().events().cloned().collect(),
         took: run.now.since(START),
         ended: run.cluster.now(),
         reached: run.witness.reached,
@@ -204,7 +204,7 @@ impl Run {
                 self.now = self.now.max(next);
                 self.deliver(self.now)?;
             }
-            let noted = self.cluster.trace().noted();
+            let noted = self.cluster.trace().total();
             if let Some(print) = self.options.print {
                 print(&format!("== {request} {}", step.blow));
             }
@@ -220,7 +220,7 @@ impl Run {
 
     /// Delivers one message, and looks at whoever got it. False if there is none by then.
     fn deliver(&mut self, until: Time) -> Result<bool, Finding> {
-        let noted = self.cluster.trace().noted();
+        let noted = self.cluster.trace().total();
         let Some(to) = self.cluster.deliver_next(until) else {
             return Ok(false);
         };
@@ -241,10 +241,10 @@ impl Run {
 
     fn print_notes(&self, noted: u64, print: fn(&str)) {
         let trace = self.cluster.trace();
-        let new = (trace.noted() - noted) as usize;
-        for note in trace.notes().skip(trace.notes().len().saturating_sub(new)) {
+        let new = (trace.total() - noted) as usize;
+        for note in trace.events().skip(trace.events().len().saturating_sub(new)) {
             let since = note.at.since(START).as_ms();
-            print(&format!("{since:.3} {:?} {:?}", note.actor, note.happened));
+            print(&format!("{since:.3} {:?} {:?}", note.actor, note.kind));
         }
     }
 
@@ -287,7 +287,7 @@ impl Run {
             self.cluster.coordinator().pending(),
         );
         if next.is_some() || is_watched || transactions > 0 {
-            let notes = self.cluster.trace().notes();
+            let notes = self.cluster.trace().events();
             let skipped = notes.len().saturating_sub(12);
             return Err(Finding::Restless {
                 is_watched,

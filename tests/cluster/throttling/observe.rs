@@ -38,12 +38,12 @@ fn throttled_keys_are_counted() {
 #[test]
 fn whoever_is_throttled_is_noted() {
     let mut door = with(&indexed(5, 1));
-    let before = door.region.event_log(0).noted;
+    let before = door.region.event_log(0).total;
     let entry = json!({"TableName": "Tab", "Item": {"pk": {"S": "p"}, "g": {"S": "g"}}});
     ok(&mut door, PutItem, &entry);
     let other = json!({"TableName": "Tab", "Item": {"pk": {"S": "q"}, "g": {"S": "g"}}});
     assert!(call(&mut door, PutItem, &other).is_err());
-    let notes = door.region.event_log(before).notes;
+    let notes = door.region.event_log(before).events;
     assert_eq!(notes.len(), 1);
     let note = &notes[0];
     assert_eq!((note.event, note.actor), ("throttled", "router"));

@@ -75,7 +75,7 @@ fn replay(seed: u64) -> Vec<u8> {
         }
         door.advance_ms(number as u64 % 40);
     }
-    answers.extend(door.region.trace().noted().to_le_bytes());
+    answers.extend(door.region.trace().total().to_le_bytes());
     answers
 }
 

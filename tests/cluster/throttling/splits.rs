@@ -45,7 +45,7 @@ struct Second {
 
 impl Load {
     fn second(&self, door: &mut Door) -> Second {
-        let before = door.region.event_log(0).noted;
+        let before = door.region.event_log(0).total;
         let mut second = Second::default();
         for (at, body) in self.calls.iter().enumerate() {
             match call(door, self.operation, body) {
@@ -54,7 +54,7 @@ impl Load {
                 Err(error) => panic!("{error}"),
             }
         }
-        let notes = door.region.event_log(before).notes.into_iter();
+        let notes = door.region.event_log(before).events.into_iter();
         let splits = notes.filter(|note| note.event == "split");
         second.splits = splits.map(|note| (note.reason.unwrap(), note.index)).collect();
         door.advance_ms(1_000);
@@ -188,11 +188,11 @@ fn a_raised_warm_throughput_has_partitions_made() {
     let mut door = with(&indexed(units(12_000, 4_000)));
     ok(&mut door, PutItem, &put("a", 1));
     assert_eq!((partitions(&door, None), partitions(&door, Some("by-g"))), (1, 1));
-    let before = door.region.event_log(0).noted;
+    let before = door.region.event_log(0).total;
     let change = |warm: Value| json!({"TableName": "Tab", "WarmThroughput": warm});
     ok(&mut door, UpdateTable, &change(units(12_000, 8_000)));
     assert_eq!((partitions(&door, None), partitions(&door, Some("by-g"))), (8, 1));
-    let notes = door.region.event_log(before).notes;
+    let notes = door.region.event_log(before).events;
     let reasons: Vec<_> = notes.iter().filter_map(|note| note.reason.as_deref()).collect();
     assert_eq!(reasons, ["warmThroughput"; 7]);
     let index = json!({"TableName": "Tab", "GlobalSecondaryIndexUpdates": [

@@ -1,8 +1,7 @@
-//! The channel to one partition of an index: it sends changes in order, each with the position before it, until they are
-//! acknowledged.
+//! A reliable, ordered channel to one index partition. Each write names the position of its predecessor, and is
+//! retransmitted until it is acknowledged.
 
-use super::Target;
-use crate::cluster::message::{ActorId, IndexPosition, PartitionId, SequenceNumber};
+use crate::cluster::message::{ActorId, IndexPartition, IndexPosition, PartitionId, SequenceNumber};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{PartitionSplit, Route};
 use crate::replica::{IndexChange, IndexWrite, ToLeader};
@@ -10,29 +9,27 @@ use crate::value::key::PartitionHash;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// Towards one partition of the index.
 #[derive(Clone, Debug)]
 pub(super) struct Channel {
-    target: Target,
-    /// Position of the last changes sent.
+    target: IndexPartition,
+    /// Position of the last write sent.
     sent: IndexPosition,
-    /// Changes not sent yet, and the first entry they come from.
+    /// Unsent changes, and the first log entry that they derive from.
     ready: Vec<IndexChange>,
     ready_from: SequenceNumber,
     unacknowledged: VecDeque<Sent>,
 }
 
-/// Changes that have been sent.
+/// An unacknowledged write.
 #[derive(Clone, Debug)]
 struct Sent {
-    /// The first entry they come from.
+    /// The first log entry that it derives from.
     from: SequenceNumber,
     write: Rc<IndexWrite>,
 }
 
 impl Channel {
-    /// Nothing sent yet.
-    pub fn new(target: &Target) -> Self {
+    pub fn new(target: &IndexPartition) -> Self {
         Channel {
             target: *target,
             sent: IndexPosition::default(),
@@ -42,27 +39,25 @@ impl Channel {
         }
     }
 
-    /// The partition.
     pub fn partition(&self) -> PartitionId {
         self.target.route.partition
     }
 
-    /// Who leads the partition.
     pub fn leader(&self) -> ActorId {
         ActorId::Replica(self.target.route.leader)
     }
 
-    /// The partition has another leader: it is sent everything that is not acknowledged.
+    /// Switches to a new leader, and retransmits every unacknowledged write.
     pub fn follow(&mut self, id: ActorId, route: Route, out: &mut Runtime) {
         self.target.route = route;
-        self.send_again(id, IndexPosition::default(), out);
+        self.retransmit(id, IndexPosition::default(), out);
     }
 
-    /// The channels to the halves of the partition. Each gets the changes that it owns, at the same positions.
-    pub fn split(self, halves: &PartitionSplit) -> [Channel; 2] {
+    /// The channels to the children of a split. Each gets the changes in its range, at the same positions.
+    pub fn split(self, split: &PartitionSplit) -> [Channel; 2] {
         let part = |at: usize| {
             let owned = |changes: &[IndexChange]| -> Vec<IndexChange> {
-                let own = |change: &&IndexChange| change.hash().map(|hash| halves.half_of(hash)) == Some(at);
+                let own = |change: &&IndexChange| change.hash().map(|hash| split.child_of(hash)) == Some(at);
                 changes.iter().filter(own).cloned().collect()
             };
             let sent = |sent: &Sent| Sent {
@@ -73,9 +68,9 @@ impl Channel {
                 }),
             };
             Channel {
-                target: Target {
-                    first: if at == 0 { self.target.first } else { halves.at },
-                    route: halves.routes[at],
+                target: IndexPartition {
+                    first: if at == 0 { self.target.first } else { split.at },
+                    route: split.routes[at],
                 },
                 sent: self.sent,
                 ready: owned(&self.ready),
@@ -86,23 +81,23 @@ impl Channel {
         [part(0), part(1)]
     }
 
-    /// Number of messages that have not been acknowledged.
-    pub fn under_way(&self) -> usize {
+    /// Number of unacknowledged writes.
+    pub fn in_flight(&self) -> usize {
         self.unacknowledged.len()
     }
 
-    /// The first entry whose changes have not been acknowledged.
-    pub fn first_under_way(&self) -> Option<SequenceNumber> {
+    /// The first log entry with unacknowledged changes.
+    pub fn first_in_flight(&self) -> Option<SequenceNumber> {
         self.unacknowledged.front().map(|sent| sent.from)
     }
 
-    /// True if no step of the initial copy is under way.
-    pub fn has_copied(&self) -> bool {
+    /// True if no backfill batch is in flight.
+    pub fn is_backfilled(&self) -> bool {
         let first = self.unacknowledged.front();
         first.is_none_or(|sent| sent.write.position.step == 0)
     }
 
-    /// Sends what is ready.
+    /// Sends the unsent changes as one write.
     pub fn flush(&mut self, id: ActorId, source: PartitionId, position: IndexPosition, out: &mut Runtime) {
         if self.ready.is_empty() {
             return;
@@ -126,7 +121,7 @@ impl Channel {
         out.send(id, self.leader(), ToLeader::IndexWrite(write).into());
     }
 
-    /// Forgets what the partition has committed.
+    /// Drops the writes that the partition has committed.
     pub fn acknowledge(&mut self, position: IndexPosition) {
         while let Some(first) = self.unacknowledged.front()
             && first.write.position <= position
@@ -135,8 +130,8 @@ impl Channel {
         }
     }
 
-    /// Sends what comes after a position and has not been acknowledged.
-    pub fn send_again(&self, id: ActorId, after: IndexPosition, out: &mut Runtime) {
+    /// Retransmits the unacknowledged writes after a position.
+    pub fn retransmit(&self, id: ActorId, after: IndexPosition, out: &mut Runtime) {
         for sent in &self.unacknowledged {
             if sent.write.position > after {
                 self.send(id, Rc::clone(&sent.write), out);
@@ -157,7 +152,7 @@ pub(super) fn owner(channels: &[Channel], hash: PartitionHash) -> PartitionId {
     channel.map_or(PartitionId(u32::MAX), Channel::partition)
 }
 
-/// Puts a change to those that are ready for the index partition that owns its hash.
+/// Queues a change for the index partition that owns its hash.
 pub(super) fn route(channels: &mut [Channel], from: SequenceNumber, hash: PartitionHash, change: IndexChange) {
     let Some(channel) = channels.get_mut(owner_at(channels, hash)) else {
         unreachable!("an index has partitions");

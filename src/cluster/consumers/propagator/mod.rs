@@ -1,220 +1,153 @@
-//! The log propagator: reads the committed log of one base partition and keeps one global or vector index in step with it.
+//! The log propagator: applies the committed log of one base partition to one GSI or vector index.
 //!
-//! It owns its place in the log, and the changes that the index's partitions have not acknowledged. Each committed change reaches
-//! the index at least once. It takes effect once and in order, because each message names the position before it. The log keeps
-//! each entry until the index has committed what follows from it. A propagator begins with a copy of the rows as they were when
-//! it subscribed, so a new index on a full table needs no other machinery.
+//! It owns its log position and the changes that index partitions have not acknowledged. Each change is delivered at
+//! least once, and applied exactly once and in order, because each write names its predecessor's position. The log
+//! retains an entry until the index has committed its changes. A propagator starts by backfilling the rows that existed
+//! when it subscribed, so a new index on a populated table needs no other mechanism.
 
 mod channel;
-mod measured;
+mod metering;
 
 use super::backfill::Backfill;
-use crate::cluster::message::{ActorId, ControlMessage, IndexPosition, PropagatorId, SequenceNumber};
+use crate::cluster::message::{
+    ActorId, ControlMessage, IndexPosition, Message, PropagatorConfig, PropagatorId, SequenceNumber,
+};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{PartitionSplit, Route};
 use crate::replica::{Early, Entries, Entry, Feed, IndexChange, Reply, Row, RowChange, Subscribed, ToLeader};
-use crate::table::{FedIndex, Table};
 use crate::value::Item;
 use crate::value::key::{OrderedBytes, PartitionHash};
 use channel::{Channel, route};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// What a propagator is to do.
-#[derive(Clone, Debug)]
-pub struct Start {
-    /// The partition whose log it reads.
-    pub base: Route,
-    /// The place in the log behind which it begins; none if it begins with a copy of the rows.
-    pub after: Option<SequenceNumber>,
-    /// The table.
-    pub table: Rc<Table>,
-    /// The index.
-    pub index: FedIndex,
-    /// The index's partitions, in the order of their hashes.
-    pub targets: Vec<Target>,
-}
-
-/// A partition of the index.
-#[derive(Clone, Copy, Debug)]
-pub struct Target {
-    /// The first hash it owns.
-    pub first: PartitionHash,
-    /// The way to the partition's leader.
-    pub route: Route,
-}
-
-/// Steps of the initial copy that are under way at once.
-const COPY_STEPS_MAX: usize = 8;
+/// Maximum number of backfill batches in flight per channel.
+const BATCHES_IN_FLIGHT_MAX: usize = 8;
 
 /// The propagator actor.
 #[derive(Clone, Debug)]
 pub struct Propagator {
     id: PropagatorId,
-    work: Option<Work>,
+    running: Option<Running>,
 }
 
-/// A propagator that has been started.
+/// The state of a started propagator.
 #[derive(Clone, Debug)]
-struct Work {
-    start: Rc<Start>,
-    /// Who leads the partition whose log it reads.
+struct Running {
+    config: Rc<PropagatorConfig>,
+    /// The current route to the base partition.
     base: Route,
-    /// The place in the log where it began; unknown until the leader has answered.
-    began: Option<SequenceNumber>,
-    /// Every entry up to here has been turned into changes.
+    /// The start position; `None` until the leader has confirmed it.
+    started_at: Option<SequenceNumber>,
+    /// The last entry converted to index changes.
     received: SequenceNumber,
     early: Early<SequenceNumber, Rc<Entry>>,
-    copy: Option<Backfill>,
-    /// Entries that arrived during the copy. The leader's window bounds them.
+    backfill: Option<Backfill>,
+    /// Entries that arrived during the backfill, bounded by the leader's send window.
     held: VecDeque<Rc<Entry>>,
     channels: Vec<Channel>,
-    /// True once the admin actor knows that the copy is complete.
-    filled: bool,
-    ticking: bool,
-    /// True while the copy waits for the next call.
-    is_paused: bool,
+    /// True once the admin actor has been notified that the backfill is complete.
+    is_backfill_reported: bool,
+    has_timer: bool,
+    /// True while the backfill is postponed to the next call.
+    is_postponed: bool,
 }
 
 impl Propagator {
-    /// A propagator that waits to be started.
-    pub fn new(id: PropagatorId) -> Self {
-        Propagator { id, work: None }
+    pub(super) fn new(id: PropagatorId) -> Self {
+        Propagator { id, running: None }
     }
 
-    /// The base partition and the index it connects, once started.
-    pub fn start(&self) -> Option<&Start> {
-        self.work.as_ref().map(|work| &*work.start)
+    /// Its id.
+    pub fn id(&self) -> PropagatorId {
+        self.id
     }
 
-    /// Every entry of the base log up to here is in the index.
-    pub fn position(&self) -> SequenceNumber {
-        self.work.as_ref().map_or(SequenceNumber::ZERO, Work::done)
-    }
-
-    /// Takes in what the admin actor says, or its own timer.
-    pub fn on_control(&mut self, message: ControlMessage, out: &mut Runtime) {
+    pub(super) fn handle(&mut self, from: ActorId, message: Message, out: &mut Runtime) {
         let id = ActorId::Propagator(self.id);
-        match message {
-            ControlMessage::Start(start) => {
-                assert!(self.work.is_none(), "a propagator is started once");
-                let leader = ActorId::Replica(start.base.leader);
-                let after = start.after;
-                self.work = Some(Work::new(*start));
-                out.send(id, leader, ToLeader::Subscribe { after }.into());
+        match (message, &mut self.running) {
+            (Message::Control(ControlMessage::Start(config)), None) => {
+                let after = config.after;
+                let running = self.running.insert(Running::new(*config));
+                running.send_to_base(id, ToLeader::Subscribe { after }, out);
             }
-            ControlMessage::Stop => {
-                if let Some(work) = self.work.take() {
-                    let leader = ActorId::Replica(work.base.leader);
-                    out.send(id, leader, ToLeader::Unsubscribe.into());
-                }
-            }
-            ControlMessage::Tick => {
-                if let Some(work) = &mut self.work {
-                    work.on_tick(id, out);
-                }
-            }
-            ControlMessage::GoOn => {
-                if let Some(work) = &mut self.work {
-                    work.is_paused = false;
-                    work.go_on(id, out);
-                }
-            }
-            ControlMessage::Request { .. }
-            | ControlMessage::Table { .. }
-            | ControlMessage::Backups { .. }
-            | ControlMessage::Published { .. }
-            | ControlMessage::Filled { .. }
-            | ControlMessage::Hot { .. }
-            | ControlMessage::Grown
-            | ControlMessage::Step(_) => unreachable!("this is not for a propagator"),
-        }
-    }
-
-    /// A partition has another leader: the one whose log it reads, or one of the index.
-    pub fn on_moved(&mut self, route: Route, out: &mut Runtime) {
-        if let Some(work) = &mut self.work {
-            work.on_moved(ActorId::Propagator(self.id), route, out);
-        }
-    }
-
-    /// A partition of the index was split.
-    pub fn on_split(&mut self, halves: &PartitionSplit, out: &mut Runtime) {
-        if let Some(work) = &mut self.work {
-            work.on_split(ActorId::Propagator(self.id), halves, out);
-        }
-    }
-
-    /// Takes in what a replica says: the base partition's leader, or a leader of the index.
-    pub fn on_reply(&mut self, from: ActorId, reply: Reply, out: &mut Runtime) {
-        let id = ActorId::Propagator(self.id);
-        let Some(work) = &mut self.work else { return };
-        match reply {
-            // Where an earlier leader would have begun does not matter any more.
-            Reply::Feed(Feed::Subscribed(subscribed))
-                if work.began.is_some() || subscribed.ballot != work.base.ballot => {}
-            Reply::Feed(Feed::Subscribed(subscribed)) => work.on_subscribed(id, *subscribed, out),
-            Reply::Feed(Feed::Entries(entries)) => work.on_feed(id, &entries, out),
-            Reply::IndexWritten { position, missing } => {
-                work.on_written(id, from, position, missing.as_deref().copied(), out)
-            }
-            Reply::Wrote { .. }
-            | Reply::Failed { .. }
-            | Reply::Walked { .. }
-            | Reply::Measured { .. }
-            | Reply::Prepared { .. }
-            | Reply::Decided { .. }
-            | Reply::NotServed(_)
-            | Reply::ToAdmin(_)
-            | Reply::Looked { .. } => unreachable!("this is not for a propagator"),
+            (message, Some(running)) => running.handle(id, from, message, out),
+            (_, None) => {}
         }
     }
 }
 
-impl Work {
-    fn new(start: Start) -> Self {
-        Work {
-            channels: start.targets.iter().map(Channel::new).collect(),
-            base: start.base,
-            began: start.after,
-            received: start.after.unwrap_or_default(),
+impl Running {
+    fn new(config: PropagatorConfig) -> Self {
+        Running {
+            channels: config.targets.iter().map(Channel::new).collect(),
+            base: config.base,
+            started_at: config.after,
+            received: config.after.unwrap_or_default(),
             early: Early::new(),
-            copy: None,
+            backfill: None,
             held: VecDeque::new(),
-            filled: start.after.is_some(),
-            start: Rc::new(start),
-            ticking: false,
-            is_paused: false,
+            is_backfill_reported: config.after.is_some(),
+            config: Rc::new(config),
+            has_timer: false,
+            is_postponed: false,
         }
+    }
+
+    fn handle(&mut self, id: ActorId, from: ActorId, message: Message, out: &mut Runtime) {
+        match message {
+            Message::Reply(Reply::Feed(Feed::Subscribed(subscribed))) => {
+                // A confirmation from a previous leader is obsolete.
+                if self.started_at.is_none() && subscribed.ballot == self.base.ballot {
+                    self.on_subscribed(id, *subscribed, out);
+                }
+            }
+            Message::Reply(Reply::Feed(Feed::Entries(entries))) => self.on_feed(id, &entries, out),
+            Message::Reply(Reply::IndexWritten { position, missing }) => {
+                self.on_written(id, from, position, missing.as_deref().copied(), out);
+            }
+            Message::Moved(route) => self.on_moved(id, route, out),
+            Message::Halved(split) => self.on_split(id, &split, out),
+            Message::Control(ControlMessage::Stop) => self.send_to_base(id, ToLeader::Unsubscribe, out),
+            Message::Control(ControlMessage::Tick) => self.on_tick(id, out),
+            Message::Control(ControlMessage::GoOn) => {
+                self.is_postponed = false;
+                self.advance(id, out);
+            }
+            other => other.unexpected(),
+        }
+    }
+
+    fn send_to_base(&self, id: ActorId, message: ToLeader, out: &mut Runtime) {
+        out.send(id, ActorId::Replica(self.base.leader), message.into());
     }
 
     fn on_subscribed(&mut self, id: ActorId, subscribed: Subscribed, out: &mut Runtime) {
         let Subscribed { position, rows, .. } = subscribed;
-        assert!(self.began.is_none(), "a propagator begins once");
-        self.began = Some(position);
+        self.started_at = Some(position);
         self.received = position;
-        self.copy = Some(Backfill::of(rows));
-        self.go_on(id, out);
+        self.backfill = Some(Backfill::new(rows));
+        self.advance(id, out);
     }
 
-    /// A partition of the index was split: two channels take the place of one.
-    fn on_split(&mut self, id: ActorId, halves: &PartitionSplit, out: &mut Runtime) {
-        let is_whole = |channel: &Channel| channel.partition() == halves.whole;
-        if let Some(at) = self.channels.iter().position(is_whole) {
-            let parts = self.channels.remove(at).split(halves);
-            for part in &parts {
-                part.send_again(id, IndexPosition::default(), out);
+    /// Replaces the channel to a split index partition with two.
+    fn on_split(&mut self, id: ActorId, split: &PartitionSplit, out: &mut Runtime) {
+        let is_parent = |channel: &Channel| channel.partition() == split.parent;
+        if let Some(at) = self.channels.iter().position(is_parent) {
+            let children = self.channels.remove(at).split(split);
+            for child in &children {
+                child.retransmit(id, IndexPosition::default(), out);
             }
-            self.channels.splice(at..at, parts);
+            self.channels.splice(at..at, children);
         }
     }
 
     fn on_moved(&mut self, id: ActorId, route: Route, out: &mut Runtime) {
         if route.partition == self.base.partition {
             self.base = route;
-            // The leader is to know what the index has, not what is on its way there. What comes twice is left out.
-            let after = self.began.map(|_| self.done());
-            out.send(id, ActorId::Replica(route.leader), ToLeader::Subscribe { after }.into());
+            // Resume after what the index has committed, not what is in flight. Duplicates are skipped.
+            let after = self.started_at.map(|_| self.committed());
+            self.send_to_base(id, ToLeader::Subscribe { after }, out);
         }
         let mut channels = self.channels.iter_mut();
         if let Some(channel) = channels.find(|channel| channel.partition() == route.partition) {
@@ -222,24 +155,27 @@ impl Work {
         }
     }
 
+    fn next_expected(&self) -> SequenceNumber {
+        self.held.back().map_or(self.received, |held| held.sequence).next()
+    }
+
     fn on_feed(&mut self, id: ActorId, entries: &Entries, out: &mut Runtime) {
         let mut missing = None;
         for entry in entries.as_slice() {
-            // Even the answer to the subscription may be overtaken.
-            let last = self.held.back().map_or(self.received, |held| held.sequence);
-            let next = last.next();
-            if self.began.is_none() || entry.sequence > next {
-                if self.early.keep(entry.sequence, Rc::clone(entry)) && self.began.is_some() {
+            // Entries can overtake even the confirmation of the subscription.
+            let next = self.next_expected();
+            if self.started_at.is_none() || entry.sequence > next {
+                if self.early.keep(entry.sequence, Rc::clone(entry)) && self.started_at.is_some() {
                     missing = Some(next);
                 }
             } else if entry.sequence == next {
                 self.held.push_back(Rc::clone(entry));
             }
         }
-        if self.began.is_none() {
+        if self.started_at.is_none() {
             return;
         }
-        self.go_on(id, out);
+        self.advance(id, out);
         self.report(id, missing, out);
     }
 
@@ -251,73 +187,67 @@ impl Work {
         missing: Option<IndexPosition>,
         out: &mut Runtime,
     ) {
-        let before = self.done();
+        let before = self.committed();
         let Some(channel) = self.channels.iter_mut().find(|channel| channel.leader() == leader) else {
             return;
         };
         channel.acknowledge(position);
         if let Some(missing) = missing {
-            channel.send_again(id, missing, out);
+            channel.retransmit(id, missing, out);
         }
-        self.go_on(id, out);
-        if self.done() > before {
+        self.advance(id, out);
+        if self.committed() > before {
             self.report(id, None, out);
         }
     }
 
-    /// Copies what is to be copied, then turns entries into changes, as far as both may go.
-    fn go_on(&mut self, id: ActorId, out: &mut Runtime) {
-        while let Some(copy) = &mut self.copy {
-            if self
-                .channels
-                .iter()
-                .any(|channel| channel.under_way() >= COPY_STEPS_MAX)
-            {
+    /// Continues the backfill as far as window and budget allow. Once it is complete, processes log entries.
+    fn advance(&mut self, id: ActorId, out: &mut Runtime) {
+        while let Some(backfill) = &mut self.backfill {
+            let is_full = |channel: &Channel| channel.in_flight() >= BATCHES_IN_FLIGHT_MAX;
+            if self.channels.iter().any(is_full) {
                 break;
             }
-            let Some(began) = self.began else { break };
-            if !copy.may_go_on(out.budget()) {
-                if !std::mem::replace(&mut self.is_paused, true) {
+            let Some(started_at) = self.started_at else { break };
+            if !backfill.try_reserve(out.budget()) {
+                if !std::mem::replace(&mut self.is_postponed, true) {
                     out.budget().postpone(id, ControlMessage::GoOn.into());
                 }
                 break;
             }
-            let rows = copy.next_rows();
+            let rows = backfill.next_rows();
             if rows.is_empty() {
-                self.copy = None;
+                self.backfill = None;
                 break;
             }
             let position = IndexPosition {
-                sequence: began,
-                step: copy.next_step(),
+                sequence: started_at,
+                step: backfill.next_step(),
             };
             for row in &rows {
-                if let Some(put) = entry_of(&self.start, row.item()) {
-                    route(&mut self.channels, began, put.0, IndexChange::Put(put.1));
+                if let Some((hash, entry)) = entry_of(&self.config, row.item()) {
+                    route(&mut self.channels, started_at, hash, IndexChange::Put(entry));
                 }
             }
             self.flush(id, position, out);
         }
-        if self.copy.is_none() && self.began.is_some() {
-            while let Some(entry) = self
-                .early
-                .take(self.held.back().map_or(self.received, |held| held.sequence).next())
-            {
+        if self.backfill.is_none() && self.started_at.is_some() {
+            while let Some(entry) = self.early.take(self.next_expected()) {
                 self.held.push_back(entry);
             }
             self.derive(id, out);
-            self.tell_filled(id, out);
+            self.report_backfilled(id, out);
         }
-        self.arm(id, out);
+        self.arm_timer(id, out);
     }
 
-    /// Turns the entries at hand into changes and sends them, one message to each index partition they concern.
+    /// Converts the held entries to index changes, and sends one write to each affected index partition.
     fn derive(&mut self, id: ActorId, out: &mut Runtime) {
         if self.held.is_empty() {
             return;
         }
         while let Some(entry) = self.held.pop_front() {
-            assert_eq!(entry.sequence, self.received.next(), "entries are taken in order");
+            assert_eq!(entry.sequence, self.received.next(), "entries are processed in order");
             self.received = entry.sequence;
             for change in entry.change.rows() {
                 self.derive_row(entry.sequence, change, out);
@@ -330,17 +260,17 @@ impl Work {
         self.flush(id, position, out);
     }
 
-    /// What a change of a row changes in the index.
+    /// Queues the index changes for one row change.
     fn derive_row(&mut self, sequence: SequenceNumber, change: &RowChange, out: &mut Runtime) {
-        let old = change.before.as_ref().and_then(|row| entry_of(&self.start, row.item()));
-        let new = change.after.as_ref().and_then(|row| entry_of(&self.start, row.item()));
-        // What the index holds stays the same: nothing is written, nothing charged.
+        let entry = |row: &Option<Row>| entry_of(&self.config, row.as_ref()?.item());
+        let (old, new) = (entry(&change.before), entry(&change.after));
+        // The projection is unchanged: nothing is written or charged.
         if let (Some((_, old)), Some((_, new))) = (&old, &new)
             && old == new
         {
             return;
         }
-        measured::count(&self.start, &self.channels, (&old, &new), out);
+        metering::count(&self.config, &self.channels, (&old, &new), out);
         if let Some((hash, old)) = old
             && new.as_ref().is_none_or(|(_, new)| new.key() != old.key())
         {
@@ -359,55 +289,54 @@ impl Work {
         }
     }
 
-    /// Every entry up to here is in the index.
-    fn done(&self) -> SequenceNumber {
-        let under_way = self
+    /// The last entry whose changes the index has committed.
+    fn committed(&self) -> SequenceNumber {
+        let in_flight = self
             .channels
             .iter()
-            .filter_map(Channel::first_under_way)
+            .filter_map(Channel::first_in_flight)
             .map(SequenceNumber::previous);
-        // The copy stands for the entries up to where it began: while it is under way nothing after that is done.
-        under_way
+        // The backfill covers the entries up to the start position. No later entry is committed while it is in flight.
+        in_flight
             .fold(self.received, SequenceNumber::min)
-            .max(self.began.unwrap_or_default())
+            .max(self.started_at.unwrap_or_default())
     }
 
     fn report(&self, id: ActorId, missing: Option<SequenceNumber>, out: &mut Runtime) {
-        let position = self.done();
-        let leader = ActorId::Replica(self.base.leader);
+        let position = self.committed();
         let missing = missing.map(Box::new);
-        out.send(id, leader, ToLeader::Fed { position, missing }.into());
+        self.send_to_base(id, ToLeader::Fed { position, missing }, out);
     }
 
-    fn tell_filled(&mut self, id: ActorId, out: &mut Runtime) {
-        if self.channels.iter().all(Channel::has_copied) && !self.filled {
-            self.filled = true;
-            let index = self.start.index.id();
+    fn report_backfilled(&mut self, id: ActorId, out: &mut Runtime) {
+        if self.channels.iter().all(Channel::is_backfilled) && !self.is_backfill_reported {
+            self.is_backfill_reported = true;
+            let index = self.config.index.id();
             out.send(id, ActorId::Admin, ControlMessage::Filled { index }.into());
         }
     }
 
-    fn arm(&mut self, id: ActorId, out: &mut Runtime) {
-        if !self.ticking
+    fn arm_timer(&mut self, id: ActorId, out: &mut Runtime) {
+        if !self.has_timer
             && let Some(after) = out.network().retransmission()
-            && self.channels.iter().any(|channel| channel.under_way() > 0)
+            && self.channels.iter().any(|channel| channel.in_flight() > 0)
         {
-            self.ticking = true;
+            self.has_timer = true;
             out.set_timer(id, after, ControlMessage::Tick.into());
         }
     }
 
     fn on_tick(&mut self, id: ActorId, out: &mut Runtime) {
-        self.ticking = false;
+        self.has_timer = false;
         for channel in &self.channels {
-            channel.send_again(id, IndexPosition::default(), out);
+            channel.retransmit(id, IndexPosition::default(), out);
         }
-        self.arm(id, out);
+        self.arm_timer(id, out);
     }
 }
 
-/// The index entry of an item, and the hash it is placed by.
-fn entry_of(start: &Start, item: &Item) -> Option<(PartitionHash, Row)> {
-    let entry = start.index.entry(&start.table, item)?;
+/// An item's index entry with its partition hash; `None` if the item is not in the index.
+fn entry_of(config: &PropagatorConfig, item: &Item) -> Option<(PartitionHash, Row)> {
+    let entry = config.index.entry(&config.table, item)?;
     Some((entry.key.hash, Row::new(entry.key.bytes.as_bytes(), entry.item)))
 }

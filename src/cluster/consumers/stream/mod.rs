@@ -1,75 +1,41 @@
-//! A shard chain keeps one partition's part of a stream: its shards, one after another, and their records.
+//! A shard chain holds one partition's part of a stream: a sequence of shards and their records.
 //!
-//! It reads the partition's committed log like a propagator, and turns each change into a record, once and in order. It owns the
-//! records and decides where shards begin and end. It tells the admin actor about the shards, and answers readers. Records are
-//! kept for a day, shards for a day after their end. It never looks at a table.
+//! It consumes the partition's committed log, and writes one record per change, exactly once and in order. It decides
+//! when shards roll over, reports them to the admin actor, and serves readers. Records are retained for 24 hours, and
+//! shards for 24 hours after they close. It never reads a table.
 
 pub(in crate::cluster) mod boundary;
 mod read;
 mod record;
 
 use crate::cluster::consumers::subscription::Subscription;
-use crate::cluster::message::{ActorId, Ballot, Message, RequestId, ShardChainId};
+use crate::cluster::message::{ActorId, Ballot, Message, ShardChainId, StreamMessage};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::topology::Route;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
-use crate::request::plan::{ShardRead, ShardTold};
-use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView};
+use crate::table::{ChangeStream, History, KeySchema, StreamId, StreamRecord, StreamView};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
-/// How long a record can be read.
+/// The retention period of stream records.
 pub const RETENTION: Span = Span::from_ms(24 * 60 * 60 * 1000);
-/// How long an iterator can be used.
+/// The lifetime of a shard iterator.
 const ITERATOR_LIFE_MS: u64 = 15 * 60 * 1000;
-/// A shard that has records is followed by another after this long.
+/// A non-empty shard rolls over after this time.
 const SHARD_LIFE_MS: u64 = 4 * 60 * 60 * 1000;
 
-/// What a shard chain hears and says, beside the words of replicas.
-#[derive(Clone, Debug)]
-pub enum StreamMessage {
-    /// From the admin actor to a sweeper: start reading the log.
-    Begin,
-    /// From the admin actor to a sweeper: stop.
-    End,
-    /// To the admin actor: the shards that there are now.
-    Shards {
-        /// The stream.
-        stream: StreamId,
-        /// Who has them.
-        shard_chain: ShardChainId,
-        /// All of them, oldest first.
-        shards: Vec<Shard>,
-    },
-    /// From the router: a request.
-    Ask {
-        /// To be handed back.
-        request: RequestId,
-        /// What is asked.
-        read: Box<ShardRead>,
-    },
-    /// To the router: its answer.
-    Told {
-        /// From the request.
-        request: RequestId,
-        /// The answer.
-        told: ShardTold,
-    },
-}
-
-/// What a shard chain records, and for which stream.
+/// The stream settings that a shard chain needs.
 #[derive(Clone, Debug)]
 pub struct Recording {
     /// The stream.
     pub stream: StreamId,
-    /// The table's key.
+    /// The table's key schema.
     pub schema: KeySchema,
-    /// What records carry.
+    /// The stream view type.
     pub view: StreamView,
 }
 
 impl Recording {
-    /// The recording of a stream.
+    /// Extracts the settings of a stream.
     pub fn of(stream: &ChangeStream) -> Rc<Self> {
         Rc::new(Recording {
             stream: stream.id,
@@ -85,30 +51,29 @@ pub struct ShardChain {
     id: ShardChainId,
     recording: Rc<Recording>,
     history: History,
-    /// None once no more changes come.
+    /// `None` once the chain has ended.
     subscription: Option<Subscription>,
 }
 
 impl ShardChain {
-    /// A shard chain with a history, its open shard last. It reads no log until [`boundary::start`] subscribes it.
-    pub fn new(id: ShardChainId, recording: Rc<Recording>, history: History) -> Self {
-        let mut shard_chain = ShardChain {
+    /// The open shard must be last in `history`. The chain reads no log until it is subscribed.
+    pub fn new(id: ShardChainId, recording: Rc<Recording>, mut history: History) -> Self {
+        for shard in &mut history.shards {
+            shard.shard_chain = id;
+        }
+        ShardChain {
             id,
             recording,
             history,
             subscription: None,
-        };
-        for shard in &mut shard_chain.history.shards {
-            shard.shard_chain = id;
         }
-        shard_chain
     }
 
-    /// Its address.
+    /// Its id.
     pub fn id(&self) -> ShardChainId {
         self.id
     }
-    /// The stream that it is a part of.
+    /// The stream that it belongs to.
     pub fn stream(&self) -> StreamId {
         self.recording.stream
     }
@@ -116,12 +81,12 @@ impl ShardChain {
     pub fn history(&self) -> &History {
         &self.history
     }
-    /// The log it reads, and how far it is.
+    /// Its position in the log.
     pub fn subscription(&self) -> Option<&Subscription> {
         self.subscription.as_ref()
     }
 
-    /// Shards and records, with the changes that have not reached it yet; now is when they are recorded.
+    /// Its history with `entries`, which it has not received yet, recorded at `now`.
     pub fn history_with(&self, entries: &[Rc<Entry>], now: Time) -> History {
         let mut history = self.history.clone();
         for entry in entries {
@@ -130,7 +95,7 @@ impl ShardChain {
         history
     }
 
-    /// The records that entries would leave behind a history.
+    /// The records that `entries` would append to `history`.
     pub fn records_after(&self, history: &History, entries: &[Rc<Entry>], now: Time) -> Vec<StreamRecord> {
         let mut after = History {
             records: Rc::default(),
@@ -142,76 +107,43 @@ impl ShardChain {
         after.records.iter().cloned().collect()
     }
 
-    /// Handles a request from the router.
-    pub fn on_stream(&mut self, message: StreamMessage, out: &mut Runtime) {
-        let own = ActorId::ShardChain(self.id);
-        match message {
-            StreamMessage::Ask { request, read } => {
-                self.trim(out);
-                let answer: Message = match self.history.answer(&read, out.now()) {
+    /// Returns the number of new records.
+    pub(super) fn handle(&mut self, message: Message, out: &mut Runtime) -> usize {
+        let (own, now) = (ActorId::ShardChain(self.id), out.now());
+        match (message, &mut self.subscription) {
+            (Message::Reply(Reply::Feed(Feed::Entries(entries))), Some(subscription)) => {
+                let history = &mut self.history;
+                let (records, shards) = (history.records.len(), history.shards.len());
+                subscription.on_feed(own, &entries, out, &mut |entry| {
+                    history.record(&self.recording, entry, now)
+                });
+                let recorded = history.records.len() - records;
+                if history.trim(now) || history.shards.len() != shards {
+                    self.report_shards(out);
+                }
+                return recorded;
+            }
+            (Message::Reply(_), None) => {}
+            (Message::Moved(route), Some(subscription)) => subscription.follow(own, route, out),
+            (Message::Moved(route), None) => {
+                out.send(own, ActorId::Replica(route.leader), ToLeader::Unsubscribe.into())
+            }
+            (Message::Stream(StreamMessage::Ask { request, read }), _) => {
+                if self.history.trim(now) {
+                    self.report_shards(out);
+                }
+                let response = match self.history.serve(&read, now) {
                     Ok(told) => StreamMessage::Told { request, told }.into(),
                     Err(error) => Reply::failed(request, 0, Ballot::NONE, error).into(),
                 };
-                out.send(own, ActorId::Router, answer);
+                out.send(own, ActorId::Router, response);
             }
-            StreamMessage::Begin | StreamMessage::End | StreamMessage::Shards { .. } | StreamMessage::Told { .. } => {
-                unreachable!("this is not for a lineage");
-            }
+            (other, _) => other.unexpected(),
         }
+        0
     }
 
-    /// The partition has another leader.
-    pub fn on_moved(&mut self, route: Route, out: &mut Runtime) {
-        let own = ActorId::ShardChain(self.id);
-        match &mut self.subscription {
-            Some(subscription) => subscription.follow(own, route, out),
-            None => out.send(own, ActorId::Replica(route.leader), ToLeader::Unsubscribe.into()),
-        }
-    }
-
-    /// Takes in what the partition's leader says. Returns how many changes were recorded.
-    pub fn on_reply(&mut self, reply: Reply, out: &mut Runtime) -> usize {
-        let own = ActorId::ShardChain(self.id);
-        let now = out.now();
-        let (history, recording) = (&mut self.history, &self.recording);
-        let before = (history.records.len(), history.shards.len());
-        let mut take = |entry: &Rc<Entry>| history.record(recording, entry, now);
-        let Some(subscription) = &mut self.subscription else {
-            return 0;
-        };
-        match reply {
-            Reply::Feed(Feed::Entries(entries)) => subscription.on_feed(own, &entries, out, &mut take),
-            other => unreachable!("a lineage is not told {}", other.kind()),
-        }
-        let recorded = self.history.records.len() - before.0;
-        if self.history.trim(now) || self.history.shards.len() != before.1 {
-            self.tell_shards(out);
-        }
-        recorded
-    }
-
-    /// Records the last entries, closes the open shard and unsubscribes. Returns how many changes were recorded.
-    fn finish(&mut self, rest: &[Rc<Entry>], out: &mut Runtime) -> usize {
-        let before = self.history.records.len();
-        for entry in rest {
-            self.history.record(&self.recording, entry, out.now());
-        }
-        let recorded = self.history.records.len() - before;
-        self.history.close(out.now());
-        self.history.trim(out.now());
-        if let Some(subscription) = self.subscription.take() {
-            subscription.send(ActorId::ShardChain(self.id), ToLeader::Unsubscribe, out);
-        }
-        recorded
-    }
-
-    fn trim(&mut self, out: &mut Runtime) {
-        if self.history.trim(out.now()) {
-            self.tell_shards(out);
-        }
-    }
-
-    fn tell_shards(&self, out: &mut Runtime) {
+    fn report_shards(&self, out: &mut Runtime) {
         let shards = StreamMessage::Shards {
             stream: self.recording.stream,
             shard_chain: self.id,

@@ -1,4 +1,4 @@
-//! Reads a shard chain: where a reader may start in a shard, and the records after a place.
+//! Serves GetShardIterator and GetRecords from a shard chain.
 
 use super::{ITERATOR_LIFE_MS, RETENTION};
 use crate::error::stream::StreamFault;
@@ -9,16 +9,16 @@ use crate::table::{History, RecordNumber, Shard, StreamRecord};
 use crate::time::Time;
 
 impl History {
-    /// Answers a request about one of the shards.
+    /// Serves a request for one shard.
     ///
     /// # Errors
-    /// ResourceNotFoundException for a shard that is not kept any more, and what the API documents for iterators.
-    pub(super) fn answer(&self, read: &ShardRead, now: Time) -> Result<ShardTold, Error> {
+    /// ResourceNotFoundException if the shard was trimmed, and the iterator errors that the API documents.
+    pub(super) fn serve(&self, read: &ShardRead, now: Time) -> Result<ShardTold, Error> {
         let shard = self.shards.iter().find(|shard| shard.id == read.shard);
-        // It was there when the request was planned, and its time has come since.
+        // The shard expired after the request was planned.
         let shard = shard.ok_or(Error::ResourceNotFoundException(Missing::Resource))?;
         match read.ask {
-            ShardAsk::Place(starting) => self.place(shard, starting, now).map(Box::new).map(ShardTold::Place),
+            ShardAsk::Place(starting) => self.iterator(shard, starting, now).map(Box::new).map(ShardTold::Place),
             ShardAsk::Records { from, limit } => {
                 self.read(shard, from, limit, now).map(Box::new).map(ShardTold::Records)
             }
@@ -26,7 +26,7 @@ impl History {
     }
 
     /// GetShardIterator.
-    fn place(&self, shard: &Shard, starting: Starting, now: Time) -> Result<ShardPlace, Error> {
+    fn iterator(&self, shard: &Shard, starting: Starting, now: Time) -> Result<ShardPlace, Error> {
         let within = |number: RecordNumber| {
             let passed = shard.end.is_some_and(|end| number > end.last);
             if number < shard.first || passed {
@@ -49,8 +49,8 @@ impl History {
         })
     }
 
-    /// The first record of a shard that shows a moment or a later one, or the place behind its last; the oldest record, as
-    /// for TRIM_HORIZON, for a moment whose records have had their time.
+    /// The first record at or after a timestamp, or the end of the shard. A timestamp older than the retention period
+    /// acts as TRIM_HORIZON.
     fn at_timestamp(&self, shard: &Shard, epoch_ms: u64, now: Time) -> Result<(RecordNumber, bool), Error> {
         if epoch_ms > now.whole_ms() {
             return Err(Error::invalid(StreamFault::TimestampInFuture));
@@ -60,8 +60,8 @@ impl History {
         }
         let earlier = self.records.partition_point(|record| record.created_ms() < epoch_ms);
         let found = self.records.get(earlier).map_or(self.next, |record| record.number);
-        let behind = shard.end.map_or(self.next, |end| end.last.next());
-        Ok((found.max(shard.first).min(behind), false))
+        let after_last = shard.end.map_or(self.next, |end| end.last.next());
+        Ok((found.max(shard.first).min(after_last), false))
     }
 
     fn check_trimmed(&self, next: RecordNumber, horizon: bool) -> Result<(), Error> {

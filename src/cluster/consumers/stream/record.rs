@@ -1,4 +1,4 @@
-//! Records changes: begins and ends shards, and drops what is too old.
+//! Appends stream records, rolls shards over, and trims expired records and shards.
 
 use super::{RETENTION, Recording, SHARD_LIFE_MS};
 use crate::cluster::message::ShardChainId;
@@ -9,14 +9,14 @@ use crate::value::{Item, equal_maps};
 use std::rc::Rc;
 
 impl History {
-    /// Records what an entry changes.
+    /// Records the changes of a log entry.
     pub(super) fn record(&mut self, recording: &Recording, entry: &Entry, now: Time) {
         for change in entry.change.rows() {
             self.record_change(recording, change, now);
         }
     }
 
-    /// Records a change, unless it changes nothing. Opens another shard first where it is time.
+    /// Records a change unless it is a no-op, rolling the shard over first if that is due.
     fn record_change(&mut self, recording: &Recording, change: &RowChange, now: Time) {
         let Some(kind) = kind_of(change) else { return };
         let (before, after) = (&change.before, &change.after);
@@ -40,13 +40,13 @@ impl History {
         self.next = self.next.next();
     }
 
-    /// Follows a shard that has been open for long with another.
+    /// Closes a non-empty shard that has reached its lifetime, and opens its child.
     fn roll(&mut self, stream: StreamId, now: Time) {
         let now_ms = now.whole_ms();
         let Some(open) = self.shards.last().filter(|shard| shard.end.is_none()) else {
             return;
         };
-        // One that was opened later than now is from a clock that was ahead: the region has another since it was stored.
+        // A shard opened in the future was stored under a clock that was ahead of the current one.
         let is_over = open.id.opened_ms() + SHARD_LIFE_MS <= now_ms || open.id.opened_ms() > now_ms;
         if open.first < self.next && is_over {
             let parent = open.id;
@@ -55,14 +55,14 @@ impl History {
         }
     }
 
-    /// True while records are added.
+    /// True if the last shard is open.
     pub fn is_open(&self) -> bool {
         self.shards.last().is_some_and(|last| last.end.is_none())
     }
 
-    /// Opens a shard that begins with the next record.
+    /// Opens a shard that starts at the next sequence number.
     pub fn open(&mut self, stream: StreamId, parent: Option<ShardId>, now_ms: u64) {
-        assert!(!self.is_open(), "a lineage adds its records to one shard");
+        assert!(!self.is_open(), "a shard chain has at most one open shard");
         self.shards.push(Shard {
             id: ShardId::new(stream, now_ms, self.next),
             parent,
@@ -75,7 +75,7 @@ impl History {
         });
     }
 
-    /// Closes the open shard. One without records uses up a number, so that its end is its own.
+    /// Closes the open shard. An empty shard consumes a sequence number, so that its ending number is unique.
     pub fn close(&mut self, now: Time) {
         let next = &mut self.next;
         if let Some(open) = self.shards.last_mut().filter(|shard| shard.end.is_none()) {
@@ -89,7 +89,7 @@ impl History {
         }
     }
 
-    /// Forgets records and shards that have had their time. True if shards were among them.
+    /// Drops expired records and shards. Returns true if any shard was dropped.
     pub(in crate::cluster) fn trim(&mut self, now: Time) -> bool {
         let old = |record: &StreamRecord| record.at + RETENTION <= now;
         if self.records.front().is_some_and(old) {
@@ -105,7 +105,7 @@ impl History {
     }
 }
 
-/// What a change does to its item; nothing if the item stays as it was.
+/// The event type of a change; `None` if the item is unchanged.
 fn kind_of(change: &RowChange) -> Option<ChangeKind> {
     match (&change.before, &change.after) {
         (None, None) => None,

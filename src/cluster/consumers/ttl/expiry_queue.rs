@@ -1,7 +1,7 @@
-//! The rows of a partition that will expire, sorted by when.
+//! The rows of a partition that have a TTL, ordered by expiry time.
 //!
-//! A time to live may count from the callers' clock ([`CallersClock`]). The sweeper converts it to the region's clock when it first sees it.
-//! However far the two clocks go apart after that, the row lives as long as it was to live from then on.
+//! A TTL value may refer to the callers' clock ([`CallersClock`]). It is converted to the region's clock when first
+//! seen, so the row's remaining lifetime is unaffected if the two clocks drift apart later.
 
 use crate::btree::Tree;
 use crate::replica::{Entry, Row, RowChange};
@@ -9,32 +9,29 @@ use crate::table::{AttributeName, Expiry, RowKey};
 use crate::time::{CallersClock, Time};
 use crate::value::key::{OrderedBytes, PartitionHash};
 
-/// Rows by when they expire.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct ExpiryQueue {
+pub(super) struct ExpiryQueue {
     attribute: AttributeName,
-    /// By their expiry's big-endian bytes and their key.
+    /// Keyed by big-endian expiry time, then row key.
     rows: Tree<Row>,
-    /// Those whose expiry was converted, by their key's length, their key and that expiry: so that they are found once they are written
-    /// again.
+    /// Rows whose expiry was converted, keyed by key length, row key and converted expiry, for lookup on the next
+    /// write.
     converted: Tree<Row>,
 }
 
-/// A row that expires.
-pub(in crate::cluster) struct Due {
-    /// When, by the region's clock.
+/// A row with a TTL.
+pub(super) struct Due {
+    /// Expiry on the region's clock.
     pub at: Expiry,
-    /// When, as the item says.
+    /// The value of the TTL attribute.
     pub stated: Expiry,
-    /// The row.
     pub key: RowKey,
 }
 
 const EXPIRY_BYTES: usize = size_of::<u64>();
 
 impl ExpiryQueue {
-    /// No rows yet; `attribute` says when they expire.
-    pub fn by(attribute: AttributeName) -> Self {
+    pub fn new(attribute: AttributeName) -> Self {
         ExpiryQueue {
             attribute,
             rows: Tree::new(),
@@ -42,12 +39,12 @@ impl ExpiryQueue {
         }
     }
 
-    /// The attribute that says when.
+    /// The TTL attribute.
     pub fn attribute(&self) -> &AttributeName {
         &self.attribute
     }
 
-    /// The rows, those that expire first first.
+    /// The rows, earliest expiry first.
     pub fn iter(&self) -> impl Iterator<Item = Due> {
         self.rows.iter().filter_map(|row| {
             let (at, key) = row.key().split_first_chunk::<EXPIRY_BYTES>()?;
@@ -61,21 +58,21 @@ impl ExpiryQueue {
         })
     }
 
-    /// Takes in a row that was there.
-    pub fn note(&mut self, row: &Row, now: Time, clock: CallersClock) {
+    /// Adds a backfilled row.
+    pub fn add(&mut self, row: &Row, now: Time, clock: CallersClock) {
         if let Some(stated) = Expiry::of(row.item(), &self.attribute) {
             self.insert(row, stated, Expiry(clock.seconds_of_region(stated.0)), now);
         }
     }
 
-    /// Takes in an entry of the log.
-    pub fn follow(&mut self, entry: &Entry, now: Time, clock: CallersClock) {
+    /// Applies a log entry.
+    pub fn apply(&mut self, entry: &Entry, now: Time, clock: CallersClock) {
         for change in entry.change.rows() {
             self.change(change, now, clock);
         }
     }
 
-    /// A row that says the same as before expires when it would have.
+    /// A row whose TTL attribute is unchanged keeps its converted expiry.
     fn change(&mut self, change: &RowChange, now: Time, clock: CallersClock) {
         let stated = |row: &Option<Row>| Expiry::of(row.as_ref()?.item(), &self.attribute);
         let (before, after) = (stated(&change.before), stated(&change.after));
@@ -101,16 +98,16 @@ impl ExpiryQueue {
         self.rows.insert(entry([&at_bytes, row.key()].concat()));
         if at != stated {
             self.converted
-                .insert(entry([&by_key(row), at_bytes.as_slice()].concat()));
+                .insert(entry([&key_prefix(row), at_bytes.as_slice()].concat()));
         }
     }
 
-    /// Forgets the converted expiry of a row, and returns it.
+    /// Removes and returns a row's converted expiry.
     fn take_converted(&mut self, row: &Row) -> Option<Expiry> {
         if self.converted.is_empty() {
             return None;
         }
-        let key = by_key(row);
+        let key = key_prefix(row);
         let found = self.converted.range(key.as_slice()..).next()?;
         let at = *found.key().strip_prefix(key.as_slice())?.first_chunk()?;
         self.converted.remove(&[key.as_slice(), &at].concat());
@@ -118,7 +115,7 @@ impl ExpiryQueue {
     }
 }
 
-/// What the converted expiry of a row stands under. The length tells keys apart that begin alike.
-fn by_key(row: &Row) -> Vec<u8> {
+/// A row's key prefix in `converted`. The length distinguishes keys with a common prefix.
+fn key_prefix(row: &Row) -> Vec<u8> {
     [&(row.key().len() as u32).to_be_bytes(), row.key()].concat()
 }

@@ -1,4 +1,4 @@
-//! The admin actor's questions to partitions: what they hold. DescribeTable answers with the sum.
+//! Collects table statistics from partitions, for DescribeTable and other table operations.
 
 use super::{Admin, Output, Step, take};
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, RequestId};
@@ -8,26 +8,32 @@ use crate::table::{Table, TableStatistics};
 use std::rc::Rc;
 
 impl Admin {
-    /// Asks every partition of a table what it holds, and answers with the sum.
+    /// Queries every partition of a table, and responds with the totals.
     #[inline(never)]
-    pub(super) fn census(&mut self, request: RequestId, table: Rc<Table>, then: FollowUp, out: &mut Output<'_>) {
-        let ticket = take(&mut self.next.census);
-        let census = StatisticsQuery::new(request, table, then, &self.layout);
-        for (partition, leader) in census.missing() {
+    pub(super) fn query_statistics(
+        &mut self,
+        request: RequestId,
+        table: Rc<Table>,
+        then: FollowUp,
+        out: &mut Output<'_>,
+    ) {
+        let ticket = take(&mut self.next.statistics_query);
+        let query = StatisticsQuery::new(request, table, then, &self.layout);
+        for (partition, leader) in query.pending() {
             let message = replica::Message::Measure { ticket, partition };
             out.runtime
                 .send(ActorId::Admin, ActorId::Replica(leader), message.into());
         }
-        self.statistics_queries.insert(ticket, census);
+        self.statistics_queries.insert(ticket, query);
     }
 
-    fn finish_census(&mut self, census: StatisticsQuery, out: &mut Output<'_>) {
-        let (request, table, then, statistics) = census.into_answer();
+    fn finish_statistics(&mut self, query: StatisticsQuery, out: &mut Output<'_>) {
+        let (request, table, then, statistics) = query.into_parts();
         let id = table.id;
         self.answer(request, table, statistics, out);
         match then {
-            FollowUp::Answer => {}
-            FollowUp::AnswerAndRetire => self.retire(id, out),
+            FollowUp::Respond => {}
+            FollowUp::RespondAndRetire => self.retire(id, out),
         }
     }
 
@@ -52,7 +58,7 @@ impl Admin {
         );
     }
 
-    /// Takes in what a partition holds.
+    /// Handles a partition's report.
     #[inline(never)]
     pub(in crate::cluster) fn on_measured(
         &mut self,
@@ -61,18 +67,18 @@ impl Admin {
         measure: &Measure,
         out: &mut Output<'_>,
     ) {
-        let Some(census) = self.statistics_queries.get_mut(&ticket) else {
+        let Some(query) = self.statistics_queries.get_mut(&ticket) else {
             return;
         };
-        census.count(partition, measure);
-        if census.is_complete()
-            && let Some(census) = self.statistics_queries.remove(&ticket)
+        query.count(partition, measure);
+        if query.is_complete()
+            && let Some(query) = self.statistics_queries.remove(&ticket)
         {
-            self.finish_census(census, out);
+            self.finish_statistics(query, out);
         }
     }
 
-    /// A replica cannot say what its partition holds: another is asked, after a while.
+    /// A replica is unavailable: retries with another after a delay.
     #[cold]
     pub(in crate::cluster) fn on_not_served(&mut self, message: replica::Message, out: &mut Output<'_>) {
         let replica::Message::Measure { ticket, partition } = message else {
@@ -81,7 +87,7 @@ impl Admin {
         out.set_timer(out.runtime.timing().retry(), Step::MeasureAgain(ticket, partition));
     }
 
-    /// Asks any replica of a partition what it holds, in turn.
+    /// Retries with the partition's replicas in rotation.
     pub(super) fn measure_again(&mut self, ticket: u32, partition: PartitionId, out: &mut Output<'_>) {
         let place = self.layout.partition(partition);
         let count = place.map_or(0, |place| place.replicas.len() as u64);

@@ -1,0 +1,69 @@
+//! Connects a replica to the runtime.
+
+use super::Runtime;
+use super::trace::{EventKind, TraceLevel};
+use crate::cluster::message::{ActorId, Message, ReplicaId};
+use crate::replica::{self, Election, Event, Got, Outbox, Reply, Timing, ToLeader};
+use crate::time::{Span, Time};
+
+/// The runtime as one replica sees it.
+pub struct ReplicaOutbox<'a> {
+    id: ReplicaId,
+    runtime: &'a mut Runtime,
+}
+
+impl Runtime {
+    #[inline]
+    pub fn outbox(&mut self, id: ReplicaId) -> ReplicaOutbox<'_> {
+        ReplicaOutbox { id, runtime: self }
+    }
+}
+
+impl Outbox for ReplicaOutbox<'_> {
+    #[inline]
+    fn tell(&mut self, to: ActorId, message: replica::Message) {
+        self.runtime
+            .send(ActorId::Replica(self.id), to, Message::Replica(message));
+    }
+    #[inline]
+    fn got(&mut self, to: ActorId, got: Got) {
+        self.runtime.send(ActorId::Replica(self.id), to, Message::Got(got));
+    }
+    #[inline]
+    fn reply(&mut self, to: ActorId, reply: Reply) {
+        self.runtime.send(ActorId::Replica(self.id), to, Message::Reply(reply));
+    }
+    fn tick(&mut self) -> bool {
+        match self.runtime.network().retransmission() {
+            Some(after) => {
+                let actor = ActorId::Replica(self.id);
+                self.runtime.set_timer(actor, after, ToLeader::Tick.into());
+                true
+            }
+            None => false,
+        }
+    }
+    fn trace(&mut self, event: Event) {
+        let actor = ActorId::Replica(self.id);
+        self.runtime.record(actor, EventKind::Replica(event));
+    }
+    fn clock(&self) -> Time {
+        self.runtime.clock_of(self.id)
+    }
+    fn collection_bytes_max(&self) -> u64 {
+        self.runtime.collection_bytes_max
+    }
+    fn timing(&self) -> Timing {
+        self.runtime.timing()
+    }
+    fn alarm(&mut self, after: Span, number: u32) {
+        let alarm = replica::Message::Election(Box::new(Election::Alarm { number }));
+        self.runtime.set_timer(ActorId::Replica(self.id), after, alarm.into());
+    }
+    fn shows_logs(&self) -> bool {
+        self.runtime.trace().level == TraceLevel::Messages
+    }
+    fn is_slow(&self) -> bool {
+        !self.runtime.is_instant()
+    }
+}
