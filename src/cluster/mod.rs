@@ -41,7 +41,6 @@ mod deliver;
 mod fast_path;
 mod faults;
 mod inspect;
-mod measured;
 mod message;
 mod restore;
 mod router;
@@ -65,7 +64,6 @@ pub use inspect::describe::{Description, PartitionDescription, ReplicaDescriptio
 pub use inspect::events::{EventDescription, EventLog};
 pub use inspect::leaders::{KeyValues, LeaderLookupError, RecoveryStatus};
 pub use inspect::watch::WatchUpdate;
-pub use measured::RequestMeter;
 pub use message::{
     ActorId, Ballot, IndexPosition, PartitionId, PropagatorId, ReplicaId, SequenceNumber, ShardChainId, Ticket,
 };

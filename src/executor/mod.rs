@@ -7,14 +7,15 @@
 
 mod action;
 mod memory;
+mod metering;
 mod pending;
 mod planner;
 mod request;
 mod snapshot_query;
 
-pub use crate::cluster::RequestMeter;
 pub use action::ItemAction;
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
+pub use metering::RequestMeter;
 pub use pending::{Override, Pending};
 pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
 pub use snapshot_query::SnapshotQuery;
