@@ -45,6 +45,35 @@ const LAYERS: &[&str] = &[
     "sim",
 ];
 
+/// The modules of `src/cluster`, each of which uses only those above it. `src/cluster/mod.rs` has the same list.
+const CLUSTER_LAYERS: &[&str] = &[
+    "slots",
+    "topology",
+    "message",
+    "runtime",
+    "consumers",
+    "admission",
+    "contributors",
+    "router",
+    "transaction",
+    "admin",
+    "counters",
+    "fast_path",
+    "faults",
+    "inspect",
+    "snapshot",
+    "restore",
+    "backup",
+    "deliver",
+];
+
+/// The first of them that may use `Cluster` and the other names in the cluster's root. Those above it are plain actors.
+const FIRST_WITH_CLUSTER: &str = "admin";
+
+/// The central types: the only module that may implement each, and the method count that it must stay below. A new
+/// feature gets a type of its own.
+const CENTRAL_TYPES: &[(&str, &str, usize)] = &[("Cluster", "cluster", 130), ("Region", "region", 50)];
+
 /// Words that bring in chance, time or the outside world, and the one module that may say some of them.
 const FORBIDDEN: &[(&str, Option<&str>)] = &[
     ("HashMap", None),
@@ -148,6 +177,66 @@ fn layering(source: &Source<'_>) -> Vec<String> {
     faults
 }
 
+fn cluster_layering(source: &Source<'_>) -> Vec<String> {
+    let Some(path) = source.path.strip_prefix("cluster/").filter(|path| *path != "mod.rs") else {
+        return Vec::new();
+    };
+    let modules: Vec<&str> = path
+        .trim_end_matches(".rs")
+        .trim_end_matches("/mod")
+        .split('/')
+        .collect();
+    let layer = |module: &str| CLUSTER_LAYERS.iter().position(|layer| *layer == module);
+    let Some(own) = layer(modules[0]) else {
+        return vec![format!("{}: module {} is in no layer", source.path, modules[0])];
+    };
+    let roots = ["crate::cluster::".to_owned(), "super::".repeat(modules.len())];
+    let mut faults = Vec::new();
+    for (at, line) in source.code().take_while(|(_, line)| *line != "#[cfg(test)]") {
+        for rest in roots.iter().flat_map(|root| line.split(root.as_str()).skip(1)) {
+            // A list in braces may name several modules.
+            let count = if rest.starts_with('{') { usize::MAX } else { 1 };
+            let names = rest
+                .split(|c: char| !c.is_alphanumeric() && c != '_')
+                .filter(|name| !name.is_empty());
+            let used = names
+                .take(count)
+                .map(|name| layer(name).or(layer(FIRST_WITH_CLUSTER)))
+                .max();
+            if used.flatten().is_none_or(|used| used > own) {
+                faults.push(format!("{}:{at}: {} uses a later layer", source.path, modules[0]));
+            }
+        }
+    }
+    faults
+}
+
+/// The number of methods in each inherent `impl` block of a type.
+fn impl_blocks(source: &Source<'_>, name: &str) -> Vec<usize> {
+    let mut blocks = Vec::new();
+    let mut lines = source.code().map(|(_, line)| line);
+    let opens = |line: &str| {
+        let path = line.strip_prefix("impl ").and_then(|rest| rest.strip_suffix(" {"));
+        path.is_some_and(|path| !path.contains(" for ") && path.rsplit("::").next() == Some(name))
+    };
+    while lines.any(opens) {
+        let body = lines.by_ref().take_while(|line| *line != "}");
+        blocks.push(
+            body.filter(|line| !line.starts_with("     ") && line.contains(" fn "))
+                .count(),
+        );
+    }
+    blocks
+}
+
+fn foreign_impls(source: &Source<'_>) -> Vec<String> {
+    let foreign = CENTRAL_TYPES.iter().filter(|(_, module, _)| *module != source.module());
+    foreign
+        .filter(|(name, ..)| !impl_blocks(source, name).is_empty())
+        .map(|(name, module, _)| format!("{}: only {module} may add methods to {name}", source.path))
+        .collect()
+}
+
 fn forbidden_words(source: &Source<'_>) -> Vec<String> {
     let mut faults = Vec::new();
     for (word, allowed_in) in FORBIDDEN {
@@ -224,8 +313,17 @@ fn leftovers(source: &Source<'_>) -> Vec<String> {
         .collect()
 }
 
-const RULES: &[fn(&Source<'_>) -> Vec<String>] =
-    &[layering, forbidden_words, floats, sorts, row_trees, heading, leftovers];
+const RULES: &[fn(&Source<'_>) -> Vec<String>] = &[
+    layering,
+    cluster_layering,
+    foreign_impls,
+    forbidden_words,
+    floats,
+    sorts,
+    row_trees,
+    heading,
+    leftovers,
+];
 
 fn visit(directory: &Path, root: &Path, check: &mut impl FnMut(&Source<'_>)) {
     let mut entries: Vec<_> = fs::read_dir(directory)
@@ -267,13 +365,18 @@ fn the_source_is_tidy() {
 
 #[test]
 fn every_layer_is_a_module_and_every_module_has_a_layer() {
-    let text = fs::read_to_string(root().join("lib.rs")).unwrap();
+    check_layers("lib.rs", LAYERS);
+    check_layers("cluster/mod.rs", CLUSTER_LAYERS);
+}
+
+fn check_layers(file: &str, order: &[&str]) {
+    let text = fs::read_to_string(root().join(file)).unwrap();
     let mut declared: Vec<&str> = text
         .lines()
         .filter_map(|line| line.strip_prefix("pub mod ").or(line.strip_prefix("mod ")))
         .filter_map(|line| line.strip_suffix(';'))
         .collect();
-    let mut layers = LAYERS.to_vec();
+    let mut layers = order.to_vec();
     declared.sort_unstable();
     layers.sort_unstable();
     assert_eq!(declared, layers);
@@ -282,9 +385,22 @@ fn every_layer_is_a_module_and_every_module_has_a_layer() {
         .filter_map(|line| line.strip_prefix("//! | `")?.split('`').next());
     assert_eq!(
         described.collect::<Vec<_>>(),
-        LAYERS,
-        "the crate's table has the layers in their order"
+        order,
+        "the table in {file} lists the layers in order"
     );
+}
+
+#[test]
+fn the_central_types_stay_small() {
+    for (name, _, limit) in CENTRAL_TYPES {
+        let mut methods = 0;
+        visit(&root(), &root(), &mut |source| {
+            methods += impl_blocks(source, name).iter().sum::<usize>();
+        });
+        assert!((1..*limit).contains(&methods), "{name} has {methods} methods");
+    }
+    let text = "impl A {\n    fn a() {\n        fn inner() {}\n    }\n    pub(crate) fn b() {}\n}\nimpl B for A {\n    fn c() {}\n}\n";
+    assert_eq!(impl_blocks(&Source { path: "a.rs", text }, "A"), [2]);
 }
 
 #[test]
@@ -400,6 +516,27 @@ fn each_rule_catches_what_it_is_for() {
     assert_eq!(wrong("value/mod.rs", "//! Values.\nuse crate::limits;\n"), 0);
     assert_eq!(wrong("value/mod.rs", "//! Values.\nuse crate::cluster::Cluster;\n"), 1);
     assert_eq!(wrong("value/mod.rs", "//! Values.\nuse crate::helpers;\n"), 1);
+    assert_eq!(
+        wrong("cluster/router/a.rs", "//! A.\nuse crate::cluster::runtime::Runtime;\n"),
+        0
+    );
+    assert_eq!(wrong("cluster/router/a.rs", "//! A.\nuse super::Router;\n"), 0);
+    assert_eq!(
+        wrong("cluster/router/a.rs", "//! A.\nuse super::super::admin::Admin;\n"),
+        1
+    );
+    assert_eq!(wrong("cluster/router/mod.rs", "//! A.\nuse super::Cluster;\n"), 1);
+    assert_eq!(
+        wrong("cluster/admin/mod.rs", "//! A.\nuse super::{Cluster, router};\n"),
+        0
+    );
+    assert_eq!(
+        wrong("cluster/admin/mod.rs", "//! A.\nuse super::{Cluster, faults};\n"),
+        1
+    );
+    assert_eq!(wrong("cluster/helpers.rs", "//! Helpers.\n"), 1);
+    assert_eq!(wrong("cluster/deliver.rs", "//! A.\nimpl Cluster {\n}\n"), 0);
+    assert_eq!(wrong("http/mod.rs", "//! A.\nimpl crate::cluster::Cluster {\n}\n"), 1);
     assert_eq!(wrong("helpers.rs", "//! Helpers.\n"), 1);
     assert_eq!(
         wrong("value/mod.rs", "//! Values.\nuse std::collections::HashMap;\n"),
@@ -419,7 +556,7 @@ fn each_rule_catches_what_it_is_for() {
     assert_eq!(wrong("value/mod.rs", "//! Values.\nfn f(x: f64) {}\n"), 1);
     assert_eq!(wrong("time.rs", "//! Time.\nfn f(x: f64) {}\n"), 0);
     assert_eq!(wrong("table/mod.rs", "//! Tables.\nnames.sort_unstable();\n"), 1);
-    assert_eq!(wrong("cluster/a.rs", "//! A.\nstruct A(Vec<Tree<Row>>);\n"), 1);
+    assert_eq!(wrong("cluster/admin/a.rs", "//! A.\nstruct A(Vec<Tree<Row>>);\n"), 1);
     assert_eq!(wrong("replica/a.rs", "//! A.\nstruct A(Tree<Row>);\n"), 0);
     assert_eq!(wrong("table/tests.rs", "names.sort();\n"), 0);
     assert_eq!(wrong("js/mod.rs", "//! JS.\nuse wasm_bindgen::JsValue;\n"), 0);
