@@ -54,9 +54,9 @@ impl<'a> ItemAction<'a> {
         let table = self.table();
         let name = match self.source() {
             Source::Table => return None,
-            Source::Local(position) => &table.local_indexes.get(position)?.name,
-            Source::Global(id) | Source::Vector(id) => &table.fed_indexes().find(|index| index.id == id)?.name,
+            Source::Local(position) => table.local_indexes.get(position)?.name.as_str(),
+            Source::Global(id) | Source::Vector(id) => table.fed_indexes().find(|index| index.id == id)?.name.as_str(),
         };
-        Some(name.as_str().to_owned())
+        Some(name.to_owned())
     }
 }
