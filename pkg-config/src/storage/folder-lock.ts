@@ -26,6 +26,8 @@ interface Holder {
   readonly beats?: boolean;
   /** When the process started, in epoch milliseconds. In a container every process may get the same id. */
   readonly started: number;
+  /** Set in a worker thread, which can end while its process continues. */
+  readonly thread?: number;
   /** Whether the file is locked by the system as well, for as long as the process lives. */
   readonly isSystemLocked?: boolean;
 }
@@ -199,7 +201,8 @@ async function thisProcess(): Promise<Holder> {
   systemId ??= readSystemId();
   const system = await systemId;
   const host = await hostName();
-  return system === undefined ? { ...own, host } : { ...own, host, system };
+  const { isMainThread, threadId } = await nodeModule('node:worker_threads');
+  return { ...own, host, ...(system !== undefined && { system }), ...(!isMainThread && { thread: threadId }) };
 }
 
 let systemId: Promise<string | undefined> | undefined;
@@ -290,8 +293,12 @@ async function whyHeld(holder: Holder, own: Holder, place: string, files: Files)
     return (await isTouched(files, place)) ? `in use by process ${holder.pid} ${where}` : undefined;
   }
   if (isElsewhere) return `in use by process ${holder.pid} on ${holder.host}. ${unless}`;
-  if (holder.pid === own.pid) return holder.started === own.started ? 'already open in this process' : undefined;
-  return isRunning(holder.pid) ? `in use by process ${holder.pid}. ${unless}` : undefined;
+  const isOwnProcess = holder.pid === own.pid;
+  if (isOwnProcess ? holder.started !== own.started : !isRunning(holder.pid)) return undefined;
+  // Only its heartbeat shows whether another worker thread is still running.
+  const isOtherWorker = holder.thread !== undefined && !(isOwnProcess && holder.thread === own.thread);
+  if (isOtherWorker && !(await isTouched(files, place))) return undefined;
+  return isOwnProcess ? 'already open in this process' : `in use by process ${holder.pid}. ${unless}`;
 }
 
 /** Whether the holder of a lock gives a sign of life. Its clock may be another, so only the change counts. */

@@ -1,10 +1,12 @@
 // Many processes open one folder and are killed at any step. The disk and the processes are simulated, so each seed is one order of steps.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, utimes, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { DirectoryStorage } from 'snowglobe';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
@@ -144,4 +146,24 @@ test('a lock of another container holds while it is touched', async (t) => {
   t.after(() => clearInterval(touching));
   const message = `the database directory ${directory} is in use by process ${process.pid} on elsewhere`;
   await assert.rejects(DirectoryStorage.open(directory), { reason: 'busy', message });
+});
+
+test('a worker thread holds the lock while it runs, and not after it is terminated', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'snowglobe-lock-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const program = `
+    const { parentPort, workerData } = require('node:worker_threads');
+    import(workerData.entry).then(async ({ DirectoryStorage }) => {
+      const storage = await DirectoryStorage.open(workerData.directory);
+      await storage.put('key', Uint8Array.of(7));
+      parentPort.on('message', () => {}).postMessage('open');
+    });`;
+  const worker = new Worker(program, { eval: true, workerData: { entry: import.meta.resolve('snowglobe'), directory } });
+  t.after(() => worker.terminate());
+  await once(worker, 'message');
+  await assert.rejects(DirectoryStorage.open(directory), { reason: 'busy' });
+  await worker.terminate();
+  const storage = await DirectoryStorage.open(directory);
+  assert.deepEqual([...(await storage.get('key'))], [7]);
+  await storage.close();
 });
