@@ -142,7 +142,9 @@ async function importFile(target: Target, file: string, options: ReadOptions): P
     }
     if (!(error instanceof InvalidItemError)) throw error;
     const batch = lines.findLast(({ first }) => first <= error.index);
-    throw new Error(`${file}: line ${batch?.lines[error.index - batch.first] ?? '?'}: ${error.message}`);
+    throw new Error(
+      `${file}: line ${batch?.lines[error.index - batch.first] ?? '?'}: ${error.message}\nOther items of this file may have been imported.`,
+    );
   }
   progress.end();
   console.log(`Imported ${count(writer.count)} from ${file === '-' ? 'stdin' : file} into ${table}`);

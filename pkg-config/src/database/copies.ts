@@ -43,7 +43,8 @@ export async function pastOf(session: Session, ms: number): Promise<Copy> {
   const engine = await storedCopy(session, (present) => present.at(Math.floor(ms / 1000)));
   if (engine === undefined) {
     throw new RangeError(
-      `No table has history for ${time}. Enable point-in-time recovery, or open the database with the option history`,
+      `No table has history for ${time}; the database's time is ${new Date(session.time()).toISOString()}. ` +
+        'History starts when point-in-time recovery is enabled, or when the database is opened with the option history',
     );
   }
   return { local: inMemory(session.module, engine), clock: session.clock.fork() };
