@@ -2,8 +2,8 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
+use snowglobe::executor::Response;
 use snowglobe::http::Edge;
-use snowglobe::executor::{Response};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::{Operation, wire};
 use snowglobe::time::Time;
@@ -13,7 +13,8 @@ fuzz_target!(|data: &[u8]| {
         return;
     };
     if let Some(operation) = Operation::ALL.get(usize::from(*number))
-        && let Response::Failed(error) = Region::new(RegionOptions::default()).call(Time::from_ms(0.0), *operation, tree)
+        && let Response::Failed(error) =
+            Region::new(RegionOptions::default()).call(Time::from_ms(0.0), *operation, tree)
     {
         let _ = wire::write_error(&error);
     }

@@ -3,8 +3,8 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use snowglobe::region::RegionOptions;
 use snowglobe::persistence::Replay;
+use snowglobe::region::RegionOptions;
 
 fuzz_target!(|group: &[u8]| {
     let mut replay = Replay::new(RegionOptions::default());
