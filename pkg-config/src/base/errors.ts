@@ -381,7 +381,7 @@ export class AbortError extends Error {
   }
 }
 
-/** Whether an exception is a WebAssembly trap. */
+/** Whether an exception is a WebAssembly trap. @deprecated Internal, and not part of the API. */
 export function isTrap(error: unknown): boolean {
   const name = error instanceof Error ? error.name : '';
   // An earlier trap has left the engine borrowed, and there was no stack left to report it.

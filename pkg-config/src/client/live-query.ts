@@ -1,4 +1,4 @@
-// `db.live()` and `doc.live()`: the result of a query, now and whenever it changes.
+// `db.live()` and `doc.live()`: deliver the result of a query initially and after every change.
 
 import { hostMicrotask } from '../base/host-timers.js';
 import type { Caller, Operation } from './caller.js';
@@ -27,7 +27,7 @@ interface News {
   readonly Changes: readonly { readonly At: number; readonly Removed: number; readonly Items: readonly unknown[] }[];
 }
 
-/** The operation that a request is for: one item has a `Key`, and a query has conditions on keys. */
+/** Infers the operation from the request: GetItem has a `Key`, Query has key conditions, and anything else is a Scan. */
 export function liveOperation(request: unknown): 'GetItem' | 'Query' | 'Scan' {
   const members = (typeof request === 'object' && request !== null ? request : {}) as Record<string, unknown>;
   if (members['Key'] !== undefined) return 'GetItem';
@@ -36,9 +36,9 @@ export function liveOperation(request: unknown): 'GetItem' | 'Query' | 'Scan' {
 }
 
 /**
- * Follows a query. Returns what ends that.
+ * Subscribes to a query. Returns a function that unsubscribes.
  *
- * @throws TypeError if the handlers are no functions
+ * @throws TypeError if a handler is not a function
  */
 export function openLive(
   caller: Caller,
@@ -58,7 +58,7 @@ export function openLive(
     return items.length === 0 ? {} : { Item: items[0] };
   };
   const take = ({ IsWhole, Count, Changes }: News): void => {
-    // Whoever has the earlier list keeps it as it was.
+    // Copy the list, because the application may still hold the previous result.
     items = IsWhole ? [] : items.slice();
     for (const { At, Removed, Items } of Changes) {
       if (Items.length < 2) items.splice(At, Removed, ...Items);
@@ -76,14 +76,14 @@ export function openLive(
   });
 }
 
-/** `splice` with any number of items: there may be more than a call takes arguments. */
+/** Like `splice`, for item counts that may exceed the argument limit of a call. */
 function replace(list: unknown[], at: number, removed: number, items: readonly unknown[]): void {
   const rest = list.splice(at);
   for (const item of items) list.push(item);
   for (let next = removed; next < rest.length; next += 1) list.push(rest[next]);
 }
 
-/** An error of a handler is its own, and is reported as uncaught. */
+/** Calls a handler. Its exceptions are reported as uncaught, and do not end the query. */
 function tell<Told>(handler: (told: Told) => void, told: Told): void {
   try {
     handler(told);

@@ -86,7 +86,7 @@ class Shaker {
     return partitions.length > 0 && partitions.every(({ leader }) => leader !== null);
   }
 
-  /** Adds a little latency, so that faults meet requests in flight, and a loop of requests yields the thread. */
+  /** Adds a little latency, so that faults hit requests in flight, and a loop of requests yields the thread. */
   private slowAll(): void {
     const zones = new Set(this.partitions().flatMap(({ replicas }) => replicas.map(({ zone }) => zone)));
     for (const zone of zones) this.cluster.slow(zone, this.dice.between(1, 5));
@@ -153,7 +153,7 @@ class Shaker {
   }
 }
 
-/** Numbers that follow from a seed. */
+/** A seeded random number generator. */
 class Dice {
   private readonly random: Random;
 
@@ -161,12 +161,12 @@ class Dice {
     this.random = splitmix32(seed);
   }
 
-  /** From 0 to below `end`. */
+  /** An integer from 0 to `end`, exclusive. */
   below(end: number): number {
     return this.random() % end;
   }
 
-  /** From `min` to `max`. */
+  /** An integer from `min` to `max`, inclusive. */
   between(min: number, max: number): number {
     return min + this.below(max - min + 1);
   }

@@ -1,5 +1,5 @@
-// The modules that a database in memory does not need. Node imports each when it is first used, which keeps the start-up short. Browsers get
-// them all with their entry: service workers have no `import()`, and a page cannot retry one that has failed.
+// The modules that an in-memory database does not need. Node imports each on first use, which keeps start-up short. The browser entry
+// imports them all statically: service workers have no `import()`, and a page cannot retry a failed one.
 
 /** Every dynamic import of code that may run in a browser belongs here. */
 const importers = {

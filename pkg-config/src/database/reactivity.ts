@@ -18,11 +18,11 @@ import { StreamSubscription } from '../streams/subscription.js';
 import { Regions } from './regions.js';
 import { Snowglobe } from './snowglobe.js';
 
-/** Every class with state whose instances an application can hold. */
+/** Every stateful class whose instances an application can hold. */
 const classes = [
   [Snowglobe, Regions, DocumentClient, MiddlewareStack, HttpEndpoint, ResponseMetadata],
   [Cluster, Faults, Metrics, Streams, StreamSubscription],
-  // A client with the option `instanceOf` has another prototype. It may be wrapped, but what it calls is not.
+  // A client with the `instanceOf` option has a different prototype. It may be proxied, but its `Caller` is not.
   [Caller],
   [MemoryStorage, DirectoryStorage, DenoKvStorage, DurableObjectStorage],
 ];

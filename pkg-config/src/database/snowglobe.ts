@@ -112,7 +112,7 @@ export class Snowglobe {
     throw new Error('A local database is required: pass `await db.fork()` instead');
   }
 
-  /** What the clients in other threads reach. */
+  /** The backend and controls exposed to clients in other threads. */
   private served(): Served {
     const { backend, cluster, metrics } = this;
     const database: Controls['database'] = {

@@ -58,7 +58,7 @@ export interface Subscriber {
   fail(error: unknown): void;
 }
 
-/** What every backend can report synchronously. A remote one reports the last state that it received. */
+/** The state that every backend can report synchronously. A remote one reports the last state that it received. */
 export type DatabaseState = Pick<
   Engine,
   'now' | 'describe' | 'feeds' | 'trace' | 'catalogVersion' | 'observe' | 'activity' | 'view'

@@ -1,5 +1,5 @@
-// Finds the module's files for the entries. A bundler may have moved the code away from them, or removed `import.meta`. Test
-// runners that simulate a page run the code for pages in Node. An error appears when the first database is opened, never while
+// Locates the module's files for the entry points. A bundler may have moved the code away from them, or removed `import.meta`. Test
+// runners that simulate a DOM run the browser entry in Node. Errors are thrown when the first database is opened, never while
 // the package is imported.
 
 import { ModuleLoadError } from '../base/errors.js';
@@ -9,32 +9,32 @@ import { provideModule, SplitModule } from './module-source.js';
 type Address = URL | string;
 
 /**
- * Addresses by `new URL('...', import.meta.url)`, which bundlers know where they see it written like this. They are functions, since it
+ * URLs written as `new URL('...', import.meta.url)`, the literal pattern that bundlers recognise. They are functions because that expression
  * throws where there is no `import.meta`.
  */
 export interface ModuleAddresses {
   readonly whole: () => Address;
-  /** The module in parts, for Node and Bun, which can read a file in the middle of a call. Browsers ignore it. */
+  /** The split module, for Node and Bun, which can read a file synchronously during a call. Browsers ignore it. */
   readonly parts?: Parts;
-  /** The code of the entry itself. */
+  /** The URL of the entry point itself. */
   readonly code: () => Address;
 }
 
 interface Parts {
   readonly primary: () => Address;
   readonly secondary: () => Address;
-  /** What is missing of a first part that only opens a database and puts the first items. */
+  /** The remainder of the primary part, if that contains only the code to open a database and put the first items. */
   readonly rest?: () => Address;
 }
 
-/** The name under which the package exports the module, and the file's name behind it. */
+/** The package's export path for the module, and its file name. */
 const PUBLISHED = 'snowglobe/snowglobe_wasm_bg.wasm';
 const FILE = 'snowglobe_wasm_bg.wasm';
 
-/** The folder of a bundle that is CommonJS. */
+/** The directory of a CommonJS bundle. */
 declare const __dirname: string | undefined;
 
-/** Provides the module from where its files are. For entries; applications call `provideModule`. */
+/** Provides the module from its files. For entry points; applications call `provideModule`. */
 export function provideFiles(addresses: ModuleAddresses): void {
   const { parts, whole, code } = addresses;
   const beside = () => new URL(FILE, code());
@@ -45,8 +45,8 @@ export function provideFiles(addresses: ModuleAddresses): void {
 }
 
 /**
- * The parts, read at once where the host has the means (Node 20.16): compiling takes longer than reading and waits for nobody either. An
- * import of `node:fs` would load Node's streams, 2 ms that nothing here needs. Undefined where they are not.
+ * Reads the parts synchronously where the host supports it (Node 20.16): compiling also blocks, and takes longer than reading. Importing
+ * `node:fs` would load Node's streams, which costs 2 ms. Returns undefined if the parts cannot be read this way.
  */
 function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined {
   const read = process.getBuiltinModule?.('node:fs').readFileSync;
@@ -64,7 +64,7 @@ function besideBundle(): string {
   return `${__dirname}/${FILE}`;
 }
 
-/** The file of the installed package, as seen from the bundle, or else from where the program was started. */
+/** Resolves the installed package's file relative to the bundle, or else to the working directory. */
 async function installed(code: () => Address): Promise<string> {
   const { createRequire } = await nodeModule('node:module');
   const resolveFrom = (place: Address) => createRequire(place).resolve(PUBLISHED);
@@ -75,7 +75,7 @@ async function installed(code: () => Address): Promise<string> {
   }
 }
 
-/** What the first of several addresses leads to that leads anywhere. */
+/** Loads the module from the first address that works. */
 async function firstFound(places: readonly (() => Address | Promise<Address>)[]): Promise<ArrayBufferView | Response> {
   const failures: unknown[] = [];
   for (const place of places) {
@@ -85,15 +85,15 @@ async function firstFound(places: readonly (() => Address | Promise<Address>)[])
       failures.push(error);
     }
   }
-  // The first address is the one that should have been right.
+  // Report the first failure, because that address is the expected one.
   const [first] = failures;
   throw first instanceof ModuleLoadError ? first : notFound('the bundler did not emit its URL', first);
 }
 
 /**
- * The module at an address, or at a path in Node.
+ * Loads the module from a URL, or from a path in Node.
  *
- * @throws ModuleLoadError that says what is there instead, and how to provide the module
+ * @throws ModuleLoadError that describes the failure and how to provide the module
  */
 export async function moduleAt(address: Address): Promise<ArrayBufferView | Response> {
   const text = String(address);
@@ -101,7 +101,7 @@ export async function moduleAt(address: Address): Promise<ArrayBufferView | Resp
   try {
     if (isNode() && !isElsewhere) return await readFile(text);
     const response = await fetch(address);
-    // Servers of single-page applications answer with their page for whatever they do not know.
+    // Servers of single-page applications return their HTML page for unknown paths.
     const isPage = response.headers.get('content-type')?.startsWith('text/html') === true;
     if (response.ok && !isPage) return response;
     throw new Error(isPage ? `${text} is an HTML page` : `${text} returned HTTP ${response.status}`);

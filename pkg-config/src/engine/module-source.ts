@@ -1,8 +1,8 @@
-// The place of the compiled module. The entry of each host (entries/) names it once, with `provideModule`. Nothing is read or
+// The source of the wasm module. Each host's entry point (entries/) sets it once, with `provideModule`. Nothing is read or
 // compiled then, so an import costs nothing and cannot fail. If a bundler keeps the module elsewhere, the application calls
 // `provideModule` itself before it opens a database.
 
-/** A `WebAssembly.Module`. The type is `object`, because not every host declares the other one. */
+/** A `WebAssembly.Module`. It is typed as `object` because not every host declares that type. */
 export type CompiledModule = object;
 
 /** The module, its bytes, or the URL to fetch it from. */
@@ -39,7 +39,7 @@ export function provideModule(source: () => ModuleSource | Promise<ModuleSource>
   provider = source;
 }
 
-/** Gets the module. @throws Error when nobody has said how */
+/** Gets the module from its provider. @throws Error if `provideModule` has not been called */
 export async function providedModule(): Promise<ModuleSource> {
   if (provider === undefined) {
     throw new Error('no wasm module was provided: import "snowglobe" by its package name, or call provideModule() first');

@@ -1,35 +1,35 @@
-// What regions need of the wasm module, which makes all decisions of the replication protocol.
+// The wasm module's interface for replication between regions. The module makes all decisions of the protocol.
 
-/** Rows on their way to another region. */
+/** Rows in transit to another region. */
 export interface ReplicationBatch {
-  /** Its part of the backlog, until it is delivered: see {@link RegionEngine.forgetVersions}. */
+  /** The batch's contribution to the backlog until it is delivered: see {@link RegionEngine.forgetVersions}. */
   readonly oldest: number;
   readonly rows: number;
   free(): void;
 }
 
-/** An engine among others. */
+/** The engine of one of several regions. */
 export interface RegionEngine {
   /** Shares the clock that orders the writes of both regions. */
   joinRegion(other: RegionEngine): void;
-  /** Whether something has happened since the last call for which all pairs of regions are to be coordinated. */
+  /** Whether a change since the last call requires coordinating all pairs of regions. */
   needsCoordination(): boolean;
-  /** Does what the definitions of this region's global tables need of another region. Returns when it is to be called again in any case. */
+  /** Reconciles this region's global tables with another region. Returns when to call it again even if nothing changes. */
   coordinate(now: number, other: RegionEngine): number | undefined;
-  /** Applies what was received. Returns whether something is still to be applied. */
+  /** Applies received rows. Returns whether any remain. */
   settleGlobal(now: number): boolean;
   takeBatch(to: string): ReplicationBatch | undefined;
-  /** Another region has got what was written here. */
+  /** Records that a batch from this region has arrived in region `to`. */
   noteArrival(now: number, to: string, batch: ReplicationBatch): void;
-  /** Returns how many more writes of this region are lost, because later ones did not know of them. It can be below 0. */
+  /** Returns the change in the number of local writes that were lost to concurrent ones. It can be negative. */
   receiveBatch(now: number, batch: ReplicationBatch): number;
-  /** A mark for the present state, if other regions wait for it to be stored. */
+  /** A mark for the current state, if other regions are waiting for it to be stored. */
   storageMark(): number | undefined;
   noteStored(mark: number): void;
   /** Whether a request with a timeout waits for this region's storage. */
   isStorageAwaited(): boolean;
-  /** The lowest count among the versions that this region has yet to send, apply or store. */
+  /** The lowest version counter that this region has yet to send, apply or store. */
   backlog(): number;
-  /** Forgets the versions that no region needs any more. `horizon` is the minimum over all backlogs and all batches in flight. */
+  /** Discards the versions that no region needs. `horizon` is the minimum over all backlogs and all batches in flight. */
   forgetVersions(horizon: number): void;
 }

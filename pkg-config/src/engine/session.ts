@@ -29,14 +29,14 @@ import { Pending } from './pending.js';
 import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
 
-/** What a response belongs to: a request that may have changed something, any other request, or a reader of the state such as a live query. */
+/** The origin of a response: a request that may have changed something, any other request, or a reader of the state such as a live query. */
 export type ResponseKind = 'write' | 'read' | 'state';
 
 /** Stores a session's database. */
 export interface SessionPersistence {
   /** Called after anything that may have changed the database. */
   touch(): void;
-  /** What a response has to wait for; undefined if nothing. It rejects if the response must not be sent. */
+  /** A promise that the response must await, if any. It rejects if the response must not be sent. */
   whenStored(kind: ResponseKind): Promise<void> | undefined;
   state(): StorageState;
   /** Resolves once the current state is stored. */
@@ -88,7 +88,7 @@ const UNKNOWN = Number.MAX_SAFE_INTEGER;
 const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
   Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
 
-/** What the sessions of one wasm instance share. */
+/** State shared by the sessions of one wasm instance. */
 const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
 
 function instanceOf({ memory, operations }: EngineModule) {
@@ -400,7 +400,7 @@ export class Session extends Backend implements EncodedResponse {
     return this.persistence?.state();
   }
 
-  /** What a response has to wait for: everything that it can show must be stored. It rejects if the response must not be sent. */
+  /** Resolves once all state that a response can reveal is stored. It rejects if the response must not be sent. */
   whenStored(kind: ResponseKind): Promise<void> | undefined {
     if (this.persistence === undefined || this.hasFailed) return undefined;
     const stored = this.persistence.whenStored(kind);

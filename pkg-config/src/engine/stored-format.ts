@@ -1,63 +1,63 @@
-// What persistence needs of the wasm module, which knows the formats of all stored values.
+// The wasm module's interface for persistence. The module implements the formats of all stored values.
 
 /** An engine whose changes can be stored. */
 export interface StoredEngine {
-  /** Counts changes of the stored state: equal figures mean that nothing has to be written. */
+  /** A counter of changes to the persistent state. If it is unchanged, there is nothing to write. */
   revision(): number;
   /**
-   * What has changed since the last group, as a journal value with one group; undefined if nothing has. `opened` is given with the first
-   * group of a term: the group after which this owner went on. With `isRequired`, there is a group even without changes.
+   * Returns the changes since the last commit batch as a journal value with one batch; undefined if there are none. `opened` is passed with
+   * the first batch of a writer epoch: it is the last batch that this owner recovered. `isRequired` forces a batch even without changes.
    */
   takeGroup(term: number, number: number, opened: number | undefined, isRequired: boolean): Uint8Array | undefined;
-  /** Says that what changes from now on will be taken in groups, and whether reads fall back to the stored state while the storage fails. */
+  /** Starts tracking changes for commit batches. `hasFallback`: whether reads fall back to the stored state during a storage outage. */
   beginJournal(hasFallback: boolean): void;
-  /** Says that the group or the checkpoint that was taken at this revision is stored. */
+  /** Records that the commit batch or checkpoint taken at this revision is stored. */
   markStored(revision: number): void;
-  /** Takes everything for stored, in a checkpoint that is to begin at once. */
+  /** Marks all changes as persisted. A checkpoint that contains them must start immediately. */
   adopt(): void;
-  /** Begins a checkpoint, right after a group was taken or everything adopted. */
+  /** Starts a checkpoint. Must directly follow {@link takeGroup} or {@link adopt}. */
   startCheckpoint(term: number, nextPage: number): CheckpointJob;
-  /** Takes note of a checkpoint whose root is stored, and frees the job. */
+  /** Records a checkpoint whose root is stored, and frees the job. */
   finishCheckpoint(job: CheckpointJob): void;
   /**
-   * Keeps the answer to the last call, stored with its changes, for the case that its sender asks another owner again. The sender has the
-   * answers of all its calls up to `answered`.
+   * Adds the last response to the deduplication cache, in case the sender retries with another owner. It is stored with the request's
+   * changes. The sender has received the responses to all of its requests up to `answered`.
    */
   keepAnswer(sender: number, number: number, answered: number): void;
-  /** Answers such a call as before; returns its status, and undefined if nothing was kept of it. */
+  /** Replays a response from the deduplication cache. Returns its status, or undefined if it is not cached. */
   keptAnswer(sender: number, number: number): number | undefined;
-  /** Rejects writes for this reason, and serves reads from the stored state if there is a fallback, until it is called without one. */
+  /** Rejects writes with this reason, and serves reads from the stored state if there is a fallback. A call without a reason ends this. */
   refuseWrites(reason?: string): void;
-  /** Rejects every request for this reason, for good. */
+  /** Permanently rejects every request with this reason. */
   refuseRequests(reason: string): void;
-  /** Whether the last response shows nothing but the stored state, because the storage fails. */
+  /** Whether the last response reflects only the stored state, because of a storage outage. */
   isResponseStored(): boolean;
-  /** Whether the last response is correct even if another process has written: that of an eventually consistent read. */
+  /** Whether the last response is valid even if another process has written, as for an eventually consistent read. */
   mayResponseBeStale(): boolean;
 }
 
-/** A checkpoint being written. It holds the database as it was when it began, while writes go on. */
+/** A checkpoint being written. It holds a snapshot of the database from its start, while writes continue. */
 export interface CheckpointJob {
   /** The value of the next page; undefined after the last. */
   nextPage(): Uint8Array | undefined;
-  /** The value that makes the checkpoint current; after the last page. */
+  /** The value that makes the checkpoint current. Call it after the last page. */
   root(generation: number, group: number): Uint8Array;
-  /** All pages that it needs: the term, the number and the length of each. */
+  /** The writer epoch, number and length of every page that the checkpoint references. */
   pages(): Float64Array;
   free(): void;
 }
 
-/** A database being read from pages and a journal. */
+/** A database being recovered from a checkpoint and a journal. */
 export interface ReplayJob<Engine> {
-  /** The last group whose changes are in the checkpoint. */
+  /** The last commit batch that the checkpoint includes. */
   readonly group: number;
-  /** The term, the number and the length of the catalogue's page; empty without a checkpoint. */
+  /** The writer epoch, number and length of the catalog page; empty without a checkpoint. */
   readonly cataloguePage: Float64Array;
-  /** Takes in the catalogue; returns the pages that must follow, as {@link CheckpointJob.pages} does. */
+  /** Loads the catalog. Returns the pages to load next, in the format of {@link CheckpointJob.pages}. */
   catalogue(page: Uint8Array): Float64Array;
   page(page: Uint8Array): void;
   journal(term: number, first: number, value: Uint8Array): void;
-  /** Carries out the next part of the journal; returns the number of the last group when all is done. */
+  /** Replays the next part of the journal. Returns the number of the last commit batch when the replay is complete. */
   replay(): number | undefined;
   /** The recovered engine. Frees the job. */
   finish(): Engine;
@@ -68,22 +68,22 @@ export interface ReplayJob<Engine> {
 export interface SnapshotJob<Engine> {
   readonly chunkCount: number;
   chunkKey(index: number): string;
-  /** Takes the next chunk; throws if it is not exactly what was written in its place. */
+  /** Loads the next chunk. Throws if it differs from the chunk that was written at this position. */
   feed(chunk: Uint8Array): void;
   finish(): Engine;
   free(): void;
 }
 
-/** The formats, as the wasm module knows them. */
+/** The wasm module's readers and key helpers for the storage formats. */
 export interface StoredFormat<Engine> {
-  /** Resolves when all of the module is there: to read what is stored takes most of it. */
+  /** Resolves when all parts of the module are loaded. Recovery needs most of its code. */
   whole?(): Promise<void>;
   manifestPrefix(database: string): string;
   chunkPrefix(database: string): string;
   generationOf(database: string, key: string): number | undefined;
-  /** The format version of a value; undefined if Snowglobe has not written it. */
+  /** The format version of a value; undefined if Snowglobe did not write it. */
   formatVersion(value: Uint8Array): number | undefined;
-  /** How many bytes stand before the first group of a journal value. */
+  /** The length of the header that precedes the first commit batch of a journal value. */
   valueHeaderBytes(): number;
   readonly ReplayJob: new (root: Uint8Array | undefined, generation: number, options: unknown) => ReplayJob<Engine>;
   readonly RecoveryJob: new (

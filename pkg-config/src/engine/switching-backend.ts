@@ -65,7 +65,7 @@ export abstract class SwitchingBackend extends Backend {
   #lastNumber = 0;
   #requestsInFlight = 0;
   #onIdle: (() => void) | undefined;
-  /** What is added to the counts of the current source. */
+  /** Added to the current source's record and event counts, so that they never decrease across a switch. */
   #offsets = { records: 0, events: 0 };
 
   constructor({ clock, seed }: Pick<Settings, 'clock' | 'seed'>) {

@@ -1,5 +1,5 @@
-// Instantiates the wasm module. All databases of a process share one instance, until a trap damages it: then new databases get a new one, made
-// from the module that is already compiled.
+// Instantiates the wasm module. All databases of a process share one instance until a trap corrupts it. Later databases then get a new
+// instance of the already compiled module.
 //
 // The package's public declarations do not import this file, because the generated code names types that not every host declares.
 
@@ -12,7 +12,7 @@ import { type ModuleSource, providedModule, SplitModule } from './module-source.
 /** The functions and classes that the wasm module exports. */
 export type Glue = ReturnType<typeof createGlue>;
 
-/** The module name of what the parts of a split module import beside the glue. scripts/split/split.mjs, which writes it, says the rest. */
+/** The import module through which the parts of a split module link to each other. See scripts/split/split.mjs, which generates the imports. */
 const PARTS = 'snowglobe:parts';
 
 /** One instance of the module, with its own memory. */
@@ -22,7 +22,7 @@ export class WasmInstance {
 
   /**
    * @param moveStack adds to the stack pointer in the instance's memory, and returns the result
-   * @param prefetched resolves when the parts that are fetched ahead of need have arrived
+   * @param prefetched resolves when the prefetched parts have arrived
    */
   constructor(
     readonly glue: Glue,
@@ -32,14 +32,14 @@ export class WasmInstance {
     this.stackTop = moveStack(0);
   }
 
-  /** Notes a trap. The stack is reset later, because wasm code may still be running below the caller. */
+  /** Records a trap. The stack is reset later, because wasm frames may still be active below the caller. */
   noteTrap(): void {
     this.isDamaged = true;
     hostMicrotask(() => this.hasTrapped());
   }
 
   /**
-   * Whether there was a trap, also one that nobody has noted: frames that never returned still take up the stack. They are released, so that the
+   * Whether a trap has occurred. An unrecorded one is detected by the stack space of frames that never returned. That space is released, so that the
    * remaining databases have the whole stack. Must not be called while wasm code runs.
    */
   hasTrapped(): boolean {
@@ -50,7 +50,7 @@ export class WasmInstance {
   }
 }
 
-/** The module or its first part, once it is compiled, and where the other parts come from. */
+/** The compiled module or its first part, and the source of the other parts. */
 let compiled: { readonly module: WebAssembly.Module; readonly split: SplitModule | undefined } | undefined;
 
 /** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
@@ -93,7 +93,7 @@ function loadError(cause: unknown): Error {
   return new ModuleLoadError(`The wasm module of snowglobe could not be loaded: ${reason}`, cause);
 }
 
-/** Instantiates the parts that the application fetches ahead of need. If that fails, `load` reads the part, and reports what is wrong. */
+/** Instantiates the parts that the application prefetches. If that fails, `load` reads the part on demand and reports any error. */
 async function prefetch(parts: readonly (SplitModule | undefined)[], imports: WebAssembly.Imports): Promise<void> {
   for (const part of parts) {
     try {
@@ -102,7 +102,7 @@ async function prefetch(parts: readonly (SplitModule | undefined)[], imports: We
   }
 }
 
-/** Instantiates a further part while its caller waits. */
+/** Instantiates another part synchronously, during the call that needs it. */
 function load({ secondary }: SplitModule, imports: WebAssembly.Imports): void {
   try {
     new WebAssembly.Instance(new WebAssembly.Module(secondary() as BufferSource), imports);
@@ -114,12 +114,12 @@ function load({ secondary }: SplitModule, imports: WebAssembly.Imports): void {
   }
 }
 
-/** Instantiates a module or its bytes synchronously, and a response while it arrives, if its content type allows that. */
+/** Instantiates a module or its bytes synchronously. A response is streamed if its content type allows it. */
 async function instantiated(
   source: ModuleSource,
   imports: WebAssembly.Imports,
 ): Promise<WebAssembly.WebAssemblyInstantiatedSource> {
-  // These come first: in Node, the mere mention of `Response` loads the code of `fetch`.
+  // Checked first, because in Node any reference to `Response` loads the implementation of `fetch`.
   const isBytes = source instanceof ArrayBuffer || ArrayBuffer.isView(source);
   if (isBytes || source instanceof WebAssembly.Module) {
     const module = isBytes ? new WebAssembly.Module(source as BufferSource) : source;
@@ -133,7 +133,7 @@ async function instantiated(
       ? WebAssembly.instantiateStreaming(response, imports)
       : WebAssembly.instantiate(await response.arrayBuffer(), imports);
   }
-  // A module or bytes of another realm.
+  // A module or bytes from another realm.
   const made = await WebAssembly.instantiate(source as BufferSource, imports);
   return made instanceof WebAssembly.Instance ? { instance: made, module: source as WebAssembly.Module } : made;
 }

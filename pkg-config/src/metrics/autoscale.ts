@@ -23,7 +23,7 @@ export interface KnownTarget extends CapacityTarget {
   target: number;
 }
 
-/** What {@link Snowglobe.autoscale} takes. */
+/** Options of {@link Snowglobe.autoscale}. */
 export interface AutoscaleOptions {
   TableName: string;
   /** A GSI of the table. Default: the table itself. */
@@ -59,7 +59,7 @@ function settings(name: string, given: unknown): AutoScalingSettingsUpdate | und
   return { MinimumUnits: min, MaximumUnits: max, ScalingPolicyUpdate };
 }
 
-/** A table, or a global index of it. */
+/** A table or one of its GSIs. */
 export interface ScaledTable {
   TableName: string;
   IndexName?: string | undefined;
@@ -71,12 +71,12 @@ export interface ByAccess<Settings> {
   write?: Settings | undefined;
 }
 
-/** The request that changes settings of a table of this region, whether or not it has replicas elsewhere. */
+/** Builds the request that updates a table's settings in this region, whether or not it has replicas elsewhere. */
 export function scalingRequest(
   { TableName, IndexName }: ScaledTable,
   { read, write }: ByAccess<AutoScalingSettingsUpdate>,
 ): UpdateTableReplicaAutoScalingInput {
-  // With `IsRegional`, the engine does not look at the name.
+  // With `IsRegional`, the engine ignores the region name.
   const replica = { RegionName: 'here' };
   const regional = { TableName, IsRegional: true };
   if (IndexName === undefined) {
@@ -94,7 +94,7 @@ export function scalingRequest(
   };
 }
 
-/** The settings of the table or the index in a response. */
+/** Extracts the settings of the table or index from a response. */
 export function scalingOf(
   answer: UpdateTableReplicaAutoScalingOutput,
   index: string | undefined,
@@ -113,7 +113,7 @@ export function scalingOf(
   };
 }
 
-/** The request that `db.autoscale()` makes. */
+/** Validates the options of `db.autoscale()`, and builds its request. */
 export function autoscaleRequest(options: AutoscaleOptions): UpdateTableReplicaAutoScalingInput {
   expect(isRecord(options), 'options', options, "an object such as { TableName: 'Movie', write: { min: 5, max: 100 } }");
   rejectUnknown('option', options, ['TableName', 'IndexName', 'read', 'write']);
@@ -126,7 +126,7 @@ function target(settings: AutoScalingSettingsDescription | undefined): KnownTarg
   return { min: settings!.MinimumUnits!, max: settings!.MaximumUnits!, target: policy.TargetValue! };
 }
 
-/** What `db.autoscale()` returns. */
+/** Converts a response to the result of `db.autoscale()`. */
 export function autoscalingOf(answer: UpdateTableReplicaAutoScalingOutput, index: string | undefined): Autoscaling {
   const settings = scalingOf(answer, index);
   const [read, write] = [target(settings.read), target(settings.write)];

@@ -1,22 +1,22 @@
-// Metrics in the text format of Prometheus.
+// Metrics in the Prometheus text format.
 import type { MeasuredSeries } from '../engine/engine.js';
 import type { MetricDescription } from './metrics.js';
 
-/** What stands before each name, as in the names that Prometheus's own exporter of CloudWatch gives. */
+/** The prefix of every metric name, as in Prometheus's CloudWatch exporter. */
 const PREFIX = 'aws_dynamodb_';
 
-/** `ConsumedReadCapacityUnits` is `aws_dynamodb_consumed_read_capacity_units`. */
+/** Converts `ConsumedReadCapacityUnits` to `aws_dynamodb_consumed_read_capacity_units`. */
 function nameOf(metric: string): string {
   return PREFIX + metric.replace(/(?!^)[A-Z]/g, '_$&').toLowerCase();
 }
 
 function labels({ table, index, operation, region }: MeasuredSeries): string {
   const all = Object.entries({ table, index, operation, receiving_region: region }).filter(([, value]) => value !== undefined);
-  // Names of tables, indexes and regions have no characters that a label would have to escape.
+  // Table, index and region names contain no characters that need escaping in a label.
   return all.length === 0 ? '' : `{${all.map(([name, value]) => `${name}="${value}"`).join(',')}}`;
 }
 
-/** Writes what was measured since the database was opened: counters, sums of times, and how tables are set now. */
+/** Formats the metrics since the database was opened: counters, summaries of durations, and gauges of current table settings. */
 export function prometheusText(kinds: readonly MetricDescription[], totals: readonly MeasuredSeries[]): string {
   const lines: string[] = [];
   for (const { metric, unit, statistics } of kinds) {
@@ -27,7 +27,7 @@ export function prometheusText(kinds: readonly MetricDescription[], totals: read
       lines.push(`# HELP ${full} ${metric} of Amazon CloudWatch`, `# TYPE ${full} ${type}`);
     };
     if (unit === 'Milliseconds') {
-      // Prometheus has its times in seconds.
+      // Prometheus measures durations in seconds.
       head(`${name}_seconds`, 'summary');
       for (const series of own) {
         const [, count, sum] = series.numbers as [number, number, number];

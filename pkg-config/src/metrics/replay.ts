@@ -15,7 +15,7 @@ export interface ReplayQuery {
   read?: TriedCapacity | undefined;
   /** The write capacity to try. */
   write?: TriedCapacity | undefined;
-  /** The start time: a Date, an ISO 8601 string, or milliseconds since 1970. Default: three hours ago. */
+  /** The start time: a Date, an ISO 8601 string, or epoch milliseconds. Default: three hours ago. */
   from?: Date | number | string | undefined;
   /** The end time. Default: now. */
   to?: Date | number | string | undefined;
@@ -23,7 +23,7 @@ export interface ReplayQuery {
 
 /** A replayed minute. */
 export interface ReplayedMinute {
-  /** When the minute began, in milliseconds since 1970. */
+  /** The start of the minute, in epoch milliseconds. */
   at: number;
   /** Its length: 60, or less for the current minute. */
   seconds: number;
@@ -37,7 +37,7 @@ export interface ReplayedMinute {
   capacity?: number;
 }
 
-/** What {@link Metrics.replay} returns. */
+/** The result of {@link Metrics.replay}. */
 export interface Replay {
   read?: ReplayedMinute[];
   write?: ReplayedMinute[];

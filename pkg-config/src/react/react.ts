@@ -1,4 +1,4 @@
-// `snowglobe/react`: hooks that show the result of a query, and show it again whenever it changes.
+// `snowglobe/react`: hooks that return the result of a query, and re-render the component when it changes.
 import { useEffect, useMemo, useRef, useSyncExternalStore } from 'react';
 import type { Attributes, DocumentClient, GetInput, LiveErrorHandler, QueryInput, ScanInput } from 'snowglobe';
 
@@ -60,7 +60,7 @@ function useLive(
   { keepLast = false }: LiveOptions = {},
 ): object {
   const key = query === undefined ? undefined : keyOf(query);
-  // The query is another object each time, but its key says whether it asks for something else.
+  // The query object is new on each render, so its key decides whether the query has changed.
   const store = useMemo(() => storeOf(client, query, key, empty), [client, key, empty]);
   const state = useSyncExternalStore(store.subscribe, store.state, () => empty);
   const last = useRef(empty);
@@ -70,19 +70,19 @@ function useLive(
   return keepLast && state === empty && key !== undefined ? last.current : state;
 }
 
-/** What several components see of one query. */
+/** The state of one query, shared by the components that subscribe to it. */
 interface Store {
   readonly subscribe: (changed: () => void) => () => void;
   readonly state: () => object;
 }
 
-/** What is shown at present. */
+/** The active stores, by client and query key. */
 const stores = new WeakMap<LiveClient, Map<string, Store>>();
 
 function storeOf(client: LiveClient | undefined, query: Query | undefined, key: string | undefined, empty: object): Store {
   if (client === undefined || query === undefined || key === undefined)
     return { subscribe: () => () => undefined, state: () => empty };
-  // Not everything that is rendered is shown: on a server, nothing is. So a query begins when somebody subscribes.
+  // Not every render is committed, and none is on a server. So a query starts with its first subscriber.
   const begin = (): Store => {
     const known = stores.get(client) ?? new Map<string, Store>();
     stores.set(client, known);
@@ -123,7 +123,7 @@ function newStore(client: LiveClient, query: Query, empty: object, ended: () => 
     stop ??= start();
     return () => {
       subscribers.delete(subscriber);
-      // React's StrictMode, and a list that is sorted anew, subscribe again at once.
+      // Deferred, because React's StrictMode and reordered lists resubscribe immediately.
       setTimeout(() => {
         if (subscribers.size > 0 || stop === undefined) return;
         stop();
@@ -135,7 +135,7 @@ function newStore(client: LiveClient, query: Query, empty: object, ended: () => 
   return { subscribe, state: () => state };
 }
 
-/** A text that is the same for equal queries. */
+/** A canonical string that is identical for equal queries. */
 function keyOf(value: unknown): string {
   if (value instanceof Set) return `{${[...value].map(keyOf).sort().join()}}`;
   if (ArrayBuffer.isView(value)) return `<${new Uint8Array(value.buffer, value.byteOffset, value.byteLength).join()}>`;

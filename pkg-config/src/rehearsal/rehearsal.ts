@@ -1,5 +1,5 @@
-// Rehearsals: a described load against tables, on a virtual clock. It is a file of its own, which `snowglobe/testing` and the command load when
-// somebody rehearses.
+// Rehearsals: simulate a load against tables on a virtual clock. This is a separate module, which `snowglobe/testing` and the CLI load
+// on demand.
 import { Snowglobe } from 'snowglobe';
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
@@ -34,13 +34,13 @@ export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): 
   checkPlan(plan);
   const { hours, seed, prices, designs } = completePlan(plan, plan.template === undefined ? [] : await tablesOf(plan.template));
   const totals = designs.map((design) => requestsOf(design, hours));
-  // All designs are played alike, so that they can be compared.
+  // All designs use the same sampling interval, so that their results are comparable.
   const memory = designs.map((design) => memoryOf(design, hours));
   const every = everyOf(Math.max(Math.max(...totals) / requests, Math.max(...memory) / MEMORY_BYTES));
   const scaled = designs.find(({ autoscale }) => autoscale.length > 0);
   if (scaled !== undefined && every > 1) {
     const count = Math.ceil(Math.max(...totals)).toLocaleString('en');
-    // Alarms go off after minutes, and a part of a load has fewer of them.
+    // Auto scaling alarms trigger after several minutes, and a sampled load has fewer minutes.
     throw new TypeError(
       `${scaled.name} uses autoscale, which requires simulating all ${count} requests: raise the requests option, or reduce the load`,
     );
@@ -60,8 +60,8 @@ export async function play(plan: RehearsalPlan, options: RehearseOptions = {}): 
 }
 
 /**
- * Of how many seconds one is played, if a load is so many times what can be: two seconds of each hour at least, and as many of one hour as of
- * the next.
+ * The sampling interval in seconds for a load that is `times` the limit. It divides an hour, so that every hour has the same number of
+ * samples, and at least two.
  */
 function everyOf(times: number): number {
   let every = 1;
@@ -74,12 +74,12 @@ function requestsOf({ load }: Design, hours: number): number {
   return played.reduce((sum, { rate }) => sum + totalOf(rate, hours), 0);
 }
 
-/** What may be written in a rehearsal: all memory of a database is 4 GB. */
+/** The memory budget for a rehearsal's writes. A database has at most 4 GB in total. */
 const MEMORY_BYTES = 2 ** 31;
-/** What a row takes beside its attributes. */
+/** The memory overhead of a row, excluding its attributes. */
 const ROW_BYTES = 250;
 
-/** About how much memory the whole load would take: for new items, and for the records of streams. */
+/** Estimates the memory that the whole load would need for new items and stream records. */
 function memoryOf({ tables, items, load }: Design, hours: number): number {
   const needs = tables.map((table) => {
     const maker = new ItemMaker(table, items[table.TableName]);
@@ -95,7 +95,7 @@ function memoryOf({ tables, items, load }: Design, hours: number): number {
   return needs.reduce((sum, need) => sum + need, 0);
 }
 
-/** Calls of GetRecords, by table. */
+/** The number of GetRecords calls, by table. */
 function streamReadsOf({ load }: Design, hours: number): Map<string, number> {
   const reads = new Map<string, number>();
   for (const { request, table, rate } of load) {
@@ -104,7 +104,7 @@ function streamReadsOf({ load }: Design, hours: number): Map<string, number> {
   return reads;
 }
 
-/** The tables of a template, as inputs of CreateTable. */
+/** The tables of a template, as CreateTable inputs. */
 async function tablesOf(template: string | object): Promise<TablePlan[]> {
   const { definitionAt } = await import('../template/template.js');
   const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual' });

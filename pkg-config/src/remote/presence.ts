@@ -1,5 +1,5 @@
-// A web worker that is terminated sends no event, and silence could mean that it is busy. So a worker holds a Web Lock while it serves a
-// database, and the other side waits for that lock.
+// A terminated web worker sends no event, and an unresponsive one may just be busy. So a worker holds a Web Lock while it serves a
+// database, and the client detects termination by waiting for that lock.
 
 import { onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { type HeldLock, holdLock, hostLocks, isHeld, type LockManagerLike } from '../storage/web-lock.js';
@@ -15,13 +15,13 @@ export class Presence {
     this.#name = name;
   }
 
-  /** Undefined outside of web workers, and without Web Locks. */
+  /** Returns undefined outside web workers, or if Web Locks are unavailable. */
   static ofWorker(owner: number): Presence | undefined {
     const locks = 'WorkerGlobalScope' in globalThis ? hostLocks() : undefined;
     return locks && new Presence(locks, `snowglobe worker ${owner}-${Math.random()}`);
   }
 
-  /** Takes the lock, or takes it again in case the browser has dropped it. Returns its name; undefined if locks are denied. */
+  /** Acquires the lock, or reacquires it in case the browser has released it. Returns its name, or undefined if locks are denied. */
   async hold(): Promise<string | undefined> {
     this.#held = holdLock(this.#locks, this.#name, { steal: true }).catch(() => undefined);
     return (await this.#held) && this.#name;
@@ -45,7 +45,7 @@ export class PresenceWatch {
     this.#listeners = [onPageLeft(() => this.stop()), onPageRestored(reconnect)];
   }
 
-  /** Waits for the lock in the background. A port may lead to another origin, whose locks look free here. */
+  /** Waits for the lock in the background. A port may connect to another origin, whose locks appear free here. */
   async watch(name: string | undefined, isSameOrigin: boolean): Promise<void> {
     const locks = this.#locks;
     if (name === undefined || locks === undefined) return;

@@ -1,4 +1,4 @@
-// Buckets: where exports are written and imports are read. They stand for those of S3.
+// Buckets: the destinations of exports and the sources of imports.
 
 /** A stand-in for an S3 bucket. Any object with these methods works, including the package's storage adapters. */
 export interface Bucket {

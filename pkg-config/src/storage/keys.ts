@@ -1,16 +1,16 @@
-// The keys under which a database is stored. Numbers are hexadecimal with leading zeros, so that key order is their order.
+// The storage keys of a database. Numbers are zero-padded hexadecimal, so that keys sort in numeric order.
 //
-// | Key, behind the database's name | Holds |
+// | Key, after the database name | Value |
 // |---|---|
-// | `manifest/{generation}` | the root of a checkpoint, or the manifest of a snapshot of version 2 |
-// | `page/{term}-{number}` | rows, changes of a stream, or a catalogue |
-// | `journal/{term}-{first group}-{attempt}{predecessor}` | groups; a predecessor is named only if there are terms between the two |
-// | `key` | the key of an encrypted database |
-// | `next-key` | the same, sealed with the application's next key: while that is being changed for several regions |
-// | `ballot/{round}-{owner}`, and with `.proposal` | nothing, and a proposal for `key`: while it is being agreed on, in a storage without locks |
-// | `term/{term}-{owner}` | nothing: that somebody owns the database, in a storage without locks |
+// | `manifest/{generation}` | the root of a checkpoint, or the manifest of a version 2 snapshot |
+// | `page/{epoch}-{number}` | rows, stream records, or a catalog |
+// | `journal/{epoch}-{first batch}-{attempt}{predecessor}` | commit batches; the predecessor appears only if writer epochs were skipped |
+// | `key` | the wrapped data key of an encrypted database |
+// | `next-key` | the same data key, wrapped with the application's next key, during a key rotation across regions |
+// | `ballot/{round}-{owner}`, and with `.proposal` | a marker, and a proposal for `key`, during consensus in a storage without locks |
+// | `term/{epoch}-{owner}` | a marker that claims a writer epoch, in a storage without locks |
 //
-// A value that is longer than the storage takes goes on under the same key with `.1`, `.2` and so on.
+// A value that exceeds the storage's size limit continues under the same key with the suffixes `.1`, `.2` and so on.
 
 const hex = (number: number, digits: number): string => number.toString(16).padStart(digits, '0');
 
@@ -24,11 +24,11 @@ export const pageKey = (database: string, term: number, number: number): string 
   `${pagePrefix(database)}${hex(term, 8)}-${hex(number, 12)}`;
 export const groupPrefix = (database: string, term: number, first: number): string =>
   `${journalPrefix(database)}${hex(term, 8)}-${hex(first, 12)}-`;
-/** With a predecessor, both numbers have eight digits. Earlier releases take them for one attempt. */
+/** With a predecessor, both numbers have eight digits. Earlier releases parse them as a single attempt number. */
 export const journalKey = (database: string, term: number, first: number, attempt: number, predecessor?: number): string =>
   groupPrefix(database, term, first) + (predecessor === undefined ? hex(attempt, 4) : hex(attempt, 8) + hex(predecessor, 8));
 
-/** Where the key of an encrypted database is. */
+/** The storage key of an encrypted database's data key. */
 export const cipherKey = (database: string): string => `${database}/key`;
 export const nextCipherKey = (database: string): string => `${database}/next-key`;
 
@@ -41,7 +41,7 @@ export const ballotRound = (database: string, key: string): number =>
 /** The key of a part of a long value. */
 export const partKey = (key: string, part: number): string => (part === 0 ? key : `${key}.${part}`);
 
-/** What the key of a journal value says. */
+/** The parsed key of a journal value. */
 export interface JournalValue {
   readonly key: string;
   readonly term: number;
@@ -49,7 +49,7 @@ export interface JournalValue {
   readonly predecessor: number | undefined;
 }
 
-/** Undefined for a later part of a value, and for keys of something else. */
+/** Parses a journal key. Returns undefined for continuation parts and unrelated keys. */
 export function journalValue(database: string, key: string): JournalValue | undefined {
   const pattern = /^([0-9a-f]{8,})-([0-9a-f]{12,})-(?:[0-9a-f]{8}([0-9a-f]{8,})|[0-9a-f]+)$/;
   const found = pattern.exec(key.slice(journalPrefix(database).length));
@@ -60,14 +60,14 @@ export function journalValue(database: string, key: string): JournalValue | unde
   return { key, term: term!, first: first!, predecessor };
 }
 
-/** The term of a term's key; 0 for keys of something else. */
+/** Parses the writer epoch from a `term/` key. Returns 0 for unrelated keys. */
 export const termOf = (database: string, key: string): number =>
   Number.parseInt(key.slice(termPrefix(database).length), 16) || 0;
 
-/** The latest of the terms; 0 without any. There may be more of them than a call takes arguments. */
+/** The highest writer epoch, or 0 if there is none. The list may exceed the argument limit of `Math.max`. */
 export const latestOf = (terms: readonly number[]): number => terms.reduce((latest, term) => Math.max(latest, term), 0);
 
-/** A generation counts the roots of its term behind 20 bits: it is above all that earlier terms have used. */
+/** A generation is the writer epoch followed by a 20-bit counter of its roots, so it exceeds all generations of earlier epochs. */
 const ROOTS = 2 ** 20;
 export const firstGeneration = (term: number): number => term * ROOTS;
 export const termOfGeneration = (generation: number): number => Math.floor(generation / ROOTS);

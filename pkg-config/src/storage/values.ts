@@ -1,18 +1,18 @@
-// Whole values in storages that bound their length, and what storages of others give back.
+// Splits and joins values for storages with a size limit, and validates the results of third-party adapters.
 import { joined } from '../base/bytes.js';
 import { binaryBytes } from '../codec/binary.js';
 import type { StorageAdapter } from './adapter.js';
 import { partKey } from './keys.js';
 
-/** Values of a storage without a limit are no longer than this either: each is in memory twice while it is written. */
+/** The part size for a storage without a limit. It is bounded because each part is in memory twice while it is written. */
 export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
 
-/** Stores a value, in parts if it is long. The first part comes last: when that is there, all are. */
+/** Stores a value, in parts if it is long. The first part is written last, so its presence implies that all parts are stored. */
 export async function putWhole(storage: StorageAdapter, key: string, value: Uint8Array): Promise<void> {
   for (const part of partsOf(storage, key, value).reverse()) await storage.put(part.key, part.value);
 }
 
-/** The parts of a value, each no longer than the storage takes. */
+/** Splits a value into parts within the storage's size limit. */
 export function partsOf(storage: StorageAdapter, key: string, value: Uint8Array): { key: string; value: Uint8Array }[] {
   const bytesMax = storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES;
   return Array.from({ length: Math.max(Math.ceil(value.length / bytesMax), 1) }, (_, part) => ({
@@ -21,7 +21,7 @@ export function partsOf(storage: StorageAdapter, key: string, value: Uint8Array)
   }));
 }
 
-/** A value of that length. Undefined if a part of it is missing. */
+/** Reads a value of `bytes` bytes from its parts. Returns undefined if a part is missing. */
 export async function getWhole(storage: StorageAdapter, key: string, bytes: number): Promise<Uint8Array | undefined> {
   const parts: Uint8Array[] = [];
   for (let length = 0; length < bytes || parts.length === 0; length += parts.at(-1)!.length) {
@@ -32,7 +32,7 @@ export async function getWhole(storage: StorageAdapter, key: string, bytes: numb
   return joined(parts);
 }
 
-/** A stored value. Adapters of others may say that there is none in the way of their store, or give bytes of another kind. */
+/** Reads one stored value. Third-party adapters may return null for a missing key, or another binary type. */
 export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string): Promise<Uint8Array | undefined> {
   const value: unknown = await storage.get(key);
   if (value === undefined || value === null) return undefined;
@@ -42,7 +42,7 @@ export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string
   return bytes;
 }
 
-/** All keys that begin so. */
+/** Lists the keys that begin with `prefix`, sorted. */
 export async function storedKeys(storage: StorageAdapter, prefix: string): Promise<string[]> {
   const keys: unknown = await storage.list(prefix);
   if (!Array.isArray(keys))

@@ -1,4 +1,4 @@
-// `snowglobe/testing`: what tests of applications need beside a database. It imports `snowglobe` by name, so that there is one copy of it.
+// `snowglobe/testing`: helpers for application tests. It imports `snowglobe` by package name, so that only one copy is loaded.
 
 import type { Snowglobe } from 'snowglobe';
 import type { RehearsalPlan } from '../rehearsal/plan.js';

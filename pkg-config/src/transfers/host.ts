@@ -1,4 +1,4 @@
-// What transfer jobs need from the database.
+// The database's interface for transfer jobs.
 import type { Engine } from '../engine/engine.js';
 import type { BucketsOption } from '../storage/bucket.js';
 
@@ -11,7 +11,7 @@ export interface TransferHost {
   change: UseEngine;
   /** Puts the item in one line of a bulk operation. Returns the error, if any, or a promise of it. */
   putLine(id: string, line: Uint8Array): unknown;
-  /** The time on the database's clock. */
+  /** Database time, in epoch milliseconds. */
   now(): number;
   /** False once the database is closed or its engine has failed. */
   isOpen(): boolean;

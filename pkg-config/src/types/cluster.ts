@@ -1,4 +1,4 @@
-// What `db.cluster` tells of the cluster: its partitions and replicas, and the keys that are asked for most.
+// The types that `db.cluster` returns: partitions, replicas and the most frequently accessed keys.
 
 /** One of the three replicas of a partition. */
 export interface ReplicaDescription {
@@ -9,7 +9,7 @@ export interface ReplicaDescription {
   role: 'leader' | 'follower' | 'log' | 'down';
   /** Whether it is standing for election. */
   isCandidate: boolean;
-  /** The three log positions: stored on this replica, stored on a quorum, and visible to reads. */
+  /** The three log indexes: stored on this replica, stored on a quorum, and visible to reads. */
   appended: number;
   committed: number;
   applied: number;

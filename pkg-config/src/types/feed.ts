@@ -1,32 +1,31 @@
-// A stream, as the engine describes it to readers in the package.
+// The engine's description of a stream, for the package's stream readers.
 
-/** One shard. */
 export interface FeedShard {
   readonly id: string;
   readonly parent?: string;
-  /** An iterator of the oldest record; it does not expire. */
+  /** An iterator at the oldest record. It does not expire. */
   readonly oldest: string;
-  /** One behind the newest record; absent once the shard has ended. */
+  /** An iterator just past the newest record; absent once the shard is closed. */
   readonly newest?: string;
 }
 
-/** One stream of a table's changes. */
+/** A change stream of a table. */
 export interface Feed {
   readonly table: string;
   readonly arn: string;
-  /** The Kinesis data stream it goes to, if it goes to one. */
+  /** The destination Kinesis data stream, if any. */
   readonly kinesis?: string;
-  /** Whether Kinesis is told times to the microsecond. */
+  /** Whether Kinesis records have timestamps with microsecond precision. */
   readonly isMicrosecond: boolean;
-  /** Whether changes are recorded still. */
+  /** Whether the stream still records changes. */
   readonly isRecording: boolean;
-  /** Whether changes have been committed that are not recorded yet. */
+  /** Whether some committed changes are not in the stream yet. */
   readonly isBehind: boolean;
-  /** Parents before their children. */
+  /** Parents precede their children. */
   readonly shards: readonly FeedShard[];
 }
 
-/** Where an iterator has its record number: see `src/request/plan/iterator.rs`. */
+/** The byte offset of the record number in an iterator: see `src/request/plan/iterator.rs`. */
 const POSITION_OFFSET = 16;
 
 /** The number of the next record that an iterator reads. */
