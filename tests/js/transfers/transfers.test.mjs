@@ -377,7 +377,7 @@ describe('an import', () => {
       await wrong('semicolons', 'id;price\n7;1\n', { InputFormat: 'CSV' }),
       'file: the header has no column id. The delimiter seems to be ";": set it in Delimiter',
     );
-    assert.match(await wrong('comment', '// items\n', {}), /^file, item 0: this line is no object of JSON/);
+    assert.match(await wrong('comment', '// items\n', {}), /^file, item 0: expected a JSON object/);
   });
 
   test('of objects that are packed otherwise has one error for each', async () => {
