@@ -137,6 +137,7 @@ fn several_regions_converge() {
         "reopen without one region",
         "replica added or removed",
         "request with an unknown outcome",
+        "transaction",
     ];
     check_seeds(run_regions, 500, &hard_states);
 }

@@ -2,7 +2,7 @@
 
 use super::arrivals::WriteOutcome;
 use super::quorum::Envelope;
-use super::{GlobalTables, VersionedRow, global_tables, region_name};
+use super::{GlobalTables, StorageMark, VersionedRow, global_tables, region_name};
 use crate::cluster::Completion;
 use crate::error::Error;
 use crate::executor::{Executor, RequestMeter};
@@ -12,6 +12,7 @@ use crate::table::{Table, TableId, TableName};
 use crate::time::Time;
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
+use std::mem::take;
 use std::rc::Rc;
 
 /// The data in transit from one region to another.
@@ -25,6 +26,14 @@ pub struct Batch {
     /// The tables that the sender is about to disassociate.
     leaving: Vec<TableName>,
     sent: Time,
+}
+
+/// A batch that waits until the sender has stored its rows.
+#[derive(Debug)]
+pub(super) struct HeldBatch {
+    to: String,
+    mark: StorageMark,
+    pub batch: Batch,
 }
 
 #[derive(Clone, Debug)]
@@ -75,7 +84,7 @@ impl Batch {
 }
 
 impl GlobalTables {
-    /// Everything that has yet to be sent to a region; `None` if there is nothing.
+    /// The next batch for a region; `None` if there is none.
     pub fn take_batch(&mut self, executor: &mut Executor, to: &str) -> Option<Batch> {
         self.track_changes(executor);
         let mut envelope = self.quorum.take_envelope(to, self.clock.count());
@@ -90,15 +99,30 @@ impl GlobalTables {
                 tracked.drain_outbox(&table.name, to, rows, &mut envelope.oldest);
             }
         }
-        let leaving = self.peers.take_leaving(to);
-        let is_empty = rows.is_empty() && envelope.is_empty() && leaving.is_empty();
-        (!is_empty).then(|| Batch {
+        let mut leaving = self.peers.take_leaving(to);
+        let batch = |rows, envelope, leaving| Batch {
             from: Rc::clone(region_name(executor)),
             rows,
             envelope,
             leaving,
             sent: executor.now(),
-        })
+        };
+        // The receiver stores rows one by one. If a crash lost the transaction here, it would replicate a part of it back.
+        if self.has_transactions && executor.has_journal() && !(rows.is_empty() && leaving.is_empty()) {
+            let mut counters = self.quorum.take_envelope(to, envelope.count);
+            counters.oldest = envelope.oldest;
+            self.held.push(HeldBatch {
+                to: to.to_owned(),
+                mark: self.durability.latest(),
+                batch: batch(take(&mut rows), counters, take(&mut leaving)),
+            });
+        }
+        if !(rows.is_empty() && envelope.is_empty() && leaving.is_empty()) {
+            return Some(batch(rows, envelope, leaving));
+        }
+        let first = self.held.iter().position(|held| held.to == to)?;
+        let is_stored = self.durability.is_stored(self.held[first].mark);
+        is_stored.then(|| self.held.remove(first).batch)
     }
 
     /// Receives a batch. Returns the change in the number of local writes that were lost to concurrent ones.

@@ -43,7 +43,7 @@ use crate::ordered::OrderedMap;
 use crate::request::plan::{Control, Plan, Work};
 use crate::table::{Table, TableId, TableName};
 use crate::time::Time;
-use batch::ReplicatedWrite;
+use batch::{HeldBatch, ReplicatedWrite};
 use clock::VersionClock;
 use coordination::Peers;
 use deletes::Deletes;
@@ -69,6 +69,9 @@ pub struct GlobalTables {
     /// By STRONG table: the requests that were in flight when it began to require a quorum.
     before_quorum: OrderedMap<TableId, Vec<Ticket>>,
     durability: Durability,
+    /// Whether the region has run a write transaction since it was opened. From then on, EVENTUAL rows are sent only once they are stored.
+    has_transactions: bool,
+    held: Vec<HeldBatch>,
     peers: Peers,
     /// Two readings of the clock's counter: see [`GlobalTables::forget_versions`].
     barriers: [u64; 2],
@@ -101,6 +104,7 @@ impl GlobalTables {
         request: Request<'_>,
         mut planned: Result<Plan, Error>,
     ) -> CallResult {
+        self.has_transactions |= matches!(&planned, Ok(plan) if matches!(plan.work, Work::TransactWrite(_)));
         let deletes = match &mut planned {
             Ok(Plan {
                 work: Work::Control(control),

@@ -114,7 +114,8 @@ impl GlobalTables {
         self.track_changes(executor);
         let is_open = |region: &str| self.peers.contains(region);
         let tables = self.tables.values().filter_map(|table| table.backlog(is_open));
-        let others = [self.quorum.backlog(is_open), self.durability.backlog()];
+        let held = self.held.iter().map(|held| held.batch.oldest()).min();
+        let others = [self.quorum.backlog(is_open), self.durability.backlog(), held];
         tables
             .chain(others.into_iter().flatten())
             .fold(self.clock.count(), u64::min)

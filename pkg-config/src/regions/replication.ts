@@ -132,8 +132,11 @@ export class Replication {
   }
 
   #send(from: Site, to: Site): void {
-    const batch = use(from, (engine) => engine.takeBatch(to.name));
-    if (batch !== undefined) this.#network.send(from.name, to.name, batch.oldest, () => this.#deliver(from, to, batch));
+    for (;;) {
+      const batch = use(from, (engine) => engine.takeBatch(to.name));
+      if (batch === undefined) return;
+      this.#network.send(from.name, to.name, batch.oldest, () => this.#deliver(from, to, batch));
+    }
   }
 
   #deliver(from: Site, to: Site, batch: ReplicationBatch): void {

@@ -195,7 +195,7 @@ impl World {
         for from in &open {
             for to in open.iter().filter(|to| *to != from) {
                 let sender = self.region(*from);
-                if let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[*to]) {
+                while let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[*to]) {
                     self.in_flight.push_back((*from, *to, now + self.latency, batch));
                 }
             }

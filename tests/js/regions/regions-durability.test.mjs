@@ -71,6 +71,25 @@ const get = async (db, id = 'a') => (await db.documentClient().get({ TableName, 
 const described = async (db) => (await db.describeTable({ TableName })).Table;
 const replicas = async (db) => (await described(db)).Replicas?.map(({ RegionName }) => RegionName);
 
+test('a crash leaves a transaction whole or absent in its own region', async (t) => {
+  const storage = new RegionalStorage();
+  const regions = await create(t, storage, EVENTUAL, LATENCY);
+  await regions.replicated();
+  const ids = ['a', 'b', 'c', 'd'];
+  const TransactItems = ids.map((id) => ({ Put: { TableName, Item: { id, v: 1 } } }));
+  storage.failing = [A];
+  await assert.rejects(regions.get(A).documentClient().transactWrite({ TransactItems }), { name: 'InternalServerError' });
+  await regions.replicated();
+  // Any of these items that the other region stored would return to this one after a crash.
+  const items = (db) => Promise.all(ids.map((id) => get(db, id)));
+  assert.deepEqual(await items(regions.get(B)), Array(4).fill(undefined));
+
+  storage.failing = [];
+  await regions.get(A).flush();
+  await regions.replicated();
+  assert.deepEqual(await items(regions.get(B)), [1, 1, 1, 1]);
+});
+
 describe('opening with latency', () => {
   test('the first request finds all tables and indexes, also in a snapshot and in the past', async (t) => {
     const options = { storage: new MemoryStorage(), clock: 'virtual', history: 1 };

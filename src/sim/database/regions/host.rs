@@ -190,7 +190,7 @@ impl Host {
                 has_progressed = true;
             }
             let link = self.links.entry((from, to)).or_default();
-            if let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[to]) {
+            while let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[to]) {
                 let due = now + Span::from_micros(dice.below(self.latency_us));
                 link.batches.push_back((due, batch));
             }

@@ -240,6 +240,15 @@ pub(super) fn write(run: &mut Run<'_>) -> Checked {
     };
     run.workload.next_id += 1;
     let (key, id) = (run.dice.below(run.workload.keys), run.workload.next_id);
+    if id % 32 == 0 {
+        // A transaction without effect. After it, the region holds its batches until they are stored.
+        let check =
+            json!({"TableName": "Eventual", "Key": key_json(KEYS), "ConditionExpression": "attribute_not_exists(pk)"});
+        let (region, now) = (&mut run.host.members[replica.1].node.region, run.timeline.now());
+        let body = json!({"TransactItems": [{"ConditionCheck": check}]});
+        let sent = client::send(region, now, Operation::TransactWriteItems, &body);
+        run.coverage.hit_if(!matches!(sent, Sent::Done(Err(_))), "transaction");
+    }
     let item = Item {
         id,
         expires: None,
