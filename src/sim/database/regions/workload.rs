@@ -240,7 +240,7 @@ pub(super) fn write(run: &mut Run<'_>) -> Checked {
     };
     run.workload.next_id += 1;
     let (key, id) = (run.dice.below(run.workload.keys), run.workload.next_id);
-    if id % 32 == 0 {
+    if id % 13 == 0 {
         // A transaction without effect. After it, the region holds its batches until they are stored.
         let check =
             json!({"TableName": "Eventual", "Key": key_json(KEYS), "ConditionExpression": "attribute_not_exists(pk)"});
