@@ -68,7 +68,11 @@ async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
 }
 
 async function request(method, url, body) {
-  const response = await fetch(url, { method, body: body && JSON.stringify(body) });
+  const options = { method, body: body && JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) };
+  // Tells a driver that hangs from a page that does.
+  const response = await fetch(url, options).catch((cause) => {
+    throw new Error(`WebDriver: no response to ${method} ${url} ${options.body?.slice(-200) ?? ''}`, { cause });
+  });
   const { value } = await response.json();
   if (!response.ok) throw Object.assign(new Error(`WebDriver: ${value.error}: ${value.message}`), { code: value.error });
   return value;
