@@ -103,7 +103,11 @@ export class Faults {
       return RemoteResult.of(name, fault) as unknown as Fault;
     }
     const { backend, controls } = this;
-    const clear = (): void => (backend.isOpen ? controls.clearOne(id) : undefined);
+    const clear = (): void => {
+      const result: unknown = backend.isOpen ? controls.clearOne(id) : undefined;
+      // It fails only if the owner is gone, and the fault with it.
+      if (result instanceof Promise) return result.catch(() => {}) as never;
+    };
     return {
       get strikes() {
         return controls.strikes(id);

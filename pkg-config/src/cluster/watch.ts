@@ -140,6 +140,12 @@ export class ClusterWatch {
     return () => this.remove(watcher);
   }
 
+  network(): ClusterNetwork {
+    // A whole view consumes the changes that the watchers have not received.
+    if (this.watchers.size > 0) this.poll();
+    return this.take(true).network!;
+  }
+
   /** Schedules a view for each watcher. */
   touch(): void {
     for (const watcher of this.watchers) {

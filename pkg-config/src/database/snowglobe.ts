@@ -33,6 +33,7 @@ import type { EncryptionKey } from '../storage/encryption/encrypted-storage.js';
 import { type PositionCommand, Positions } from '../streams/positions.js';
 import { Streams } from '../streams/streams.js';
 import { sleep, streamsAdvanced } from '../streams/waits.js';
+import { inheritedOptions, sharedOptions } from '../tabs/options.js';
 import type { TemplateTable } from '../template/create.js';
 import type { Parameters } from '../template/open-names.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
@@ -123,12 +124,12 @@ export class Snowglobe {
         return past.snapshot().finally(() => past.close());
       },
       changeKey: (key: EncryptionKey) => this.changeKey(key),
-      position: (command: PositionCommand) => this.positions.runStored(command),
+      position: (command: PositionCommand) => this.positions[command.action === 'list' ? 'run' : 'runStored'](command),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
     };
     const controls = { cluster, metrics, faults: new FaultControls(backend), database };
-    return { backend, controls, events: this.opened.events, watch: (handler) => cluster.watch(handler) };
+    return { backend, controls, events: this.opened.events, views: cluster['views'] };
   }
 
   /**
@@ -223,10 +224,9 @@ export class Snowglobe {
   serve(port: Port): () => void {
     if (!isPort(port)) throw new TypeError('db.serve() expects a MessagePort, a worker, or the global scope inside a worker');
     this.backend.check();
-    const { region, account, clock } = this.settings;
     const server = new DatabaseServer(this.served(), port, {
       owner: nextOwnerId(),
-      options: { region, account, isVirtual: isVirtual(clock) },
+      options: sharedOptions(this.settings, undefined),
       hasFailover: false,
       onEnd: () => this.servers.delete(server),
     });
@@ -244,10 +244,7 @@ export class Snowglobe {
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
     const { connect } = await lazyModule('storing');
     const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
-    const { region, account, isVirtual } = connection.options as Pick<OpenOptions, 'region' | 'account'> & { isVirtual?: true };
-    const clock = isVirtual ? 'virtual' : 'real';
-    const settings = settingsOf({ storage: 'memory', clock, ...(region && { region }), ...(account && { account }) });
-    return new Snowglobe(connection, settings) as ConnectedSnowglobe;
+    return new Snowglobe(connection, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
   }
 
   /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
@@ -268,8 +265,12 @@ export class Snowglobe {
   private async openCopy(copy: Copy | Uint8Array): Promise<Snowglobe> {
     const settings: Settings = { ...this.settings, storage: 'memory', encryptionKey: undefined };
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
+    const { now } = this.cluster.describe();
     const { restoreDatabase } = await lazyModule('storing');
-    return new Snowglobe(await restoreDatabase(settings, undefined, copy), settings);
+    const restored = new Snowglobe(await restoreDatabase(settings, undefined, copy), settings);
+    // A virtual clock with a start time restarts there.
+    if (isVirtual(settings.clock)) restored.session.advanceTo(now);
+    return restored;
   }
 
   /**

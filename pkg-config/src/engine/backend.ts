@@ -184,6 +184,9 @@ export abstract class Backend {
     if (this.rejection !== undefined) throw this.rejection;
   }
 
+  /** @throws ServiceUnavailable if the owner of a remote database is gone */
+  checkOwner(): void {}
+
   get isOpen(): boolean {
     return this.rejection === undefined;
   }

@@ -58,11 +58,11 @@ export abstract class SwitchingBackend extends Backend {
   eventCount = 0;
   readonly liveQueries = new Map<number, LiveQuery>();
   protected isObserved = false;
+  protected lastNumber = 0;
   readonly #memory: { buffer: ArrayBuffer };
   readonly #isVirtual: boolean;
   #session: Session | undefined;
   #configure: ((session: Session) => void) | undefined;
-  #lastNumber = 0;
   #requestsInFlight = 0;
   #onIdle: (() => void) | undefined;
   /** Added to the current source's record and event counts, so that they never decrease across a switch. */
@@ -167,7 +167,7 @@ export abstract class SwitchingBackend extends Backend {
     pending.onSettled = () => {
       if (--this.#requestsInFlight === 0) this.#onIdle?.();
     };
-    this.dispatch({ kind: 'request', number: ++this.#lastNumber, request, reader, pending });
+    this.dispatch({ kind: 'request', number: ++this.lastNumber, request, reader, pending });
     return pending as Pending<Result>;
   }
 
@@ -181,7 +181,7 @@ export abstract class SwitchingBackend extends Backend {
     if (name !== 'database.position') this.check();
     const task: ControlTask = {
       kind: 'control',
-      number: ++this.#lastNumber,
+      number: ++this.lastNumber,
       name,
       args,
       run,
@@ -232,7 +232,7 @@ export abstract class SwitchingBackend extends Backend {
       if (!(error instanceof SupersededError) && close() && !(error instanceof DatabaseClosedError)) subscriber.fail(error);
     };
     const read: Subscriber['read'] = (update) => subscriber.read(update);
-    const query: LiveQuery = { number: ++this.#lastNumber, operation, bytes, subscriber: { read, fail }, close: undefined };
+    const query: LiveQuery = { number: ++this.lastNumber, operation, bytes, subscriber: { read, fail }, close: undefined };
     this.liveQueries.set(query.number, query);
     this.openLiveQuery(query);
     return close;

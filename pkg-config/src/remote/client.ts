@@ -23,7 +23,7 @@ import {
   type Welcome,
 } from './protocol.js';
 import { StatusReplica } from './replica.js';
-import type { Transport } from './transport.js';
+import type { PortTransport } from './transport.js';
 
 /** Responses that fit are decoded here. A window of their own would cost more than decoding them. */
 const smallResponses = new MemoryWindow(new Uint8Array(16 * 1024));
@@ -52,10 +52,15 @@ export class RemoteBackend extends SwitchingBackend {
   readonly events = new StorageEvents();
   readonly hello: Hello = { kind: 'who', from: randomId(), protocol: PROTOCOL };
   /** Set before the first message. What it receives goes to {@link receive}. */
-  transport: Transport<ClientMessage> | undefined;
+  transport: PortTransport<ClientMessage> | undefined;
   /** Called with each message of the current owner, and of one that is opening the database or has another protocol version. */
   onMessage: (message: OwnerMessage) => void = () => {};
-  protected readonly detachedState = new StatusReplica((isObserved) => this.#send({ kind: 'observe', isObserved }));
+  protected readonly detachedState = new StatusReplica((isObserved) =>
+    this.#send({ kind: 'observe', from: this.hello.from, isObserved }),
+  );
+  /** Clients that share a port receive each other's responses, so each one numbers its tasks from a random start. */
+  protected override lastNumber = Math.floor(this.hello.from / 2);
+  protected readonly hasFailover: boolean = false;
   #tasks = new Map<number, Task>();
   #isUnsorted = false;
   #owner: number | undefined;
@@ -73,6 +78,10 @@ export class RemoteBackend extends SwitchingBackend {
   /** Whether any task waits for the owner. */
   get isWaiting(): boolean {
     return this.#tasks.size > 0;
+  }
+
+  override checkOwner(): void {
+    if (this.#unavailable !== undefined) throw this.#unavailable();
   }
 
   storageState(): StorageState {
@@ -159,7 +168,8 @@ export class RemoteBackend extends SwitchingBackend {
 
   #welcome(welcome: Welcome): void {
     const { owner, link, protocol, status } = welcome;
-    if (this.#isPaused || owner < this.#latestOwner) return;
+    // The owners on a port share no deduplication cache: switching from one that still serves would execute writes twice.
+    if (this.#isPaused || (this.hasFailover ? owner < this.#latestOwner : owner !== (this.#owner ?? owner))) return;
     if (protocol === PROTOCOL && !(isStatus(status) && isRecord(welcome.options))) return;
     const [isNewOwner, isNewLink] = [owner !== this.#latestOwner, owner !== this.#owner || link !== this.#link];
     this.#latestOwner = owner;
@@ -170,9 +180,9 @@ export class RemoteBackend extends SwitchingBackend {
       this.#unavailable = undefined;
       this.detachedState.reset(status);
       if (isNewOwner) this.switchSource(this.detachedState);
+      if (this.isObserved || !this.hasFailover) this.detachedState.observe(this.isObserved);
       for (const task of this.#sortedTasks().values()) this.#transmit(task);
       for (const query of this.liveQueries.values()) this.openLiveQuery(query);
-      if (this.isObserved) this.detachedState.observe(true);
       this.sourceChanged(status);
     }
     this.onMessage(welcome);
@@ -220,6 +230,7 @@ export class RemoteBackend extends SwitchingBackend {
 
   /** Fails all tasks and live queries with ServiceUnavailable, now and until there is another owner. */
   setUnavailable(reason: string): void {
+    this.forgetOwner();
     this.#fail(() => this.serviceError('ServiceUnavailable', 503, reason));
   }
 
@@ -241,7 +252,7 @@ export class RemoteBackend extends SwitchingBackend {
 
   /** Tells the owner to release what it holds for this client. */
   leave(): void {
-    this.transport?.send({ kind: 'bye' });
+    this.transport?.send({ kind: 'bye', from: this.hello.from });
     this.forgetOwner();
   }
 

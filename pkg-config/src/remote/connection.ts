@@ -64,6 +64,8 @@ export async function connect(port: Port, settings: Settings, options: ConnectOp
         } else if (message.kind === 'leave') {
           presence.stop();
           backend.setUnavailable(CLOSED);
+          // Another database may be served on the same port.
+          sayHello();
           resolve();
         }
       };
@@ -79,7 +81,7 @@ export async function connect(port: Port, settings: Settings, options: ConnectOp
     });
   } catch (error) {
     presence.end();
-    // Without `bye`: it would wait in the port, and end the server of the next attempt.
+    // Without `bye`: it would wait in the port, and could end the server of the next attempt.
     backend.transport?.close();
     throw error;
   } finally {

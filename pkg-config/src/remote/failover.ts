@@ -83,6 +83,8 @@ class FencedPersistence implements SessionPersistence {
 }
 
 export class FailoverBackend extends RemoteBackend {
+  protected override lastNumber = 0;
+  protected override readonly hasFailover = true;
   #persistence: FencedPersistence | undefined;
   /** Resolves when the storage of the last term is closed, and the outcome of each of its writes is known. */
   #retired: Promise<void> | undefined;

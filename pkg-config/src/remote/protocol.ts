@@ -4,7 +4,7 @@
 import { isRecord } from '../base/checks.js';
 import { DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
-import type { ClusterView } from '../cluster/watch.js';
+import type { ClusterNetwork, ClusterView } from '../cluster/watch.js';
 import type { EventLog, RequestId } from '../engine/backend.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
 import type { ClusterDescription } from '../types/cluster.js';
@@ -27,8 +27,9 @@ export type ClientMessage = Readonly<
     | { kind: 'control'; number: number; name: string; args: readonly unknown[] }
     | { kind: 'subscribe'; number: number; operation: string; bytes: Uint8Array }
     | { kind: 'unsubscribe'; number: number }
-    | { kind: 'observe'; isObserved: boolean }
-    | { kind: 'bye' }
+    /** On a port, it is the first message after `welcome`, and registers the client. */
+    | { kind: 'observe'; from: number; isObserved: boolean }
+    | { kind: 'bye'; from: number }
   ) & {
     /** The intended owner. One that was frozen may wake up beside its successor, and receive the same messages. */
     to?: number | undefined;
@@ -46,6 +47,7 @@ export interface Status {
   /** The events since the previous status. */
   readonly events?: EventLog;
   readonly cluster?: ClusterDescription;
+  readonly network?: ClusterNetwork;
   readonly view?: ClusterView;
   readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
 }
@@ -129,7 +131,7 @@ export const isClientMessage = oneOf<ClientMessage>({
   control: { number, name: string, args: Array.isArray },
   subscribe: { number, operation: string, bytes },
   unsubscribe: { number },
-  observe: { isObserved: boolean },
+  observe: { from: number, isObserved: boolean },
   bye: {},
 });
 

@@ -6,7 +6,7 @@ import type { Status } from './protocol.js';
 
 /** As many as the engine retains. */
 const EVENTS_MAX = 1_024;
-/** Reported until the owner sends its first view. */
+/** Reported by a former leader until the next one sends its status. */
 const IDLE_NETWORK = { latencyMs: [0, 0], loss: 0, reorder: 0, cuts: [], slow: [], clocks: [], lostZones: [] };
 
 /** The status of a database, without the fields that are unchanged since `previous`. It does not advance time, which would be a change. */
@@ -34,16 +34,26 @@ export const isCurrent = (status: Status, backend: Backend): boolean =>
 export class StatusReplica implements DatabaseState {
   status: Status = { aheadMs: 0, recordCount: 0, eventCount: 0, catalogVersion: 0 };
   #log: EventLog = { noted: 0, notes: [] };
-  readonly #views: ClusterView[] = [];
+  /** Undefined without a watcher. Another client on the same port may have one. */
+  #views: ClusterView[] | undefined;
   #viewCount = 0;
+  /** The event count at the last view. */
+  #viewedEvents = 0;
 
-  /** @param observe asks the owner to start or stop sending views */
-  constructor(readonly observe: (isObserved: boolean) => void) {}
+  /** @param requestViews asks the owner to start or stop sending views */
+  constructor(private readonly requestViews: (isObserved: boolean) => void) {}
+
+  observe(isObserved: boolean): void {
+    this.#views = isObserved ? [] : undefined;
+    this.#viewedEvents = this.#log.noted;
+    this.requestViews(isObserved);
+  }
 
   /** Starts over with the complete status of an owner. */
   reset(status: Status): void {
     this.status = status;
     this.#log = status.events ?? { noted: status.eventCount, notes: [] };
+    this.#viewedEvents = this.#log.noted;
   }
 
   update(status: Status): void {
@@ -54,7 +64,9 @@ export class StatusReplica implements DatabaseState {
       this.#log = { noted: events.noted, notes: [...this.#log.notes, ...added].slice(-EVENTS_MAX) };
     }
     if (view === undefined) return;
-    this.#views.push(view);
+    const { now, partitions = this.describe().partitions, network = this.status.network! } = view;
+    this.status = { ...this.status, cluster: { now, partitions }, network };
+    this.#views?.push(view);
     this.#viewCount += 1;
   }
 
@@ -63,7 +75,7 @@ export class StatusReplica implements DatabaseState {
   }
 
   describe(): ClusterDescription {
-    return this.status.cluster ?? { now: this.now(), partitions: [] };
+    return structuredClone(this.status.cluster) ?? { now: this.now(), partitions: [] };
   }
 
   feeds(): unknown {
@@ -72,7 +84,7 @@ export class StatusReplica implements DatabaseState {
 
   trace(after: number): EventLog {
     const { noted, notes } = this.#log;
-    return { noted, notes: lastOf(notes, noted - after) };
+    return { noted, notes: structuredClone(lastOf(notes, noted - after)) };
   }
 
   catalogVersion(): number {
@@ -80,22 +92,22 @@ export class StatusReplica implements DatabaseState {
   }
 
   activity(): number {
-    return this.#viewCount;
+    return this.#viewCount + this.#log.noted;
   }
 
-  /** Merges the views that have arrived since the last call. */
+  /** Merges the views that have arrived since the last call. Events come from the log, so that none is repeated. */
   view(isWhole: boolean): unknown {
-    const views = this.#views.splice(0);
-    const lists = (['events', 'messages', 'traffic'] as const).map((name) => [
-      name,
-      views.flatMap<unknown>((view) => view[name]),
-    ]);
-    return {
+    const views = this.#views?.splice(0) ?? [];
+    const { noted, notes: events } = this.trace(this.#viewedEvents);
+    this.#viewedEvents = noted;
+    return structuredClone({
       now: this.now(),
-      ...(isWhole && { partitions: this.describe().partitions, network: IDLE_NETWORK }),
+      ...(isWhole && { partitions: this.describe().partitions, network: this.status.network ?? IDLE_NETWORK }),
       ...Object.assign({}, ...views),
-      ...Object.fromEntries(lists),
-    };
+      events,
+      messages: views.flatMap((view) => view.messages),
+      traffic: views.flatMap((view) => view.traffic),
+    });
   }
 }
 

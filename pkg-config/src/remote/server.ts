@@ -2,7 +2,7 @@
 import { isRecord } from '../base/checks.js';
 import { DynamoDBServiceException } from '../base/errors.js';
 import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
-import type { ClusterViewHandler } from '../cluster/watch.js';
+import type { ClusterWatch } from '../cluster/watch.js';
 import { type Backend, copyOf } from '../engine/backend.js';
 import { type Controls, invokeControl } from '../engine/control.js';
 import { Pending } from '../engine/pending.js';
@@ -19,14 +19,14 @@ import {
   serializeError,
 } from './protocol.js';
 import { isCurrent, statusOf } from './replica.js';
-import { type Port, PortTransport, type Transport } from './transport.js';
+import { type Port, PortTransport } from './transport.js';
 
 /** The parts of a database that its clients reach. */
 export interface Served {
   readonly backend: Backend;
   readonly controls: Controls;
   readonly events: StorageEvents;
-  watch(handler: ClusterViewHandler): () => void;
+  readonly views: ClusterWatch;
 }
 
 export interface ServerOptions {
@@ -47,9 +47,11 @@ export class DatabaseServer {
   readonly #served: Served;
   readonly #options: ServerOptions;
   readonly #link = randomId();
-  readonly #transport: Transport<OwnerMessage>;
+  readonly #transport: PortTransport<OwnerMessage>;
   /** Set if a worker serves through a port. Tabs detect the end of their leader by the database's lock. */
   readonly #presence: Presence | undefined;
+  /** Whether each client watches the cluster, by id. The clients on a port receive the same messages. */
+  readonly #clients = new Map<number, boolean>();
   /** The last status that was sent. */
   #status: Status | undefined;
   #isStatusDue = false;
@@ -69,37 +71,30 @@ export class DatabaseServer {
   }
 
   welcome(): void {
-    const { backend, events } = this.#served;
+    const { backend, views } = this.#served;
     if (!backend.isOpen) return;
     const { owner, options } = this.#options;
-    const status = statusOf(backend);
-    const hasPresence = this.#presence !== undefined;
-    this.#transport.send({
-      kind: 'welcome',
-      owner,
-      link: this.#link,
-      protocol: PROTOCOL,
-      options,
-      status,
-      hasPresence,
-      news: {},
-    });
+    const status = { ...statusOf(backend), network: views.network() };
+    const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
+    this.#transport.send({ kind: 'welcome', ...handshake, options, status });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
     // A client that is connected already ignores a repeated welcome.
-    if (this.#status !== undefined) return;
-    this.#status = status;
-    this.#cleanups.set(
-      'change',
-      backend.onChange(() => this.#changed()),
-    );
-    this.#cleanups.set(
-      'storage',
-      events.listen(({ state, reason, error }) => {
-        const storage = { state, ...(reason && { reason }), ...(error && { message: error.message }) };
-        // The engine may be in the middle of a call.
-        hostMicrotask(() => this.#sendStatus(() => ({ storage })));
-      }),
-    );
+    this.#status ??= status;
+    this.#activate();
+  }
+
+  #activate(): void {
+    const { backend, events } = this.#served;
+    if (this.#cleanups.has('change')) return;
+    this.#transport.setIdle(false);
+    this.#sendStatus();
+    const unwatch = backend.onChange(() => this.#changed());
+    const unlisten = events.listen(({ state, reason, error }) => {
+      const storage = { state, ...(reason && { reason }), ...(error && { message: error.message }) };
+      // The engine may be in the middle of a call.
+      hostMicrotask(() => this.#sendStatus(() => ({ storage })));
+    });
+    this.#cleanups.set('change', unwatch).set('storage', unlisten);
   }
 
   /** Tells the client that this owner stops serving it. */
@@ -111,9 +106,26 @@ export class DatabaseServer {
   #end(): void {
     this.#transport.close();
     this.#presence?.release();
-    clearHostTimeout(this.#describeTimer);
-    for (const key of [...this.#cleanups.keys()]) this.#cleanUp(key);
+    this.#deactivate();
     this.#options.onEnd();
+  }
+
+  #deactivate(): void {
+    clearHostTimeout(this.#describeTimer);
+    this.#describeTimer = undefined;
+    for (const key of [...this.#cleanups.keys()]) this.#cleanUp(key);
+  }
+
+  /** After its last client, a port waits for the next one, and lets its thread exit. */
+  #disconnect(client: number): void {
+    this.#clients.delete(client);
+    if (this.#clients.size > 0) this.#observe();
+    // There, any listener keeps a worker alive.
+    else if ('Deno' in globalThis || 'Bun' in globalThis) this.#end();
+    else {
+      this.#deactivate();
+      this.#transport.setIdle(true);
+    }
   }
 
   #cleanUp(key: number | 'change' | 'storage' | 'view'): void {
@@ -147,10 +159,12 @@ export class DatabaseServer {
       case 'unsubscribe':
         return this.#cleanUp(message.number);
       case 'observe':
-        return this.#observe(message.isObserved);
+        this.#clients.set(message.from, message.isObserved);
+        this.#activate();
+        return this.#observe();
       case 'bye':
         // A tab may have returned already, and then has to say hello again.
-        return this.#options.hasFailover ? this.leave() : this.#end();
+        return this.#options.hasFailover ? this.leave() : this.#disconnect(message.from);
     }
   }
 
@@ -171,7 +185,7 @@ export class DatabaseServer {
     const { owner } = this.#options;
     const onFault = (value: string): void => this.#transport.batch({ kind: 'update', owner, number, value });
     const value = await invokeControl(controls, name, name === 'cluster.shake' ? [{ ...(args[0] as object), onFault }] : args);
-    this.#sendStatus(() => ({ ...this.#description(), feeds: backend.feeds() }));
+    this.#sendStatus(() => ({ ...this.#description(name.startsWith('cluster.')), feeds: backend.feeds() }));
     this.#transport.batch({ kind: 'result', owner, number, value });
   }
 
@@ -190,11 +204,12 @@ export class DatabaseServer {
     this.#cleanups.set(number, close);
   }
 
-  #observe(isObserved: boolean): void {
-    this.#cleanUp('view');
-    if (!isObserved) return;
-    const unwatch = this.#served.watch((view) => this.#sendStatus(() => ({ view })));
-    this.#cleanups.set('view', unwatch);
+  #observe(): void {
+    if (![...this.#clients.values()].includes(true)) this.#cleanUp('view');
+    else if (!this.#cleanups.has('view')) {
+      const unwatch = this.#served.views.watch((view) => this.#sendStatus(() => ({ view })));
+      this.#cleanups.set('view', unwatch);
+    }
   }
 
   /** With `isApi`, the client gets an error of DynamoDB's API in any case. */
@@ -211,7 +226,7 @@ export class DatabaseServer {
   #changed(): void {
     this.#describeTimer ??= hostTimeout(() => {
       this.#describeTimer = undefined;
-      this.#sendStatus(() => this.#description());
+      this.#sendStatus(() => this.#description(true));
     }, DESCRIBE_MS);
     if (this.#isStatusDue) return;
     this.#isStatusDue = true;
@@ -222,8 +237,9 @@ export class DatabaseServer {
   }
 
   /** `backend.describe()` would advance time, which counts as a change: each description would cause the next. */
-  #description(): Partial<Status> {
-    return { cluster: this.#served.backend.use((state) => state.describe()) as NonNullable<Status['cluster']> };
+  #description(hasNetwork: boolean): Partial<Status> {
+    const cluster = this.#served.backend.use((state) => state.describe()) as NonNullable<Status['cluster']>;
+    return { cluster, ...(hasNetwork && { network: this.#served.views.network() }) };
   }
 
   /** Sends what has changed, if anything, and the fields of `extra` in any case. */

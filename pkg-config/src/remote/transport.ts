@@ -18,6 +18,9 @@ interface NodePort extends Port {
   off(type: string, listener: (data: unknown) => void): void;
 }
 
+/** The number of idle transports on each port. */
+const idleCounts = new WeakMap<Port, number>();
+
 /** Marks our messages, because the application may use the same port. */
 const MARK = 'snowglobe';
 
@@ -51,21 +54,13 @@ export function onWorkerError(port: Port, failed: (error: Error) => void): () =>
 }
 
 /** An ordered, bidirectional stream of messages. */
-export interface Transport<Outgoing> {
-  /** Sends a message immediately, after those that were batched. */
-  send(message: Outgoing): void;
-  /** Sends a message together with the others of this microtask, so that concurrent requests share one commit batch. */
-  batch(message: Outgoing): void;
-  /** Sends what is batched, and stops sending and receiving. */
-  close(): void;
-}
-
-export class PortTransport<Outgoing> implements Transport<Outgoing> {
+export class PortTransport<Outgoing> {
   readonly #port: Port;
   readonly #unlisten: () => void;
   readonly #onEnd: () => void;
   #batch: Outgoing[] = [];
   #isClosed = false;
+  #isIdle = false;
 
   /** `receive` gets unvalidated messages. `onEnd` is called when the port is closed or its worker exits. */
   constructor(port: Port, receive: (message: unknown) => void, onEnd: () => void = () => {}) {
@@ -96,20 +91,34 @@ export class PortTransport<Outgoing> implements Transport<Outgoing> {
     };
   }
 
+  /** Sends a message immediately, after those that were batched. */
   send(message: Outgoing): void {
     this.#flush();
     this.#post(message);
   }
 
+  /** Sends a message together with the others of this microtask, so that concurrent requests share one commit batch. */
   batch(message: Outgoing): void {
     this.#batch.push(message);
     if (this.#batch.length === 1) hostMicrotask(() => this.#flush());
     else if (this.#batch.length === BATCH_MAX) this.#flush();
   }
 
+  /** An idle transport listens, but does not keep its thread alive. The application's own listeners still do. */
+  setIdle(isIdle: boolean): void {
+    if (isIdle === this.#isIdle || !('hasRef' in this.#port)) return;
+    this.#isIdle = isIdle;
+    const port = this.#port as Port as import('node:worker_threads').MessagePort;
+    idleCounts.set(port, (idleCounts.get(port) ?? 0) + (isIdle ? 1 : -1));
+    if (idleCounts.get(port) === port.listenerCount('message')) port.unref();
+    else if (!isIdle) port.ref();
+  }
+
+  /** Sends what is batched, and stops sending and receiving. */
   close(): void {
     this.#flush();
     this.#isClosed = true;
+    this.setIdle(false);
     this.#unlisten();
   }
 

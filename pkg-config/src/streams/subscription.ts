@@ -226,7 +226,8 @@ export class StreamSubscription {
     const options: DeliveryOptions<unknown> = {
       ...this.plan.delivery,
       now: () => this.reach.backend.clock.now(),
-      pause: (milliseconds) => this.pause(milliseconds),
+      // Retries send no request, so nothing else would notice that the owner is gone.
+      pause: (milliseconds) => this.pause(milliseconds).finally(() => this.stopped || this.reach.backend.checkOwner()),
       // A handler that fails because the database is closing has not failed on its records.
       passed: (last, isGivenUp) => {
         if (!isGivenUp || this.reach.backend.isOpen) this.advance(reading, last.sequenceNumber);

@@ -1,6 +1,6 @@
 import { shown } from '../base/checks.js';
 import { StorageError } from '../base/storage-error.js';
-import type { Settings } from '../options/options.js';
+import type { OpenOptions, Settings } from '../options/options.js';
 import type { SharedOptions } from '../remote/protocol.js';
 
 /** The options that must be equal in all tabs. `seed` is the application's option: without it, each tab draws its own. */
@@ -21,6 +21,13 @@ export function sharedOptions(settings: Settings, seed: number | undefined): Sha
   // Nor can a reactive proxy. Objects are compared as JSON anyway.
   const plain = (value: unknown): unknown => (typeof value === 'object' ? JSON.parse(JSON.stringify(value)) : value);
   return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, plain(value)]));
+}
+
+/** The options of a connected database, which its forks inherit. A clock function is replaced by the real clock. */
+export function inheritedOptions({ region, account, history, cluster, clock }: SharedOptions): OpenOptions {
+  const start = (clock as { virtual?: string | number } | undefined)?.virtual;
+  const ownClock = start !== undefined ? { virtual: new Date(start) } : clock === 'virtual' ? clock : 'real';
+  return { storage: 'memory', region, account, history, cluster, clock: ownClock } as OpenOptions;
 }
 
 /** The error for the first option that differs from the leader's; undefined if none does. */

@@ -12,7 +12,7 @@ import type { StorageEvent, StorageEvents } from '../persistence/storage-events.
 import { FailoverBackend, type FencedDatabase } from '../remote/failover.js';
 import { type Hello, isClientMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
-import { PortTransport, type Transport } from '../remote/transport.js';
+import { PortTransport } from '../remote/transport.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { storeName } from '../storage/indexeddb-connection.js';
@@ -76,7 +76,7 @@ export class Tab {
   #isGranted: Promise<boolean> = Promise.resolve(false);
   /** Held as long as this tab uses the database. It shows other tabs that this one exists, and that it serves followers. */
   #presenceLock: HeldLock | undefined;
-  readonly #broadcast: Transport<Announcement>;
+  readonly #broadcast: PortTransport<Announcement>;
   readonly #channels: BroadcastChannel[] = [];
   readonly #followers = new Map<number, DatabaseServer>();
   /** Undefined while the database is being opened. */

@@ -40,13 +40,9 @@ const ids = async (db) => (await db.documentClient().scan({ TableName, Consisten
 const partition = (db) => db.cluster.describe().partitions[0];
 const roles = (db) => partition(db).replicas.map(({ role }) => role);
 const network = (db) => {
-  const views = [];
-  const unwatch = db.cluster.watch((view) => views.push(view), { everyMs: 0 });
-  // The first view of a connected database has the default network.
-  return db.flush().then(() => {
-    unwatch();
-    return views.findLast((view) => view.network).network;
-  });
+  let first;
+  db.cluster.watch((view) => (first = view))();
+  return first.network;
 };
 
 async function failure(work) {
@@ -266,4 +262,87 @@ test('an error that the caller ignores is logged, and does not end the process',
   ]);
   assert.throws(() => far.cluster.kill(-1), TypeError);
   await assert.rejects(far.metrics.get({ metric: () => {} }), { name: 'TypeError', message: /cannot be sent/ });
+});
+
+test('watchers get the current network, and each event once', async (t) => {
+  const db = await open(t);
+  await db.cluster.setNetwork({ latencyMs: [3, 4] });
+  const far = await connect(t, db);
+  assert.deepEqual(network(far), network(db));
+  await far.cluster.cut(['a'], ['b']);
+  await far.cluster.kill('c');
+  const watchers = [[], []];
+  for (const views of watchers) {
+    far.cluster.watch((view) => views.push(view), { everyMs: 0 });
+    assert.deepEqual(views[0].network, network(db));
+    await far.flush();
+  }
+  await far.cluster.restart();
+  await far.cluster.heal();
+  for (const views of watchers) {
+    await until(() => views.findLast((view) => view.network).network.cuts.length === 0);
+    assert.deepEqual(
+      views.flatMap(({ events }) => events),
+      db.cluster.trace(),
+    );
+  }
+});
+
+test('describe() and trace() return copies', async (t) => {
+  const db = await open(t);
+  const far = await connect(t, db);
+  await far.cluster.kill('a');
+  far.cluster.describe().partitions.length = 0;
+  far.cluster.trace()[0].event = 'changed';
+  assert.deepEqual([far.cluster.describe(), far.cluster.trace()], [db.cluster.describe(), db.cluster.trace()]);
+});
+
+test("a fork has the owner's time and cluster options", async (t) => {
+  const start = new Date('2020-01-01');
+  const db = await open(t, { clock: { virtual: start }, cluster: { throttling: true, network: { latencyMs: [5, 5] } } });
+  const far = await connect(t, db);
+  await far.cluster.advance(3_600_000);
+  const fork = await far.fork();
+  t.after(() => fork.close());
+  assert.ok(Math.abs(fork.cluster.describe().now - db.cluster.describe().now) < 1_000);
+  assert.deepEqual(network(fork).latencyMs, [5, 5]);
+  const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 1 };
+  await fork.createTable({ ...definition, TableName: 'Small', BillingMode: 'PROVISIONED', ProvisionedThroughput });
+  const Item = { id: { S: 'a' }, text: { S: 'x'.repeat(100_000) } };
+  await assert.rejects(
+    async () => {
+      for (let count = 0; count < 20; count += 1) await fork.putItem({ TableName: 'Small', Item });
+    },
+    { name: 'ProvisionedThroughputExceededException' },
+  );
+});
+
+test('after the owner closes, drained() rejects during retries, and clearing a fault does nothing', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const db = await open(t);
+  const far = await connect(t, db);
+  const fault = await far.faults.next({ operation: 'DeleteTable', delayMs: 1 });
+  const handler = t.mock.fn(() => assert.fail('retry'));
+  const drained = far.streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' }).drained();
+  const rejected = assert.rejects(drained, { name: 'ServiceUnavailable' });
+  await until(() => handler.mock.callCount() > 1);
+  await db.close();
+  assert.equal(await fault.clear(), undefined);
+  await rejected;
+  assert.equal(await fault.clear(), undefined);
+});
+
+test('listSubscriptions() works during a storage failure', async (t) => {
+  const storage = new MemoryStorage();
+  const db = await open(t, { storage });
+  db.on('storage', () => {});
+  const far = await connect(t, db);
+  far.on('storage', () => {});
+  await far.streams.subscribe(TableName, () => {}, { name: 'audit' }).drained();
+  const failing = ['put', 'batch'].map((method) =>
+    t.mock.method(storage, method, () => Promise.reject(new Error('disk full'))),
+  );
+  await assert.rejects(put(far, 'x'));
+  assert.deepEqual(await far.streams.listSubscriptions(TableName), ['audit']);
+  for (const { mock } of failing) mock.restore();
 });

@@ -1,10 +1,12 @@
 // A database that another thread has open: `db.serve(port)` and `Snowglobe.connect(port)`.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { DynamoDBClient, ListTablesCommand } from '@aws-sdk/client-dynamodb';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { until } from '../../support/storage.mjs';
 
 const TABLE = {
   TableName: 'Notes',
@@ -25,7 +27,7 @@ async function pair(t, options) {
     await db.close();
     port1.close();
   });
-  return { db, far, end };
+  return { db, far, end, port1, port2 };
 }
 
 describe('a database behind a port', () => {
@@ -234,4 +236,80 @@ describe('a database behind a port', () => {
     await assert.rejects(Snowglobe.connect(), { name: 'TypeError', message: /expects a MessagePort/ });
     await db.close();
   });
+});
+
+const put = (db, id) => db.documentClient().put({ TableName: 'Notes', Item: { id } });
+const get = async (db, id) => (await db.documentClient().get({ TableName: 'Notes', Key: { id } })).Item;
+
+describe('several connections on one port', () => {
+  test('each gets its own responses, and outlives the other', async (t) => {
+    const { db, far, port2 } = await pair(t);
+    await Promise.all([put(db, 'a'), put(db, 'b')]);
+    const second = await Snowglobe.connect(port2);
+    assert.deepEqual(await Promise.all([get(far, 'a'), get(second, 'b')]), [{ id: 'a' }, { id: 'b' }]);
+
+    const [counts, records, views] = [[], [], []];
+    far.live({ TableName: 'Notes' }, () => {});
+    far.cluster.watch(() => {});
+    second.live({ TableName: 'Notes' }, ({ Count }) => counts.push(Count));
+    second.streams.subscribe('Notes', ({ Records }) => void records.push(...Records));
+    second.cluster.watch((view) => views.push(view));
+    await far.close();
+    await second.flush();
+    await put(db, 'c');
+    await until(() => counts.at(-1) === 3 && records.length === 1 && views.some(({ traffic }) => traffic.length > 0));
+    await second.close();
+  });
+
+  test('a client can reconnect after close()', async (t) => {
+    const { db, far, port2 } = await pair(t);
+    await far.close();
+    await put(db, 'a');
+    const second = await Snowglobe.connect(port2);
+    assert.deepEqual(await get(second, 'a'), { id: 'a' });
+    const records = [];
+    second.streams.subscribe('Notes', ({ Records }) => void records.push(...Records));
+    await put(db, 'b');
+    await until(() => records.length === 1);
+    await second.close();
+  });
+
+  test('a second serve() does not execute a write twice, and takes over when the first stops', async (t) => {
+    const { db, far, end, port1 } = await pair(t);
+    const increment = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
+    // Owner ids increase with time.
+    await new Promise((resolve) => setTimeout(resolve, 5));
+    db.faults.next({ delayMs: 50 });
+    const written = far.documentClient().update({ TableName: 'Notes', Key: { id: 'a' }, ...increment });
+    db.serve(port1);
+    await written;
+    assert.equal((await get(far, 'a')).n, 1);
+    end();
+    await until(() => get(far, 'a').catch(() => false));
+  });
+
+  for (const [name, serve, exits] of [
+    ['a worker exits after its last client closes', 'db.serve(parentPort); db.serve(parentPort);', true],
+    ['a worker with its own listener stays', "db.serve(parentPort); parentPort.on('message', () => {});", false],
+  ]) {
+    test(name, async (t) => {
+      const source = `
+        import { parentPort } from 'node:worker_threads';
+        const { Snowglobe } = await import(${JSON.stringify(import.meta.resolve('snowglobe'))});
+        const db = await Snowglobe.open();
+        ${serve}`;
+      const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(source)}`));
+      t.after(() => worker.terminate());
+      const exited = once(worker, 'exit');
+      const [first, second] = await Promise.all([Snowglobe.connect(worker), Snowglobe.connect(worker)]);
+      await first.close();
+      await second.listTables();
+      await second.close();
+      if (exits) return assert.deepEqual(await exited, [0]);
+      await new Promise((resolve) => setTimeout(resolve, 200));
+      const third = await Snowglobe.connect(worker, { timeoutMs: 60_000 });
+      assert.deepEqual((await third.listTables()).TableNames, []);
+      await third.close();
+    });
+  }
 });
