@@ -55,6 +55,9 @@ const SILENCE_MS = 6_000;
 /** Who watches a lock looks so often. */
 const WATCH_MS = 250;
 
+/** The modification times of dead locks that await removal, by path. They need not be watched again. */
+const silentLocks = new Map<string, number | undefined>();
+
 export class FolderLock {
   private timer: ReturnType<typeof hostTimeout> | undefined;
   private beat = elapsedMs();
@@ -122,6 +125,7 @@ export class FolderLock {
         // Nobody else may remove a lock of this process now. So if it is still there, it stays until it is removed here.
         if ((await textOfDead(files, place, folder, own)) === dead) await files.rm(place, { force: true });
       } finally {
+        silentLocks.delete(place);
         await removal.release();
       }
     }
@@ -305,6 +309,7 @@ async function whyHeld(holder: Holder, own: Holder, place: string, files: Files)
 async function isTouched(files: Files, place: string): Promise<boolean> {
   const touched = async () => (await files.stat(place).catch(() => undefined))?.mtimeMs;
   const first = await touched();
+  if (first === silentLocks.get(place)) return false;
   for (const began = elapsedMs(); elapsedMs() - began < SILENCE_MS; ) {
     await new Promise((resolve) => hostTimeout(resolve, WATCH_MS));
     const now = await touched();
@@ -312,6 +317,7 @@ async function isTouched(files: Files, place: string): Promise<boolean> {
     if (now === undefined) return false;
     if (now !== first) return true;
   }
+  silentLocks.set(place, first);
   return false;
 }
 
