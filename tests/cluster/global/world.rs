@@ -194,7 +194,7 @@ impl World {
         let (now, open) = (self.now, self.open());
         for from in &open {
             for to in open.iter().filter(|to| *to != from) {
-                let sender = self.region(*from);
+                let sender = &mut self.sites[*from].owner.door.region;
                 while let Some(batch) = sender.global.take_batch(&mut sender.executor, NAMES[*to]) {
                     self.in_flight.push_back((*from, *to, now + self.latency, batch));
                 }
