@@ -222,11 +222,11 @@ async function fromStorage(
     const encryptionKey = await currentKey(keys, given, settings.name);
     const encryption = await encrypted(module, settings.name, encryptionKey, given);
     storage = encryption ?? given;
-    const options = engineOptions(settings);
+    const options = () => engineOptions(settings);
     const format = formatOf(module);
     const found = await recover(format, storage, settings.name, options, settings.onProgress);
     for (const reason of found.refused) warn(settings.name, reason);
-    const engine = await backfilled(found.engine ?? (new module.Engine(options) as Engine & StoredEngine));
+    const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
     const persistence = persist(format, settings, storage, engine, found, notify);
     if (encryption?.isWhole === false) {
       await persistence.storeAll();

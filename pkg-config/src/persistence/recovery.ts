@@ -90,6 +90,9 @@ export async function stateKeys<Engine>(
 /**
  * Opens the newest state that checks out, whole.
  *
+ * `options` reads the clock, so it is called only after the keys are listed. Otherwise the writes that another process has made in between
+ * would be later than that time, and the engine would conclude that the clock was set back.
+ *
  * @throws StorageError `damaged` if something is stored and cannot be read: an empty database would hide the loss; `newer` if a later
  * release has written it; what the storage throws
  */
@@ -97,7 +100,7 @@ export async function recover<Engine>(
   format: StoredFormat<Engine>,
   storage: StorageAdapter,
   database: string,
-  options: unknown,
+  options: () => unknown,
   onProgress: ProgressHandler = () => {},
 ): Promise<Found<Engine>> {
   let keys = await stateKeys(format, storage, database);
@@ -121,7 +124,7 @@ async function recoverFrom<Engine>(
   format: StoredFormat<Engine>,
   storage: StorageAdapter,
   database: string,
-  options: unknown,
+  options: () => unknown,
   onProgress: ProgressHandler,
 ): Promise<Found<Engine>> {
   if (keys.length > 0) await format.whole?.();
@@ -193,7 +196,7 @@ class Reader<Engine> {
     private readonly format: StoredFormat<Engine>,
     private readonly storage: StorageAdapter,
     private readonly database: string,
-    private readonly options: unknown,
+    private readonly options: () => unknown,
     private readonly values: readonly JournalValue[],
     private readonly keys: ReadonlySet<string>,
     private readonly onProgress: ProgressHandler,
@@ -231,7 +234,7 @@ class Reader<Engine> {
   private async snapshot(generation: number, manifest: Uint8Array): Promise<State<Engine>> {
     const { database, format, options, storage } = this;
     if (this.values.length > 0) throw new StorageError('damaged', 'the checkpoint is older than the journal');
-    const job = this.checked(() => new format.RecoveryJob(database, generation, manifest, options));
+    const job = this.checked(() => new format.RecoveryJob(database, generation, manifest, options()));
     try {
       for (let index = 0; index < job.chunkCount; index += 1) {
         const chunk = await getValue(storage, job.chunkKey(index));
@@ -248,7 +251,7 @@ class Reader<Engine> {
 
   /** The state of a checkpoint with the journal behind it; without a root, that of the journal alone. */
   async replay(root: Uint8Array | undefined, generation: number): Promise<State<Engine>> {
-    const job = this.checked(() => new this.format.ReplayJob(root, generation, this.options));
+    const job = this.checked(() => new this.format.ReplayJob(root, generation, this.options()));
     let checkpoint: Checkpoint | undefined;
     let journal: { readonly journalBytes: number; readonly journalValues: number };
     let group: number;

@@ -98,6 +98,104 @@ test('a clock that is set back does not extend the PITR window over expired hist
   await db.close();
 });
 
+/** A storage that awaits `storage.before[method]()`, once, before the next call of that method. */
+class SlowStorage extends MemoryStorage {
+  before = {};
+
+  async #pause(method) {
+    const pause = this.before[method];
+    delete this.before[method];
+    await pause?.();
+  }
+
+  async list(prefix) {
+    await this.#pause('list');
+    return super.list(prefix);
+  }
+
+  async get(key) {
+    await this.#pause('get');
+    return super.get(key);
+  }
+}
+
+async function priceAt(db, ms) {
+  const past = await db.at(ms);
+  return priceIn(past, 'Shop').finally(() => past.close());
+}
+
+test('changes that are ahead of the clock are dated to the second in which loading starts', async () => {
+  const start = Date.UTC(2030, 0, 1);
+  let now = start;
+  const storage = new SlowStorage();
+  const options = { storage, clock: () => now, history: 1 };
+  const first = await Snowglobe.open(options);
+  await first.createTable(shop);
+  await first.documentClient().put({ TableName: 'Shop', Item: { id: 'a', price: 1 } });
+  now = start + 100_000;
+  await first.documentClient().put({ TableName: 'Shop', Item: { id: 'a', price: 2 } });
+  await first.close();
+
+  now = start + 50_000;
+  storage.before.get = () => {
+    now += 6_000;
+  };
+  const db = await Snowglobe.open(options);
+  assert.equal(now, start + 56_000);
+  assert.deepEqual([await priceAt(db, start + 49_000), await priceAt(db, start + 50_000)], [1, 2]);
+  await db.close();
+});
+
+/** Opens a database while its owner runs `work`, before the opening has listed the stored keys. */
+async function openDuring(clock, work) {
+  const storage = new SlowStorage();
+  const options = { storage, clock, history: 1 };
+  const owner = await Snowglobe.open(options);
+  await owner.createTable(shop);
+  await owner.updateTimeToLive({ TableName: 'Shop', TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
+  storage.before.list = async () => {
+    await work(owner.documentClient());
+    await owner.close();
+  };
+  return Snowglobe.open(options);
+}
+
+test('changes that another process makes during an opening keep their time', async () => {
+  const start = Date.UTC(2030, 0, 1);
+  let now = start;
+  const db = await openDuring(
+    () => now,
+    async (doc) => {
+      for (const price of [1, 2, 3]) {
+        now = start + price * 10_000;
+        await doc.put({ TableName: 'Shop', Item: { id: 'a', price } });
+      }
+    },
+  );
+  now = start + 60_000;
+  const prices = [];
+  for (const seconds of [9, 10, 19, 20, 29, 30]) prices.push(await priceAt(db, start + seconds * 1000));
+  assert.deepEqual(prices, [undefined, 1, 1, 2, 2, 3]);
+  await db.close();
+});
+
+test('an item that another process writes during an opening does not expire early', async () => {
+  const start = Date.UTC(2030, 0, 1);
+  let now = start;
+  const db = await openDuring(
+    () => now,
+    (doc) => {
+      now = start + 300_000;
+      return doc.put({ TableName: 'Shop', Item: { id: 'a', price: 1, expires: start / 1000 + 400 } });
+    },
+  );
+  now = start + 390_000;
+  assert.equal(await priceIn(db, 'Shop'), 1);
+  now = start + 500_000;
+  assert.equal(await priceIn(db, 'Shop'), undefined);
+  await db.close();
+});
+
 test('the AWS SDK backs up, lists and restores', async () => {
   const db = await Snowglobe.open({ storage: 'memory' });
   const sdk = new DynamoDB(db.clientConfig());
