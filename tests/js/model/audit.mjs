@@ -203,8 +203,6 @@ async function auditArchive(world, instance, table, { items, ms, backup }) {
   for (const { arn, items: expected } of table.backups.slice(-2)) {
     await restored('a backup', 'restoreTableFromBackup', { BackupArn: arn }, expected);
   }
-  // After a reopening with the clock set back, a point can be in the database's future, which cannot be read.
-  table.points = table.points.filter((point) => point.ms < ms);
   for (const point of table.points.slice(-3)) {
     const what = `${TableName} at ${new Date(point.ms).toISOString()}`;
     const past = await instance.must(`open ${what}`, () => db.at(point.ms));
