@@ -14,6 +14,7 @@ async function launch(options) {
       await page.goto(url, { timeout: TIMEOUT_MS });
       return {
         run: (expression) => page.evaluate(expression),
+        traverse: (expression) => page.evaluate(expression),
         close: () => page.close(),
       };
     },

@@ -1,4 +1,5 @@
-// A tab with the same behaviour in every browser, on top of a driver's page: `run(expression)` and `close()`.
+// A tab with the same behaviour in every browser, on top of a driver's page: `run(expression)`, `close()`, and
+// `traverse(expression)` for an expression that moves through the history.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -47,22 +48,22 @@ export class Tab {
   }
 
   reload() {
-    return this.#navigate(() => location.reload());
+    return this.#navigate(this.#page.run, () => location.reload());
   }
 
   /** Navigates as a link does, so that the page may enter the back/forward cache. */
   goto(url) {
-    return this.#navigate((to) => location.assign(to), url);
+    return this.#navigate(this.#page.run, (to) => location.assign(to), url);
   }
 
   back() {
-    return this.#navigate(() => history.back());
+    return this.#navigate(this.#page.traverse, () => history.back());
   }
 
   /** The page navigates by itself: the drivers' own commands lose track of pages in the back/forward cache. */
-  async #navigate(start, url) {
+  async #navigate(run, start, url) {
     const mark = Math.random();
-    await this.#page.run(`(globalThis.navigationMark = ${mark}, setTimeout(${start}, 0, ${JSON.stringify(url)}), '')`);
+    await run(`(globalThis.navigationMark = ${mark}, setTimeout(${start}, 0, ${JSON.stringify(url)}), '')`);
     await this.waitFor((left) => globalThis.navigationMark !== left && document.readyState === 'complete', mark);
   }
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const TIMEOUT_MS = 180_000;
-/** A script gets no response if its page is busy, or enters the back/forward cache. It is polled again after this time. */
+/** A script of a busy page times out after this time, and is polled again. */
 const SCRIPT_MS = 2_000;
 
 /**
@@ -78,12 +78,16 @@ async function request(method, url, body) {
   return value;
 }
 
-async function startSession(address) {
+async function until(condition, failure) {
   const deadline = Date.now() + TIMEOUT_MS;
-  while (!(await request('GET', `${address}/status`).catch(() => false))) {
-    if (Date.now() > deadline) throw new Error('WebKitWebDriver did not start');
+  while (!(await condition())) {
+    if (Date.now() > deadline) throw new Error(failure);
     await sleep(50);
   }
+}
+
+async function startSession(address) {
+  await until(() => request('GET', `${address}/status`).catch(() => false), 'WebKitWebDriver did not start');
   // Otherwise every command first waits for the end of a navigation, which the driver may miss. Tabs poll for it themselves.
   const capabilities = { alwaysMatch: { pageLoadStrategy: 'none', timeouts: { script: SCRIPT_MS } } };
   const { sessionId } = await request('POST', `${address}/session`, { capabilities });
@@ -117,12 +121,26 @@ export async function launchWebKit(programs, sinkPort) {
             if (error.code !== 'script timeout') throw error;
             return null;
           });
+        async function run(expression) {
+          const id = ++scripts;
+          let result = await execute(`globalThis[Symbol.for('result ${id}')] = ${expression};\n${POLL}`, id);
+          while (result === null) result = await execute(POLL, id);
+          return result;
+        }
         return {
-          async run(expression) {
-            const id = ++scripts;
-            let result = await execute(`globalThis[Symbol.for('result ${id}')] = ${expression};\n${POLL}`, id);
-            while (result === null) result = await execute(POLL, id);
-            return result;
+          run,
+          /**
+           * The driver never responds to a script whose page is replaced by one from the back/forward cache: the response and the timeout are
+           * callbacks in the suspended page, and only a new document cancels them. So no script is sent until the page has been left. It
+           * reports that in a cookie, which the driver reads without a script.
+           */
+          async traverse(expression) {
+            const mark = String(++scripts);
+            await run(
+              `(addEventListener('pagehide', () => { document.cookie = 'left=${mark}; path=/'; }, { once: true }), ${expression})`,
+            );
+            const isLeft = async () => (await send(handle, 'GET', '/cookie')).some(({ value }) => value === mark);
+            await until(isLeft, 'The page was not left');
           },
           close: () => send(handle, 'DELETE', '/window'),
         };
