@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { compiled, inRoot } from '../lib/paths.mjs';
 import { ask } from '../lib/run.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
+import { parsed, written } from '../split/binary.mjs';
 import { hotFunctions } from '../split/hot.mjs';
 import { instrumented } from '../split/instrument.mjs';
+import { pruned } from '../split/prune.mjs';
 import { split } from '../split/split.mjs';
 import { wasmFile } from './rust-build.mjs';
 
@@ -38,7 +40,7 @@ function threeParts(whole, usual, common, spareSlots = 0) {
   const { primary: firstHalf, secondary } = split(whole, usual, spareSlots);
   try {
     const { primary, secondary: primaryRest } = split(firstHalf, common);
-    return { primary, primaryRest, secondary };
+    return { primary: written(pruned(parsed(primary))), primaryRest, secondary };
   } catch (error) {
     if (error.missingSlots === undefined) throw error;
     return threeParts(whole, usual, common, spareSlots + error.missingSlots);

@@ -1,7 +1,7 @@
 // Splits the wasm module in two. A process needs the second part only for requests that few applications make. A runtime reads and checks a
 // whole module before it runs any of it, and most processes never use half of Snowglobe's (docs/internals/build.md).
 //
-// Both parts keep every index of the whole module, so the code of a function is copied as it is. In the place of a function that the
+// Both parts start with every index of the whole module, and are pruned afterwards (prune.mjs). In the place of a function that the
 // other part has, a part has one that calls it through the table:
 //
 //   primary                                   secondary, instantiated by `load` when a placeholder runs first
@@ -17,7 +17,8 @@
 
 import { createHash } from 'node:crypto';
 import { constant, described, EMPTY_BLOCK, I32, KIND, MUTABLE, number, OPCODE, parsed, SECTION, written } from './binary.mjs';
-import { calls, pointedTo } from './calls.mjs';
+import { calls, reachedFromOutside } from './calls.mjs';
+import { pruned } from './prune.mjs';
 
 /** What the loader provides to a primary, and to one that is split again; pkg-config/src/engine/wasm.ts says it too. */
 const LOADER = { module: 'snowglobe:parts', name: 'load' };
@@ -38,12 +39,6 @@ function callThroughTable(type, parameters, slot) {
 function emptyType(types) {
   const found = types.findIndex(({ parameters, results }) => parameters.length + results.length === 0);
   return found >= 0 ? found : types.push({ parameters: [], results: [] }) - 1;
-}
-
-/** The functions that the host reaches by exports, and code by pointer. */
-function reachedFromOutside(module) {
-  const exported = module.get(SECTION.export).filter(({ kind }) => kind === KIND.function);
-  return new Set([...exported.map(({ index }) => index), ...pointedTo(module)]);
 }
 
 /** The loader's import that the primary of this module will have. */
@@ -166,21 +161,20 @@ function secondary(planned) {
   const imports = module.get(SECTION.import);
   const ofPrimary = shared(planned).map(({ index, ...entry }) => ({ ...entry, module: LOADER.module }));
   const sayLoaded = body(...constant(1), OPCODE.globalSet, ...loaded(module));
-  return written(
-    new Map([
-      [SECTION.type, module.get(SECTION.type)],
-      [SECTION.import, [...imports, ...ofPrimary]],
-      [SECTION.function, [...module.get(SECTION.function), empty]],
-      [SECTION.start, Uint8Array.from(number(imports.length + functions.length))],
-      [SECTION.element, [segment(placeholders)]],
-      [SECTION.code, [...code(planned, (index) => !isHot(index), trampolines), sayLoaded]],
-    ]),
-  );
+  const part = new Map([
+    [SECTION.type, module.get(SECTION.type)],
+    [SECTION.import, [...imports, ...ofPrimary]],
+    [SECTION.function, [...module.get(SECTION.function), empty]],
+    [SECTION.start, Uint8Array.from(number(imports.length + functions.length))],
+    [SECTION.element, [segment(placeholders)]],
+    [SECTION.code, [...code(planned, (index) => !isHot(index), trampolines), sayLoaded]],
+  ]);
+  return written(pruned(part));
 }
 
 /**
  * Splits a module that has no start function. `hot` are the indices of the functions that the primary keeps. Its table has `spareSlots`, so
- * that it can be split again.
+ * that it can be split again. For the same reason, only the secondary is pruned.
  * @throws Error when the module has something that is not understood, or a part would not be valid
  */
 export function split(bytes, hot, spareSlots = 0) {

@@ -63,18 +63,18 @@ export async function instantiate(): Promise<WasmInstance> {
 
   const glue = createGlue();
   // The first part calls these loaders when it first needs a function of another part.
-  const shared: WebAssembly.ModuleImports = {};
-  const imports = { ...glue.__wbg_get_imports(), [PARTS]: shared };
-  if (split !== undefined) shared.load = () => load(split, imports);
-  if (inner !== undefined) shared.loadRest = () => load(inner, imports);
+  const loaders: WebAssembly.ModuleImports = {};
+  const imports = { ...glue.__wbg_get_imports(), [PARTS]: loaders };
+  if (split !== undefined) loaders.load = () => load(split, linked());
+  if (inner !== undefined) loaders.loadRest = () => load(inner, linked());
   const { instance, module } = await instantiated(compiled?.module ?? first, imports).catch((cause: unknown) => {
     throw loadError(cause);
   });
-  if (split !== undefined) Object.assign(shared, instance.exports);
+  const linked = () => ({ ...imports, [PARTS]: { ...loaders, ...instance.exports } });
   glue.__wbg_finalize_init(instance, module);
   compiled = { module, split };
   const moveStack = instance.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number;
-  return new WasmInstance(glue, moveStack, prefetch([inner, split], imports));
+  return new WasmInstance(glue, moveStack, prefetch([inner, split], linked));
 }
 
 async function moduleSource(): Promise<ModuleSource> {
@@ -94,10 +94,10 @@ function loadError(cause: unknown): Error {
 }
 
 /** Instantiates the parts that the application prefetches. If that fails, `load` reads the part on demand and reports any error. */
-async function prefetch(parts: readonly (SplitModule | undefined)[], imports: WebAssembly.Imports): Promise<void> {
+async function prefetch(parts: readonly (SplitModule | undefined)[], imports: () => WebAssembly.Imports): Promise<void> {
   for (const part of parts) {
     try {
-      if (part?.ahead !== undefined) await instantiated(await part.ahead(), imports);
+      if (part?.ahead !== undefined) await instantiated(await part.ahead(), imports());
     } catch {}
   }
 }

@@ -12,6 +12,7 @@ import { parsed, SECTION, written } from '../../../scripts/split/binary.mjs';
 import { calls } from '../../../scripts/split/calls.mjs';
 import { hotFunctions } from '../../../scripts/split/hot.mjs';
 import { functionsThatRan, instrumented } from '../../../scripts/split/instrument.mjs';
+import { pruned } from '../../../scripts/split/prune.mjs';
 import { split } from '../../../scripts/split/split.mjs';
 import { packageRoot } from '../../support/package.mjs';
 
@@ -139,6 +140,27 @@ test('a first part that is split again does the same with three parts, each load
   assert.deepEqual(loads, ['rest', 'secondary']);
   assert.deepEqual(told, [30, -3, 30]);
   assert.throws(() => split(split(small, [INDEX.hot, INDEX.byPointer]).primary, [INDEX.byPointer]), /more spare slots/);
+});
+
+test('pruning removes unreachable functions and imports, and renumbers calls, exports and pointers', () => {
+  const module = parsed(
+    assembled(`
+      (module
+        (import "host" "unused" (func $unused))
+        (import "host" "often" (func $often (param i32)))
+        (type $constant (func (result i32)))
+        (table 1 1 funcref)
+        (elem (i32.const 0) $pointed)
+        ${'(func (call $unused))'.repeat(200)}
+        (func $called (result i32) (call $often (i32.const 5)) (i32.const 20))
+        (func $pointed (result i32) (i32.const 3))
+        (func (export "run") (result i32) (i32.add (call $called) (call_indirect (type $constant) (i32.const 0)))))`),
+  );
+  const bytes = written(pruned(module));
+  assert.equal(parsed(bytes).get(SECTION.code).length, 3);
+  const { told, imports } = host();
+  assert.equal(new WebAssembly.Instance(new WebAssembly.Module(bytes), imports).exports.run(), 23);
+  assert.deepEqual(told, [5]);
 });
 
 test('a module in which every import is hot has no place for the loader', () => {

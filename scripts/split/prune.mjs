@@ -1,0 +1,33 @@
+// Removes the unreachable functions and imports of a part, and renumbers the rest. A runtime decodes, validates and allocates for each
+// function, however short. Parts link to each other by table slots, so the function indices of a part are its own.
+
+import { KIND, number, Reader, SECTION } from './binary.mjs';
+import { calls, reachedFromOutside, renumbered } from './calls.mjs';
+
+/** Takes and returns a parsed module. Its function imports must precede the other imports. */
+export function pruned(module) {
+  const imports = module.get(SECTION.import);
+  const imported = imports.filter(({ kind = KIND.function }) => kind === KIND.function).length;
+  const bodies = module.get(SECTION.code);
+  const start = module.has(SECTION.start) ? new Reader(module.get(SECTION.start)).number() : undefined;
+
+  const reached = reachedFromOutside(module);
+  if (start !== undefined) reached.add(start);
+  // The iteration includes the elements that it adds.
+  for (const index of reached) if (index >= imported) for (const callee of calls(bodies[index - imported])) reached.add(callee);
+
+  const indices = new Map([...reached].sort((a, b) => a - b).map((index, n) => [index, n]));
+  const moved = (index) => indices.get(index);
+  const kept = (list) => list.filter((_, n) => reached.has(imported + n));
+  const exported = (entry) => (entry.kind === KIND.function ? { ...entry, index: moved(entry.index) } : entry);
+  const segment = ({ slot, functions }) => ({ slot, functions: functions.map(moved) });
+  return new Map([
+    ...module,
+    [SECTION.import, imports.filter((_, index) => index >= imported || reached.has(index))],
+    [SECTION.function, kept(module.get(SECTION.function))],
+    [SECTION.export, module.get(SECTION.export)?.map(exported)],
+    [SECTION.start, start === undefined ? undefined : Uint8Array.from(number(moved(start)))],
+    [SECTION.element, module.get(SECTION.element).map(segment)],
+    [SECTION.code, kept(bodies).map((body) => renumbered(body, moved))],
+  ]);
+}
