@@ -3,7 +3,7 @@ import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import type { Settings } from '../options/options.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
 import { RemoteBackend } from './client.js';
-import { PresenceWatch } from './presence.js';
+import { PresenceWatch } from './presence-watch.js';
 import { PROTOCOL, type SharedOptions } from './protocol.js';
 import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 

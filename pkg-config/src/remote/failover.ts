@@ -6,7 +6,7 @@ import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
 import { RemoteBackend } from './client.js';
-import { statusOf } from './replica.js';
+import { statusOf } from './status.js';
 
 /** A database in a storage that fences former owners. */
 export interface FencedDatabase extends StoredDatabase {

@@ -1,6 +1,6 @@
 // A client's copy of the owner's status. It serves the methods that are synchronous on every backend, such as `cluster.describe()`.
 import type { ClusterView } from '../cluster/watch.js';
-import type { Backend, DatabaseState, EventLog } from '../engine/backend.js';
+import type { DatabaseState, EventLog } from '../engine/backend.js';
 import type { ClusterDescription } from '../types/cluster.js';
 import type { Status } from './protocol.js';
 
@@ -8,28 +8,6 @@ import type { Status } from './protocol.js';
 const EVENTS_MAX = 1_024;
 /** Reported by a former leader until the next one sends its status. */
 const IDLE_NETWORK = { latencyMs: [0, 0], loss: 0, reorder: 0, cuts: [], slow: [], clocks: [], lostZones: [] };
-
-/** The status of a database, without the fields that are unchanged since `previous`. It does not advance time, which would be a change. */
-export function statusOf(backend: Backend, previous?: Status): Status {
-  const { recordCount, eventCount } = backend;
-  const catalogVersion = backend.use((state) => state.catalogVersion());
-  const hasEvents = eventCount !== previous?.eventCount;
-  const isRedefined = catalogVersion !== previous?.catalogVersion;
-  return {
-    aheadMs: backend.time() - Date.now(),
-    recordCount,
-    eventCount,
-    catalogVersion,
-    ...((isRedefined || recordCount !== previous?.recordCount) && { feeds: backend.feeds() }),
-    ...(hasEvents && { events: backend.eventLog(previous?.eventCount ?? 0) }),
-    ...((isRedefined || hasEvents) && { cluster: backend.use((state) => state.describe()) as ClusterDescription }),
-  };
-}
-
-export const isCurrent = (status: Status, backend: Backend): boolean =>
-  status.recordCount === backend.recordCount &&
-  status.eventCount === backend.eventCount &&
-  status.catalogVersion === backend.use((state) => state.catalogVersion());
 
 export class StatusReplica implements DatabaseState {
   status: Status = { aheadMs: 0, recordCount: 0, eventCount: 0, catalogVersion: 0 };

@@ -18,7 +18,7 @@ import {
   type Status,
   serializeError,
 } from './protocol.js';
-import { isCurrent, statusOf } from './replica.js';
+import { isCurrent, statusOf } from './status.js';
 import { type Port, PortTransport } from './transport.js';
 
 /** The parts of a database that its clients reach. */
