@@ -114,7 +114,8 @@ async function picture(browser, page, endpoint, documents, seconds) {
     const frames = await page.evaluate(countFrames, seconds * 1_000);
     const allMs = (await scriptMs()) - before;
     const drawn = JSON.parse((await browser.stopTracing()).toString()).traceEvents.filter(isFrame);
-    const drawnMs = drawn.reduce((sum, { tdur }) => sum + tdur / 1_000, 0);
+    // Chromium omits the thread time of some events.
+    const drawnMs = drawn.reduce((sum, { tdur = 0 }) => sum + tdur / 1_000, 0);
     const otherMs = Math.max(0, allMs - drawnMs);
     return { scriptMs: drawnMs / frames + otherMs / (seconds * FRAMES_PER_SECOND), framesPerSecond: frames / seconds };
   } finally {

@@ -43,7 +43,7 @@ export function printTarget(isMet, description) {
   console.log(`  ${isMet ? 'met   ' : 'MISSED'}  ${description}`);
 }
 
-/** The results of `measure`: a row for each subject and a column for each operation, with the median and its ratio to `baseline`. */
+/** The results of `measure`: a row for each subject, `baseline` first, and a column for each operation, with the median and its ratio. */
 export function printComparison(title, results, operations, baseline, targets = {}) {
   const ratioOf = (name, operation) => results[name]?.[operation]?.median / results[baseline]?.[operation]?.median;
   const cell = (name, operation) => {
@@ -52,7 +52,8 @@ export function printComparison(title, results, operations, baseline, targets = 
     const times = ratioOf(name, operation);
     return duration(figure.median) + (name === baseline || Number.isNaN(times) ? '' : ` (${ratio(times)})`);
   };
-  const rows = Object.keys(results).map((name) => [name, ...operations.map((operation) => cell(name, operation))]);
+  const names = Object.keys(results).sort((a, b) => (b === baseline) - (a === baseline));
+  const rows = names.map((name) => [name, ...operations.map((operation) => cell(name, operation))]);
   printTable(title, [['', ...operations], ...rows]);
   for (const [operation, { subject, limit }] of Object.entries(targets)) {
     const times = ratioOf(subject, operation);
