@@ -305,6 +305,9 @@ export function serviceException(failure: ServiceFailure): DynamoDBServiceExcept
   return new Exception(failure);
 }
 
+export const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
+  Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
+
 /** Errors that AWS's service framework returns before it dispatches an operation. `Error::type_prefix` is the engine's equivalent. */
 const coralServiceNames = new Set([
   'SerializationException',

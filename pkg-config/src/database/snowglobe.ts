@@ -124,7 +124,7 @@ export class Snowglobe {
         return past.snapshot().finally(() => past.close());
       },
       changeKey: (key: EncryptionKey) => this.changeKey(key),
-      position: (command: PositionCommand) => this.positions[command.action === 'list' ? 'run' : 'runStored'](command),
+      position: (command: PositionCommand) => this.positions.runForClient(command),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
     };

@@ -77,7 +77,7 @@ export interface StorageState {
   readonly savedAtElapsed: number | undefined;
   /** Why changes cannot be stored. */
   readonly fault: string | undefined;
-  /** The storage's error. It is available only in the thread that owns the database. */
+  /** The storage's error. */
   readonly error?: unknown;
   /** Whether another process has taken over the database, so that every request fails. */
   readonly isTaken?: boolean;

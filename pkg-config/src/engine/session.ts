@@ -8,6 +8,7 @@ import {
   EngineFailedError,
   isTrap,
   serviceException,
+  withCause,
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { Decoder } from '../codec/decoder.js';
@@ -84,9 +85,6 @@ interface Waiter {
 const EXCHANGE = -1;
 /** The engine rejects it with UnknownOperationException. */
 const UNKNOWN = Number.MAX_SAFE_INTEGER;
-
-const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
-  Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
 
 /** State shared by the sessions of one wasm instance. */
 const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();

@@ -38,6 +38,9 @@ function responseOf(value: unknown): EncodedResponse {
   return { window, address: 0, length };
 }
 
+const storageErrorOf = ({ reason = 'failed', message }: NonNullable<Status['storage']>): StorageError | undefined =>
+  message === undefined ? undefined : new StorageError(reason, message);
+
 /** Returns an error if the arguments cannot be sent. The message may be posted much later, where nothing could catch it. */
 function cloneArguments(task: ControlTask): TypeError | undefined {
   try {
@@ -85,9 +88,12 @@ export class RemoteBackend extends SwitchingBackend {
   }
 
   storageState(): StorageState {
+    const local = this.session?.storageState();
+    if (local !== undefined) return local;
     const { storage } = this.detachedState.status;
-    const isSaved = storage?.state !== 'failing';
-    return this.session?.storageState() ?? { isSaved, savedAtElapsed: undefined, fault: storage?.reason };
+    const error = storage?.state === 'failing' ? storageErrorOf(storage) : undefined;
+    const isTaken = error?.reason === 'taken';
+    return { isSaved: storage?.state !== 'failing', savedAtElapsed: undefined, fault: error?.message, error, isTaken };
   }
 
   protected dispatch(task: Task): void {
@@ -191,11 +197,9 @@ export class RemoteBackend extends SwitchingBackend {
   #update(status: Status): void {
     this.detachedState.update(status);
     if (status.storage !== undefined) {
-      const { message, ...event } = status.storage;
-      this.events.tell({
-        ...event,
-        ...(message !== undefined && { error: new StorageError(event.reason ?? 'failed', message) }),
-      });
+      const { message: _, ...event } = status.storage;
+      const error = storageErrorOf(status.storage);
+      this.events.tell({ ...event, ...(error && { error }) });
     }
     this.sourceChanged(status);
   }

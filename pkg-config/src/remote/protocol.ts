@@ -2,7 +2,7 @@
 //
 // Releases must recognize each other, so `who`, `opening`, `welcome`, `leave`, `bye` and the field `to` never change incompatibly.
 import { isRecord } from '../base/checks.js';
-import { DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
+import { DynamoDBServiceException, type ErrorMetadata, serviceException, withCause } from '../base/errors.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { ClusterNetwork, ClusterView } from '../cluster/watch.js';
 import type { EventLog, RequestId } from '../engine/backend.js';
@@ -49,6 +49,7 @@ export interface Status {
   readonly cluster?: ClusterDescription;
   readonly network?: ClusterNetwork;
   readonly view?: ClusterView;
+  /** The latest storage event. A welcome has it only while the storage fails. */
   readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
 }
 
@@ -135,6 +136,8 @@ export const isClientMessage = oneOf<ClientMessage>({
   bye: {},
 });
 
+const errorShape: Shape = { name: string, message: string, status: optional(number) };
+
 export const isOwnerMessage = oneOf<OwnerMessage>({
   opening: {},
   // The other fields depend on the version.
@@ -142,7 +145,7 @@ export const isOwnerMessage = oneOf<OwnerMessage>({
   status: { status: isStatus },
   result: { number },
   update: { number },
-  error: { number, error: object({ name: string, message: string, status: optional(number) }) },
+  error: { number, error: object({ ...errorShape, cause: optional(object(errorShape)) }) },
   presence: { lock: optional(string) },
   leave: {},
 });
@@ -153,22 +156,37 @@ export interface SerializedError {
   /** Set for the errors of DynamoDB's API, with their fields. */
   readonly status?: number;
   readonly members?: Record<string, unknown>;
+  /** The storage's error, if that has caused an error of the API. */
+  readonly cause?: Omit<SerializedError, 'cause'>;
   /** Set for a StorageError. */
   readonly reason?: StorageErrorReason;
 }
 
 export function serializeError(error: unknown): SerializedError {
   if (error instanceof DynamoDBServiceException) {
-    const { name, message, $metadata, requestId: _, ...members } = error;
-    return { name, message, status: $metadata.httpStatusCode, members };
+    const { name, message, $metadata, cause, requestId: _, ...members } = error;
+    return {
+      name,
+      message,
+      status: $metadata.httpStatusCode,
+      members,
+      ...(cause !== undefined && { cause: summaryOf(cause) }),
+    };
   }
+  return summaryOf(error);
+}
+
+function summaryOf(error: unknown): SerializedError {
   const { name = 'Error', message = String(error) } = (error ?? {}) as Partial<Error>;
   return { name: String(name), message: String(message), ...(error instanceof StorageError && { reason: error.reason }) };
 }
 
 export function deserializeError(error: SerializedError, metadata: (status: number) => ErrorMetadata): Error {
-  const { name, message, status, members = {}, reason } = error;
-  if (status !== undefined) return serviceException({ name, message, status, members, metadata: metadata(status) });
+  const { name, message, status, members = {}, cause, reason } = error;
+  if (status !== undefined) {
+    const exception = serviceException({ name, message, status, members, metadata: metadata(status) });
+    return cause === undefined ? exception : withCause(exception, deserializeError(cause, metadata));
+  }
   if (reason !== undefined) return new StorageError(reason, message);
   const Class = [TypeError, RangeError].find((known) => known.name === name);
   return Class === undefined ? Object.assign(new Error(message), { name }) : new Class(message);

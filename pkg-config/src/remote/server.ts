@@ -43,6 +43,11 @@ type Message<Kind> = Extract<ClientMessage, { kind: Kind }>;
 /** After any change, the cluster's description is resent within this time. */
 const DESCRIBE_MS = 100;
 
+function failureOf(error: unknown): Pick<NonNullable<Status['storage']>, 'reason' | 'message'> {
+  const { reason = 'failed', message } = serializeError(error);
+  return { reason, message };
+}
+
 export class DatabaseServer {
   readonly #served: Served;
   readonly #options: ServerOptions;
@@ -74,7 +79,9 @@ export class DatabaseServer {
     const { backend, views } = this.#served;
     if (!backend.isOpen) return;
     const { owner, options } = this.#options;
-    const status = { ...statusOf(backend), network: views.network() };
+    const { error } = backend.storageState() ?? {};
+    const failure = error !== undefined && { storage: { state: 'failing' as const, ...failureOf(error) } };
+    const status = { ...statusOf(backend), network: views.network(), ...failure };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
     this.#transport.send({ kind: 'welcome', ...handshake, options, status });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));

@@ -50,6 +50,18 @@ export class Positions {
     return result;
   }
 
+  /** Runs the command of a remote client. It is stored first, so that the client resends it if this owner ends before that. */
+  async runForClient(command: PositionCommand): Promise<string[]> {
+    if (command.action === 'remove') return this.runStored(command);
+    const result = await this.run(command);
+    if (command.action === 'list') return result;
+    await this.backend.flush().catch((error) => {
+      // A failing storage must not end the subscription. The position is stored when the storage recovers.
+      if (!this.backend.isOpen) throw error;
+    });
+    return result;
+  }
+
   of(source: string, name: string): Position {
     return {
       open: async (start) => {
