@@ -35,6 +35,8 @@ export interface ServerOptions {
   readonly options: SharedOptions;
   /** Whether another owner can take over. Responses to writes are then stored, and a closed database leaves its errors to the successor. */
   readonly hasFailover: boolean;
+  /** Whether the database has begun to close, if `backend` is a session that stays open for its last requests. */
+  isClosing?(): boolean;
   onEnd(): void;
 }
 
@@ -75,9 +77,13 @@ export class DatabaseServer {
     );
   }
 
+  get #isOpen(): boolean {
+    return this.#served.backend.isOpen && this.#options.isClosing?.() !== true;
+  }
+
   welcome(): void {
     const { backend, views } = this.#served;
-    if (!backend.isOpen) return;
+    if (!this.#isOpen) return;
     const { owner, options } = this.#options;
     const { error } = backend.storageState() ?? {};
     const failure = error !== undefined && { storage: { state: 'failing' as const, ...failureOf(error) } };
@@ -223,7 +229,7 @@ export class DatabaseServer {
   #sendError(number: number, error: unknown, isApi: boolean): void {
     const { owner, hasFailover } = this.#options;
     // The client resends it to the next owner.
-    if (hasFailover && !this.#served.backend.isOpen) return;
+    if (hasFailover && !this.#isOpen) return;
     const isInternal = isApi && !(error instanceof DynamoDBServiceException);
     const serialized = { ...serializeError(error), ...(isInternal && { name: 'InternalServerError', status: 500 }) };
     this.#sendStatus();

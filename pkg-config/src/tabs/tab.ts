@@ -410,6 +410,7 @@ export class Tab {
       owner: this.#owner,
       options: this.#options,
       hasFailover: true,
+      isClosing: () => !this.backend.isOpen,
       onEnd,
     });
     this.#followers.set(from, follower);

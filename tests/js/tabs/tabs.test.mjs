@@ -375,7 +375,11 @@ describe('a former owner', () => {
     await browser.until(flush());
     const events = [];
     former.db.on('storage', ({ state, reason }) => events.push(reason ?? state));
-    assert.equal(await former.add('lost'), 1);
+    await browser.pass(1_000);
+    const lost = former.add('lost');
+    // Enough for an ownership check, and less than the delay after which relaxed writes are stored.
+    await browser.pass(50);
+    assert.equal(await lost, 1);
     former.tab.freeze();
     await browser.until(owner.add('n'));
     former.tab.thaw();
@@ -407,6 +411,33 @@ describe('a former owner', () => {
     former.tab.thaw();
     assert.equal(await browser.until(added), 2);
     assert.deepEqual(browser.staleWrites, []);
+  });
+});
+
+describe('while a leader that is closing waits for its last write', () => {
+  async function whileClosing(work) {
+    const { browser, pages } = await openAll(1, 2);
+    const [leader, follower] = pages;
+    browser.isStorageBusy = true;
+    const added = leader.add('n');
+    const closed = leader.tab.run(() => leader.db.close());
+    const outcome = work(browser, follower);
+    await browser.pass(1_500);
+    browser.isStorageBusy = false;
+    assert.equal(await browser.until(added), 1);
+    await browser.until(closed);
+    return browser.until(outcome);
+  }
+
+  test('a new tab waits for the next leader', async () => {
+    assert.equal(await whileClosing((browser) => open(browser.tab('new')).then(({ add }) => add('n'))), 2);
+  });
+
+  test("a follower's control method goes to the next leader", async () => {
+    const snapshot = await whileClosing((_, { tab, db }) => tab.run(() => db.snapshot()));
+    const copy = await Snowglobe.restore(snapshot);
+    assert.equal((await copy.scan({ TableName: 'Counters' })).Count, 1);
+    await copy.close();
   });
 });
 
