@@ -58,6 +58,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "transaction",
     "admin",
     "counters",
+    "expiry",
     "fast_path",
     "faults",
     "inspect",

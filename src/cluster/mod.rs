@@ -23,6 +23,7 @@
 //! | `transaction` | the transaction coordinator and its ledger |
 //! | `admin` | the control plane: tables, indexes, splits, repair |
 //! | `counters` | write access to the metrics |
+//! | `expiry` | TTL sweeps on demand |
 //! | `fast_path` | reads and writes without messages |
 //! | `faults` | fault injection and the life cycle of replicas |
 //! | `inspect` | descriptions, the event log, watching |
@@ -38,6 +39,7 @@ mod consumers;
 mod contributors;
 mod counters;
 mod deliver;
+mod expiry;
 mod fast_path;
 mod faults;
 mod inspect;
@@ -58,6 +60,7 @@ pub use consumers::stream::{RETENTION, ShardChain};
 pub use consumers::ttl::SWEEP_STEP;
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
 pub use counters::Counters;
+pub use expiry::sweep_now;
 pub use faults::{SplitError, UnknownTarget};
 pub use inspect::Inspector;
 pub use inspect::describe::{Description, PartitionDescription, ReplicaDescription};

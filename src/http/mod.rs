@@ -3,7 +3,8 @@
 //! [`Edge::route`] takes a request that a host has received. It answers it (health, preflight, refusals), or says which operation
 //! to run on which request tree. [`Exchange`] then makes the response of the result. Nothing here opens a socket, reads a clock
 //! or runs an operation. Requests and responses are flat trees: `{method, path, headers: {name: value}, body}` and `{status,
-//! headers, body}`. A host can add the client's address as `sourceIp`, and ask for an access check instead (`check`).
+//! headers, body}`. A host can add the client's address as `sourceIp`, vouch for the client (`isTrusted`), or ask for an access
+//! check instead (`check`).
 
 mod check;
 mod identity;
@@ -136,6 +137,8 @@ struct Request<'a> {
     headers: Map<'a>,
     body: &'a [u8],
     is_summed_by_host: bool,
+    /// The host has authenticated the client, so it needs no signature.
+    is_trusted: bool,
     source_ip: Option<&'a str>,
     check: Option<Map<'a>>,
 }
@@ -159,6 +162,7 @@ impl<'a> Request<'a> {
                 Some(_) => return Err(Malformed),
             },
             is_summed_by_host: members.get(b"isSummedByHost").is_some(),
+            is_trusted: members.get(b"isTrusted").is_some(),
             source_ip: members.get(b"sourceIp").and_then(as_text),
             check: match members.get(b"check").map(|check| check.view()) {
                 None => None,
@@ -301,7 +305,7 @@ impl Edge {
         if request.body.len() > BODY_BYTES_MAX {
             return Err(Error::RequestEntityTooLargeException);
         }
-        if let Some(credentials) = &self.credentials {
+        if let Some(credentials) = self.credentials.as_ref().filter(|_| !request.is_trusted) {
             sigv4::verify(
                 &request.signed(&request.all_headers()),
                 credentials,

@@ -27,6 +27,11 @@ fn named(targets: &str) -> Option<Vec<Target>> {
 
 #[wasm_bindgen]
 impl Engine {
+    /// Makes the next step delete a slice of the expired items. Returns false if there are none.
+    pub fn sweep(&mut self) -> bool {
+        crate::cluster::sweep_now(self.region.cluster_mut())
+    }
+
     /// Ends processes; their disks stay.
     pub fn kill(&mut self, target: &str) -> bool {
         self.strike(target, |cluster, target| cluster.kill(target))

@@ -3,6 +3,7 @@
 use super::door::{Door, START, TABLE, network};
 use super::streams::{said, streaming_table};
 use serde_json::json;
+use snowglobe::cluster::sweep_now;
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::store::snapshot::{SnapshotReader, SnapshotWriter};
@@ -53,6 +54,33 @@ fn items_go_a_moment_after_they_have_expired() {
         None,
         "nothing is to expire, so no timer is set"
     );
+}
+
+#[test]
+fn sweeps_on_demand_delete_all_expired_items_and_leave_only_the_timer_that_is_needed() {
+    let mut door = Door::new(RegionOptions::default());
+    door.ok(Operation::CreateTable, TABLE);
+    door.ok(Operation::UpdateTimeToLive, ENABLE);
+    let sweeps = |door: &mut Door| {
+        let sweep = |_: &u32| {
+            sweep_now(door.region.cluster_mut())
+                .then(|| door.advance_ms(0))
+                .is_some()
+        };
+        (0..10).take_while(sweep).count()
+    };
+    for number in 0..2_500 {
+        door.put_expiring(number, -10);
+    }
+    assert_eq!(sweeps(&mut door), 3);
+    assert_eq!((door.scan_count(None), door.region.next_deadline()), (0, None));
+
+    door.put_expiring(1, -10);
+    door.put_expiring(2, 3_600);
+    assert_eq!(sweeps(&mut door), 1);
+    assert_eq!(door.scan_count(None), 1);
+    let wait_ms = door.region.next_deadline().unwrap().whole_ms() - START.whole_ms();
+    assert!((HOUR_MS..=HOUR_MS + 5_000).contains(&wait_ms), "{wait_ms}");
 }
 
 #[test]

@@ -52,6 +52,12 @@ impl Consumers {
         self.sweepers.push(sweeper.id(), sweeper);
     }
 
+    /// Starts a sweep in each partition that has expired items. Returns false if there is none.
+    pub fn expedite_sweeps(&mut self, out: &mut Runtime) -> bool {
+        let sweepers = self.sweepers.iter_mut();
+        sweepers.fold(false, |is_any, sweeper| sweeper.expedite(out) | is_any)
+    }
+
     /// Ends a shard chain after the last entry that `source` has committed. Returns its stream and its final shards.
     pub fn end_shard_chain(
         &mut self,

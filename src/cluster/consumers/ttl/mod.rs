@@ -131,6 +131,20 @@ impl Sweeper {
         self.arm_timer(out);
     }
 
+    /// Replaces the timer: with an immediate sweep if a row has expired, or else with one for the earliest expiry.
+    pub(super) fn expedite(&mut self, out: &mut Runtime) -> bool {
+        let (own, now) = (ActorId::Sweeper(self.id), out.now());
+        let has_expired = self.queue.iter().next().is_some_and(|row| row.at.is_due(now));
+        out.cancel_maintenance_timers(own);
+        self.deadline = has_expired.then_some(now);
+        if has_expired {
+            out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
+        } else {
+            self.arm_timer(out);
+        }
+        has_expired
+    }
+
     /// Sends the leader deletions for the expired rows.
     fn sweep(&mut self, out: &mut Runtime) {
         let now = out.now();
