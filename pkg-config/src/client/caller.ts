@@ -2,12 +2,13 @@
 // all of that happens before the caller gets the promise, unless the call waits for simulated latency or for the bytes of a Blob.
 import { AbortError, DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import type { Decoder } from '../codec/decoder.js';
+import { Decoder } from '../codec/decoder.js';
 import type { DocumentEncoder } from '../codec/encoder.js';
 import { HalfPairError } from '../codec/half-pairs.js';
+import { JsonEncoder } from '../codec/json-encoder.js';
 import { requestShape } from '../codec/request-shapes.js';
 import type { Shape } from '../codec/shapes.js';
-import type { Backend, EncodedResponse } from '../engine/backend.js';
+import type { EncodedResponse, RequestChannel } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import { DynamoRequest, deferred } from './request.js';
 
@@ -35,7 +36,7 @@ export interface CallOptions {
 
 export class Caller {
   constructor(
-    private readonly backend: Backend,
+    private readonly backend: RequestChannel,
     private readonly encoder: DocumentEncoder,
     private readonly decoder: Decoder,
   ) {}
@@ -53,7 +54,8 @@ export class Caller {
       backend.check();
       if (operation.number === undefined) throw unknownOperation(operation, backend.metadata(400));
       backend.busy = true;
-      const length = this.encoder.encode(request, operation.shape);
+      const prepared = backend.prepare === undefined ? request : backend.prepare(operation.name, request);
+      const length = this.encoder.encode(prepared, operation.shape);
       if (length === 0) {
         backend.busy = false;
         return this.afterBlobs(operation, request);
@@ -176,6 +178,10 @@ export class Caller {
     return made;
   }
 }
+
+/** A caller that takes and returns DynamoDB JSON. */
+export const jsonCaller = (channel: RequestChannel): Caller =>
+  new Caller(channel, new JsonEncoder(channel.window, channel), new Decoder(channel.window, 'json'));
 
 /** AWS sends no message with this error. In the process, callers are told what is missing. */
 function unknownOperation({ name }: Operation, metadata: ErrorMetadata): DynamoDBServiceException {

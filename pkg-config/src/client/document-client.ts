@@ -4,11 +4,10 @@
 import { Decoder } from '../codec/decoder.js';
 import { DocumentSet } from '../codec/document-set.js';
 import { DocumentEncoder } from '../codec/encoder.js';
-import { JsonEncoder } from '../codec/json-encoder.js';
 import type { MarshallOptions, UnmarshallOptions } from '../codec/options.js';
-import type { Backend } from '../engine/backend.js';
+import type { RequestChannel } from '../engine/backend.js';
 import type * as types from '../types/document.js';
-import { Caller, type CallOptions, type Operation } from './caller.js';
+import { Caller, type CallOptions, jsonCaller, type Operation } from './caller.js';
 import { checkClientOptions, type DocumentClientOptions } from './client-options.js';
 import { type CommandLike, parseCommand } from './commands.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from './live-query.js';
@@ -71,9 +70,9 @@ export class DocumentClient {
   private readonly json: Caller;
   private readonly operations: Record<Names | Statements, Operation>;
 
-  constructor(backend: Backend, config: ClientConfig, options: DocumentClientOptions = {}) {
+  constructor(backend: RequestChannel, config: ClientConfig, options: DocumentClientOptions = {}) {
     // In version 2 of the SDK this is how one is made.
-    if ((backend as Backend | undefined)?.window === undefined) {
+    if ((backend as RequestChannel | undefined)?.window === undefined) {
       throw new TypeError('Create a document client with `db.documentClient()`');
     }
     checkClientOptions(options);
@@ -87,7 +86,7 @@ export class DocumentClient {
       new DocumentEncoder(window, backend, marshallOptions),
       new Decoder(window, 'native', unmarshallOptions),
     );
-    this.json = new Caller(backend, new JsonEncoder(window, backend), new Decoder(window, 'json'));
+    this.json = jsonCaller(backend);
     const names = Object.entries(operationNames).map(([method, name]) => [method, this.native.operation(name)]);
     this.operations = Object.fromEntries(names) as Record<Names | Statements, Operation>;
     if (options.instanceOf !== undefined) Object.setPrototypeOf(this, prototypeUnder(options.instanceOf.prototype));

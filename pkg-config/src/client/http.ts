@@ -6,7 +6,7 @@ import { hostMicrotask } from '../base/host-timers.js';
 import { Decoder } from '../codec/decoder.js';
 import { Tag } from '../codec/layout.js';
 import { FlatWriter } from '../codec/writer.js';
-import type { Backend, EncodedResponse, ResponseReader } from '../engine/backend.js';
+import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
 
@@ -20,6 +20,8 @@ export interface HttpRequest {
   readonly isSummedByHost?: boolean;
   /** The client's IP address, for the condition key `aws:SourceIp`. */
   readonly sourceIp?: string | undefined;
+  /** If true, the host has authenticated the client. The request needs no signature, and counts as that of the root user. */
+  readonly isTrusted?: boolean;
   /** If set, the request is only authenticated and authorized. The response is an empty 200, or the error. */
   readonly check?: AccessCheck;
 }
@@ -65,6 +67,7 @@ class ExchangeWriter extends FlatWriter {
     this.tag(Tag.B);
     this.blob(request.body);
     let count = 4 + this.optional('isSummedByHost', request.isSummedByHost) + this.optional('sourceIp', request.sourceIp);
+    count += this.optional('isTrusted', request.isTrusted);
     if (request.check !== undefined) {
       this.name('check');
       const check = this.open(Tag.M);
@@ -88,7 +91,7 @@ class ExchangeWriter extends FlatWriter {
 }
 
 /** Passes HTTP requests to a database. */
-export class HttpEndpoint {
+export class HttpChannel {
   private readonly writer: ExchangeWriter;
   private readonly decoder: Decoder;
   private second = Number.NaN;
@@ -99,9 +102,53 @@ export class HttpEndpoint {
     unconfirmed: errorResponse,
   };
 
-  constructor(private readonly backend: Backend) {
+  /** @param callersNow the time against which signatures are checked */
+  constructor(
+    private readonly backend: RequestChannel,
+    private readonly callersNow: () => number,
+  ) {
     this.writer = new ExchangeWriter(backend.window, backend);
     this.decoder = new Decoder(backend.window, 'json');
+  }
+
+  /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
+  async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+    if (signal?.aborted === true) throw new AbortError(signal.reason);
+    // Application code may send a request while another one is being encoded.
+    while (this.backend.busy) await undefined;
+    this.backend.check();
+    // An access check shows no data, and must work while the storage fails.
+    const reader = request.check === undefined ? this.reader : { ...this.reader, skipsStorage: true };
+    const result = this.backend.exchange(this.writer.encode(request), reader);
+    if (!(result instanceof Pending)) return result;
+    const response = result.promise();
+    if (signal !== undefined) onAbort(signal, response, () => result.cancel(new AbortError(signal.reason)));
+    return response;
+  }
+
+  private read({ address, window }: EncodedResponse): HttpResponse {
+    const response = this.decoder.decode(address, {}, window) as HttpResponse;
+    response.headers['date'] = this.date();
+    return response;
+  }
+
+  /** The AWS SDK uses this header to correct clock skew after a rejected signature. */
+  private date(): string {
+    const second = Math.floor(this.callersNow() / 1000);
+    if (second !== this.second) {
+      this.second = second;
+      this.dateText = new Date(second * 1000).toUTCString();
+    }
+    return this.dateText;
+  }
+}
+
+/** A database as an HTTP server sees it. */
+export class HttpEndpoint {
+  private readonly channel: HttpChannel;
+
+  constructor(private readonly backend: Backend) {
+    this.channel = new HttpChannel(backend, () => backend.clock.callersNow());
   }
 
   /** The current state of the cluster. */
@@ -127,36 +174,12 @@ export class HttpEndpoint {
   }
 
   /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
-  async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
-    if (signal?.aborted === true) throw new AbortError(signal.reason);
-    // Application code may send a request while another one is being encoded.
-    while (this.backend.busy) await undefined;
-    this.backend.check();
-    // An access check shows no data, and must work while the storage fails.
-    const reader = request.check === undefined ? this.reader : { ...this.reader, skipsStorage: true };
-    const result = this.backend.exchange(this.writer.encode(request), reader);
-    if (!(result instanceof Pending)) return result;
-    const response = result.promise();
-    if (signal !== undefined) onAbort(signal, response, () => result.cancel(new AbortError(signal.reason)));
-    return response;
-  }
-
-  private read({ address, window }: EncodedResponse): HttpResponse {
-    const response = this.decoder.decode(address, {}, window) as HttpResponse;
-    response.headers['date'] = this.date();
-    return response;
-  }
-
-  /** The time against which signatures are checked. The AWS SDK uses it to correct clock skew after a rejected signature. */
-  private date(): string {
-    const second = Math.floor(this.backend.clock.callersNow() / 1000);
-    if (second !== this.second) {
-      this.second = second;
-      this.dateText = new Date(second * 1000).toUTCString();
-    }
-    return this.dateText;
+  exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+    return this.channel.exchange(request, signal);
   }
 }
+
+type Exchanger = Pick<HttpChannel, 'exchange'>;
 
 /** The request that an AWS SDK client passes to its request handler. */
 export interface SdkHttpRequest {
@@ -183,14 +206,17 @@ export interface SdkRequestHandler {
 const utf8 = new TextEncoder();
 
 /** Replaces a response by an error, and keeps the headers that do not describe its body. */
-function errorResponse(response: HttpResponse, { name, message, $metadata }: DynamoDBServiceException): HttpResponse {
+export function errorResponse(
+  response: Pick<HttpResponse, 'headers'>,
+  { name, message, $metadata }: Pick<DynamoDBServiceException, 'name' | 'message' | '$metadata'>,
+): HttpResponse {
   const body = utf8.encode(JSON.stringify({ __type: `com.amazonaws.dynamodb.v20120810#${name}`, message }));
   const { 'x-amz-crc32': _, 'content-encoding': __, 'content-length': ___, ...headers } = response.headers;
   return { status: $metadata.httpStatusCode, headers, body };
 }
 
 /** Adapts an endpoint to the AWS SDK. */
-export function sdkRequestHandler(endpoint: HttpEndpoint): SdkRequestHandler {
+export function sdkRequestHandler(endpoint: Exchanger): SdkRequestHandler {
   return {
     metadata: { handlerProtocol: 'http/1.1' },
     async handle(request, options = {}) {
@@ -236,7 +262,9 @@ export function signedRegion(authorization: string | null | undefined): string |
 }
 
 /** Handles a request of the Fetch API. */
-export async function answerFetch(endpoint: HttpEndpoint, request: Request): Promise<Response> {
+export async function answerFetch(endpoint: Exchanger, input: Request | string | URL, init?: RequestInit): Promise<Response> {
+  const isRequest = init === undefined && typeof input === 'object' && !(input instanceof URL);
+  const request = isRequest ? input : new Request(input, init);
   const url = new URL(request.url);
   const headers = Object.fromEntries(request.headers);
   const body = await webBody(request);

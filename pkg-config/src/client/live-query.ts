@@ -21,7 +21,8 @@ export type LiveHandler<Result> = (result: Result) => void;
 /** Receives the error that ended a live query. */
 export type LiveErrorHandler = (error: Error) => void;
 
-interface News {
+/** An update of the engine: the whole result, or changes to the previous one. */
+export interface News {
   readonly IsWhole: boolean;
   readonly Count: number;
   readonly Changes: readonly { readonly At: number; readonly Removed: number; readonly Items: readonly unknown[] }[];

@@ -3,7 +3,7 @@
 import type { ApiOperations } from '../types/api.js';
 import type { WithMetadata } from '../types/document.js';
 import type { StreamsOperations } from '../types/streams.js';
-import type { CallOptions } from './caller.js';
+import type { Caller, CallOptions } from './caller.js';
 import type { Callback, DynamoRequest } from './request.js';
 
 /** Both APIs' operations. */
@@ -101,4 +101,21 @@ export type Operations = {
 /** The method's name of an operation. */
 export function methodName(operation: string): string {
   return operation.charAt(0).toLowerCase() + operation.slice(1);
+}
+
+/** Defines the methods of {@link Operations} on a prototype. */
+export function defineOperations<Target>(prototype: Target, callerOf: (target: Target) => Caller): void {
+  for (const name of operationNames) {
+    Object.defineProperty(prototype, methodName(name), {
+      value(this: Target, input: unknown, ...rest: [(CallOptions | Callback<unknown>)?, Callback<unknown>?]) {
+        const caller = callerOf(this);
+        const options = typeof rest[0] === 'object' ? rest[0] : undefined;
+        const callback = typeof rest[0] === 'function' ? rest[0] : rest[1];
+        const request = caller.callWith<unknown>(caller.operation(name), input, options?.abortSignal);
+        return callback === undefined ? request : request.send(callback);
+      },
+      writable: true,
+      configurable: true,
+    });
+  }
 }

@@ -2,19 +2,16 @@
 
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { idleClock, isVirtual } from '../base/clock.js';
-import { Caller, type CallOptions } from '../client/caller.js';
+import { type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
 import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from '../client/http.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../client/live-query.js';
-import { methodName, type Operations, operationNames } from '../client/operations.js';
-import type { Callback, DynamoRequest } from '../client/request.js';
+import { defineOperations, type Operations } from '../client/operations.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { Cluster } from '../cluster/cluster.js';
 import { type Fault, FaultControls, Faults } from '../cluster/faults.js';
 import { binaryBytes } from '../codec/binary.js';
-import { Decoder } from '../codec/decoder.js';
-import { JsonEncoder } from '../codec/json-encoder.js';
 import type { Backend } from '../engine/backend.js';
 import type { Controls } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
@@ -98,7 +95,7 @@ export class Snowglobe {
     this.faults = new Faults(backend);
     this.metrics = new Metrics(backend);
     this.endpoint = new HttpEndpoint(backend);
-    this.json = new Caller(backend, new JsonEncoder(backend.window, backend), new Decoder(backend.window, 'json'));
+    this.json = jsonCaller(backend);
     this.positions = new Positions(backend);
     this.streams = new Streams(backend, this.json, this.positions);
     backend.onSession((session) => runTransfers(session, settings.buckets));
@@ -249,8 +246,7 @@ export class Snowglobe {
 
   /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
-    const isRequest = init === undefined && typeof input === 'object' && !(input instanceof URL);
-    return answerFetch(this.endpoint, isRequest ? input : new Request(input, init));
+    return answerFetch(this.endpoint, input, init);
   }
 
   /**
@@ -320,7 +316,7 @@ export class Snowglobe {
       if (clock === 'real') await new Promise((resolve) => setTimeout(resolve, 50));
       else await this.cluster.advance(1_000);
     };
-    const call = (name: string, input: unknown): Promise<object> => this.run(name, input, []) as Promise<object>;
+    const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
     const { createFrom } = await lazyModule('template');
     return createFrom({ call, wait }, { region, account }, template, parameters);
   }
@@ -332,8 +328,8 @@ export class Snowglobe {
    * @throws TypeError for invalid options; ResourceNotFoundException if there is no such table or index
    */
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
-    const answer = await this.run('UpdateTableReplicaAutoScaling', autoscaleRequest(options), []);
-    return autoscalingOf(answer as object, options.IndexName);
+    const answer = await this.run('UpdateTableReplicaAutoScaling', autoscaleRequest(options));
+    return autoscalingOf(answer, options.IndexName);
   }
 
   /**
@@ -381,26 +377,11 @@ export class Snowglobe {
   }
 
   /** Runs an operation by name, in DynamoDB JSON. */
-  private run(
-    name: string,
-    input: unknown,
-    rest: [(CallOptions | Callback<unknown>)?, Callback<unknown>?],
-  ): DynamoRequest<unknown> {
-    const options = typeof rest[0] === 'object' ? rest[0] : undefined;
-    const callback = typeof rest[0] === 'function' ? rest[0] : rest[1];
-    const request = this.json.callWith<unknown>(this.json.operation(name), input, options?.abortSignal);
-    return callback === undefined ? request : request.send(callback);
+  private run(name: string, input: unknown): Promise<object> {
+    return this.json.call(this.json.operation(name), input);
   }
 
   static {
-    for (const name of operationNames) {
-      Object.defineProperty(Snowglobe.prototype, methodName(name), {
-        value(this: Snowglobe, input: unknown, ...rest: [(CallOptions | Callback<unknown>)?, Callback<unknown>?]) {
-          return this.run(name, input, rest);
-        },
-        writable: true,
-        configurable: true,
-      });
-    }
+    defineOperations(Snowglobe.prototype, (database) => database.json);
   }
 }

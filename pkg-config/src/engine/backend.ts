@@ -96,6 +96,14 @@ interface Watcher {
   readonly listener: () => void;
 }
 
+/** The part of a backend that clients need. A connection to a Durable Object has only this. */
+export interface RequestChannel
+  extends Pick<Backend, 'window' | 'base' | 'limit' | 'busy' | 'requestBuffer' | 'copyRequest' | 'check' | 'metadata'>,
+    Pick<Backend, 'operationNumber' | 'call' | 'exchange' | 'subscribe'> {
+  /** Called with each request of {@link Backend.call} before it is encoded. Returns the request to encode. */
+  prepare?(operation: string, request: unknown): unknown;
+}
+
 export const copyOf = ({ window, address, length }: EncodedResponse): Uint8Array<ArrayBuffer> =>
   window.current().slice(address, address + length);
 

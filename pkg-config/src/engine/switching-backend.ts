@@ -3,7 +3,7 @@
 import { isVirtual, makeClock } from '../base/clock.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { MemoryWindow } from '../codec/memory.js';
+import { BUFFER_BYTES_KEPT, RequestBuffer } from '../codec/host-buffers.js';
 import type { Settings } from '../options/options.js';
 import {
   Backend,
@@ -50,8 +50,6 @@ export interface LiveQuery {
 
 /** The engine's limit. */
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
-/** A larger buffer is released after use: an isolate may have hundreds of databases. */
-const BUFFER_BYTES_KEPT = 256 * 1024;
 
 export abstract class SwitchingBackend extends Backend {
   recordCount = 0;
@@ -59,7 +57,7 @@ export abstract class SwitchingBackend extends Backend {
   readonly liveQueries = new Map<number, LiveQuery>();
   protected isObserved = false;
   protected lastNumber = 0;
-  readonly #memory: { buffer: ArrayBuffer };
+  readonly #buffer: RequestBuffer;
   readonly #isVirtual: boolean;
   #session: Session | undefined;
   #configure: ((session: Session) => void) | undefined;
@@ -69,9 +67,9 @@ export abstract class SwitchingBackend extends Backend {
   #offsets = { records: 0, events: 0 };
 
   constructor({ clock, seed }: Pick<Settings, 'clock' | 'seed'>) {
-    const memory = { buffer: new ArrayBuffer(0) };
-    super(new MemoryWindow(memory), makeClock(clock, 0), { seed, sequence: 0 });
-    this.#memory = memory;
+    const buffer = new RequestBuffer();
+    super(buffer.window, makeClock(clock, 0), { seed, sequence: 0 });
+    this.#buffer = buffer;
     this.#isVirtual = isVirtual(clock);
   }
 
@@ -133,12 +131,8 @@ export abstract class SwitchingBackend extends Backend {
 
   requestBuffer(capacity: number): void {
     if (capacity > REQUEST_BYTES_MAX) throw this.serviceError('RequestEntityTooLargeException', 413, '');
-    const old = this.#memory.buffer;
-    // The window has views of 32-bit words.
-    this.#memory.buffer = new ArrayBuffer(Math.ceil(capacity / 4) * 4);
+    this.#buffer.resize(capacity);
     this.limit = capacity;
-    // A window renews its views when they are empty, as they are once their buffer is detached.
-    if (old.byteLength > 0) structuredClone(old, { transfer: [old] });
   }
 
   override copyRequest(length: number): Uint8Array<ArrayBuffer> {

@@ -4,7 +4,7 @@ import { isRecord } from '../base/checks.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
-import { MemoryWindow } from '../codec/memory.js';
+import { responseWindow } from '../codec/host-buffers.js';
 import type { EncodedResponse, StorageState } from '../engine/backend.js';
 import { RemoteResult } from '../engine/control.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
@@ -25,17 +25,9 @@ import {
 import { StatusReplica } from './replica.js';
 import type { PortTransport } from './transport.js';
 
-/** Responses that fit are decoded here. A window of their own would cost more than decoding them. */
-const smallResponses = new MemoryWindow(new Uint8Array(16 * 1024));
-
-/** Copies a response into a padded buffer, because decoders read whole words. */
 function responseOf(value: unknown): EncodedResponse {
   if (!ArrayBuffer.isView(value)) throw new Error('The owner of the database sent a malformed response');
-  const { byteLength: length } = value;
-  const padded = Math.ceil(length / 8) * 8 + 8;
-  const window = padded <= smallResponses.bytes.length ? smallResponses : new MemoryWindow(new Uint8Array(padded));
-  window.bytes.set(value as Uint8Array);
-  return { window, address: 0, length };
+  return { window: responseWindow(value as Uint8Array), address: 0, length: value.byteLength };
 }
 
 const storageErrorOf = ({ reason = 'failed', message }: NonNullable<Status['storage']>): StorageError | undefined =>

@@ -1,6 +1,7 @@
 // `GET /_snowglobe/live?query=...` of `snowglobe serve`: a live query as server-sent events. Each one has the whole result in DynamoDB JSON.
 
 import { liveOperation } from '../client/live-query.js';
+import { fromBase64, toBase64 } from '../codec/base64-json.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { Authorizer, Denial } from './access.js';
 import { type EventSink, json, type Reply, type ServerRequest } from './messages.js';
@@ -49,16 +50,4 @@ function parsed(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-/** DynamoDB JSON has binary values in base64, and the database's methods have them as bytes. */
-function fromBase64(name: string, value: unknown): unknown {
-  const bytes = (text: unknown): unknown =>
-    typeof text === 'string' ? Uint8Array.from(atob(text), (character) => character.charCodeAt(0)) : text;
-  if (name === 'BS' && Array.isArray(value)) return value.map(bytes);
-  return name === 'B' ? bytes(value) : value;
-}
-
-function toBase64(_: string, value: unknown): unknown {
-  return value instanceof Uint8Array ? btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : value;
 }
