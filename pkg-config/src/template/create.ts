@@ -2,7 +2,7 @@
 import { isRecord } from '../base/checks.js';
 import type { OperationName } from '../client/operations.js';
 import type { CreateTableInput } from '../types/api.js';
-import { type Document, findNonInteger, recoveryOf, type TableDefinition } from './definition.js';
+import { type Document, documents, findNonInteger, recoveryOf, type TableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 import { describedTable } from './saved.js';
 
@@ -55,14 +55,20 @@ export async function createTable(target: Target, definition: TableDefinition): 
 /** How often a table is looked at until it is ready. */
 const LOOKS_MAX = 1_200;
 
-async function untilActive({ call, wait }: Target, TableName: string, created: unknown): Promise<void> {
+/** Waits for a table and its indexes. */
+export async function untilActive({ call, wait }: Target, TableName: string, created?: unknown): Promise<void> {
   let description = created;
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
-    if (isRecord(description) && description['TableStatus'] === 'ACTIVE') return;
-    await wait();
+    if (isRecord(description) && isActive(description)) return;
+    if (description !== undefined) await wait();
     description = ((await call('DescribeTable', { TableName })) as Document)['Table'];
   }
   throw new Error(`The table ${TableName} did not become ACTIVE`);
+}
+
+function isActive(table: Document): boolean {
+  const indexes = [...documents(table['GlobalSecondaryIndexes']), ...documents(table['VectorIndexes'])];
+  return table['TableStatus'] === 'ACTIVE' && indexes.every(({ IndexStatus = 'ACTIVE' }) => IndexStatus === 'ACTIVE');
 }
 
 /** Other regions may lack an operation that a setting needs. */
@@ -87,7 +93,7 @@ export async function definitionAt(call: Call, TableName: string): Promise<Table
 }
 
 /** The point-in-time recovery of a table that is there, as definitions have it. */
-async function recoveryAt(call: Call, TableName: string): Promise<Document | undefined> {
+export async function recoveryAt(call: Call, TableName: string): Promise<Document | undefined> {
   const answer = await call('DescribeContinuousBackups', { TableName }).catch(ignoreMissing);
   const recovery = section(section(answer, 'ContinuousBackupsDescription'), 'PointInTimeRecoveryDescription');
   return recoveryOf(recovery['PointInTimeRecoveryStatus'] === 'ENABLED', recovery['RecoveryPeriodInDays']);
@@ -103,7 +109,7 @@ function differencesOf(existing: TableDefinition, wanted: TableDefinition): stri
 }
 
 /** What matters to those who use a table, in words that can be compared. */
-function aspects({ create, expiry, recovery }: TableDefinition): Map<string, string> {
+export function aspects({ create, expiry, recovery }: TableDefinition): Map<string, string> {
   const keys = (schema: CreateTableInput['KeySchema']): string =>
     (schema ?? [])
       .map(({ AttributeName }) => {

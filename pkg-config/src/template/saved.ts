@@ -1,6 +1,6 @@
 // The tables of saved requests for CreateTable, and of saved answers to DescribeTable: one, or a list of them.
 import { isRecord } from '../base/checks.js';
-import { type Document, documents, type TableDefinition, tableDefinition } from './definition.js';
+import { type Document, documents, isTrue, recoveryOf, type TableDefinition, tableDefinition } from './definition.js';
 import { section } from './intrinsics.js';
 
 /** The members under which answers and configurations have tables. */
@@ -22,12 +22,17 @@ export function describedTable(table: Document): TableDefinition {
   const isDescription = 'TableStatus' in table || 'TableArn' in table;
   // A table on AWS has room for far more requests than it was made with, which here would be partitions.
   const warm = isDescription ? { WarmThroughput: undefined, GlobalSecondaryIndexes: withoutWarmth(table) } : {};
-  return tableDefinition({
+  const fields = {
     ...table,
     BillingMode: table['BillingMode'] ?? section(table, 'BillingModeSummary')['BillingMode'],
     TableClass: table['TableClass'] ?? section(table, 'TableClassSummary')['TableClass'],
     ...warm,
-  });
+  };
+  // CreateTable has no such fields. They have the names that CloudFormation and the API's update operations give them.
+  const { Enabled = true, AttributeName } = section(table, 'TimeToLiveSpecification');
+  const { PointInTimeRecoveryEnabled, RecoveryPeriodInDays } = section(table, 'PointInTimeRecoverySpecification');
+  const expiry = isTrue(Enabled) && AttributeName !== undefined ? String(AttributeName) : undefined;
+  return tableDefinition(fields, expiry, recoveryOf(PointInTimeRecoveryEnabled, RecoveryPeriodInDays));
 }
 
 function withoutWarmth(table: Document): Document[] {

@@ -9,6 +9,7 @@ import { stacksOf } from './source.js';
 import { isTerraform, terraformTables } from './terraform.js';
 
 export { definitionAt } from './create.js';
+export { upgradeTable } from './upgrade.js';
 export { createTable };
 
 /** The region and account in which a template is deployed. */
@@ -30,7 +31,12 @@ export async function createFrom(
   return tables;
 }
 
-async function readDefinitions(environment: Environment, source: unknown, parameters: Parameters): Promise<TableDefinition[]> {
+/** @throws Error if the template is invalid, or has unresolved parameters */
+export async function readDefinitions(
+  environment: Environment,
+  source: unknown,
+  parameters: Parameters,
+): Promise<TableDefinition[]> {
   const open = new OpenNames(parameters);
   const definitions: TableDefinition[] = [];
   const stacks: Stack[] = [];

@@ -1,0 +1,63 @@
+// Adds what a template has and a database lacks: tables, global and vector indexes, streams, TTL and PITR. It never removes or changes any.
+import type { OperationName } from '../client/operations.js';
+import { aspects, createTable, definitionAt, recoveryAt, type Target, untilActive } from './create.js';
+import type { TableDefinition } from './definition.js';
+
+/** The result for one table. */
+export interface Upgrade {
+  /** Updates that the database has rejected. A later attempt may succeed. */
+  readonly rejections: readonly string[];
+  /** Settings that differ from the template, and are left unchanged. */
+  readonly conflicts: readonly string[];
+}
+
+type Update = readonly [operation: OperationName, input: object];
+
+/** It is idempotent, and completes an interrupted attempt. @throws Error if the table cannot be created, or after a server error */
+export async function upgradeTable(target: Target, wanted: TableDefinition): Promise<Upgrade> {
+  const TableName = String(wanted.create.TableName);
+  const current = async (): Promise<TableDefinition | undefined> => {
+    const definition = await definitionAt(target.call, TableName);
+    return definition && { ...definition, recovery: await recoveryAt(target.call, TableName) };
+  };
+  const existing = await current();
+  const rejections: string[] = [];
+  if (existing === undefined) await createTable(target, wanted);
+  await untilActive(target, TableName);
+  for (const [operation, input] of existing === undefined ? [] : updates(existing, wanted)) {
+    await target.call(operation, { TableName, ...input }).catch((error: Error & { $fault?: string }) => {
+      if (error.$fault !== 'client') throw error;
+      rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
+    });
+    await untilActive(target, TableName);
+  }
+  const actual = aspects((await current()) ?? wanted);
+  const conflicts = [...aspects(wanted)]
+    .filter(([name, value]) => actual.get(name) !== value)
+    .map(([name, value]) => `${TableName}, ${name}: ${actual.get(name) ?? 'none'}; in the template: ${value}`);
+  return { rejections, conflicts };
+}
+
+/** DynamoDB accepts one of these changes per request. */
+function* updates(existing: TableDefinition, { create, expiry, recovery }: TableDefinition): Generator<Update> {
+  const present = aspects(existing);
+  const isNew = ({ IndexName }: { IndexName?: string | undefined }): boolean => !present.has(`index ${IndexName}`);
+  const attributes = (used: readonly { AttributeName?: string | undefined }[] = []): object => {
+    const names = new Set(used.map(({ AttributeName }) => AttributeName));
+    const AttributeDefinitions = create.AttributeDefinitions?.filter(({ AttributeName }) => names.has(AttributeName)) ?? [];
+    return AttributeDefinitions.length === 0 ? {} : { AttributeDefinitions };
+  };
+  const { StreamSpecification, GlobalSecondaryIndexes = [], VectorIndexes = [] } = create;
+  // The stream goes first, so that it records the deletions of TTL.
+  if (StreamSpecification !== undefined && !present.has('stream')) yield ['UpdateTable', { StreamSpecification }];
+  for (const Create of GlobalSecondaryIndexes.filter(isNew)) {
+    yield ['UpdateTable', { ...attributes(Create.KeySchema), GlobalSecondaryIndexUpdates: [{ Create }] }];
+  }
+  for (const Create of VectorIndexes.filter(isNew)) {
+    yield ['UpdateTable', { ...attributes(Create.SearchSchema), VectorIndexUpdates: [{ Create }] }];
+  }
+  if (expiry !== undefined && existing.expiry === undefined) {
+    yield ['UpdateTimeToLive', { TimeToLiveSpecification: { Enabled: true, AttributeName: expiry } }];
+  }
+  if (recovery !== undefined && existing.recovery === undefined) yield ['UpdateContinuousBackups', recovery];
+}
