@@ -59,10 +59,18 @@ export interface DeliveryOptions<Item> {
   readonly bisectBatchOnFunctionError: boolean;
   readonly reportBatchItemFailures: boolean;
   readonly onFailure: ((failure: FailedBatch<Item>) => unknown) | undefined;
-  /** Waits before another attempt; false when there is to be none. */
-  pause(milliseconds: number): Promise<boolean>;
+  /** Waits before another attempt; false when there is to be none. `retry` is absent if the batch was split instead. */
+  pause(milliseconds: number, retry?: Retry): Promise<boolean>;
+  /** How often an earlier process has retried the batch that starts with this record. */
+  earlierRetries?(sequenceNumber: string): number;
   /** Called when the changes up to this one were handled, or given up. */
   passed(last: Delivered<Item>, isGivenUp: boolean): void;
+}
+
+/** The `count`th retry of the batch that starts with a record. */
+export interface Retry {
+  readonly sequenceNumber: string;
+  readonly count: number;
 }
 
 const PAUSE_MIN_MS = 10;
@@ -100,16 +108,18 @@ export async function deliver<Item>(
     // A report cuts the batch where it says; what fails without one is cut in the middle.
     const isHalved = options.bisectBatchOnFunctionError && outcome.isWhole && rest.length > 1;
     const isCut = isHalved || (options.bisectBatchOnFunctionError && outcome.handled > 0);
+    const { sequenceNumber } = rest[0]!;
+    if (!isCut) retries = Math.max(retries, options.earlierRetries?.(sequenceNumber) ?? 0);
     const isExhausted = options.maximumRetryAttempts >= 0 && retries >= options.maximumRetryAttempts;
     if (attempts === 1) log(origin, options, isExhausted && !isCut, outcome.error);
     if (isExhausted && !isCut) {
-      await giveUp(rest, origin, options, attempts, outcome);
+      await giveUp(rest, origin, options, Math.max(attempts, retries + 1), outcome);
       options.passed(rest.at(-1)!, true);
       break;
     }
     if (!isCut) retries += 1;
     const pause = Math.min(PAUSE_MIN_MS * 2 ** (attempts - 1), PAUSE_MAX_MS);
-    if (!(await options.pause(pause))) return false;
+    if (!(await options.pause(pause, isCut ? undefined : { sequenceNumber, count: retries }))) return false;
     if (isHalved) {
       const middle = Math.ceil(rest.length / 2);
       const isPassed = await deliver(rest.slice(0, middle), origin, options, { attempts, retries });

@@ -93,8 +93,7 @@ export class Streams {
    */
   subscribe(table: string, handler: StreamHandler, options: SubscribeOptions = {}): StreamSubscription {
     if (typeof handler !== 'function') throw new TypeError('streams.subscribe() expects a handler function');
-    checkOptions(options, subscribeNames);
-    const accepts = acceptance(options);
+    const delivery = lambdaDelivery(handler, options);
     const own = (feeds: readonly Feed[]): Feed[] => feeds.filter((feed) => feed.table === table && feed.kinesis === undefined);
     const isNamed = options.name !== undefined;
     const feed = own(this.backend.feeds()).at(-1);
@@ -106,22 +105,11 @@ export class Streams {
       );
     }
     const { arn } = feed;
-    return this.start<StreamEventRecord>(
-      table,
-      {
-        select: isNamed ? own : (feeds) => feeds.filter((one) => one.arn === arn),
-        isReadFromOldest: (one) => one.arn === arn && options.startingPosition === 'TRIM_HORIZON',
-        render: (record: ChangeRecord, from: Feed) => {
-          const rendered = lambdaRecord(record, from);
-          return accepts(rendered) ? rendered : undefined;
-        },
-        fit: recordsThatFit,
-        invoke: (Records) => handler({ Records }),
-        functionName: handler.name,
-      },
-      options,
-      options.reportBatchItemFailures === true,
-    );
+    return this.start(table, options.name, {
+      ...delivery,
+      select: isNamed ? own : (feeds) => feeds.filter((one) => one.arn === arn),
+      isReadFromOldest: (one) => one.arn === arn && options.startingPosition === 'TRIM_HORIZON',
+    });
   }
 
   /**
@@ -134,18 +122,12 @@ export class Streams {
     if (typeof streamArn !== 'string') throw new TypeError('streams.kinesis() expects a data stream ARN');
     if (typeof handler !== 'function') throw new TypeError('streams.kinesis() expects a handler function');
     checkOptions(options, deliveryNames);
-    return this.start<KinesisChange>(
-      streamArn,
-      {
-        select: (feeds) => feeds.filter((feed) => feed.kinesis === streamArn),
-        isReadFromOldest: () => options.startingPosition !== 'LATEST',
-        render: kinesisChange,
-        invoke: handler,
-        functionName: handler.name,
-      },
-      options,
-      false,
-    );
+    return this.start(streamArn, options.name, {
+      ...batching(handler, handler.name, options),
+      select: (feeds) => feeds.filter((feed) => feed.kinesis === streamArn),
+      isReadFromOldest: () => options.startingPosition !== 'LATEST',
+      render: kinesisChange,
+    });
   }
 
   /**
@@ -192,36 +174,12 @@ export class Streams {
     return [...this.subscriptions].find(([, key]) => key === keyOf(source, name))?.[0];
   }
 
-  private start<Item>(
-    source: string,
-    what: Pick<Plan<Item>, 'select' | 'isReadFromOldest' | 'render' | 'fit'> & {
-      invoke(items: Item[]): unknown;
-      readonly functionName: string;
-    },
-    settings: DeliverySettings<Item>,
-    reportBatchItemFailures: boolean,
-  ): StreamSubscription {
-    const { name } = settings;
+  private start<Item>(source: string, name: string | undefined, unnamed: Omit<Plan<Item>, 'position'>): StreamSubscription {
     if (name !== undefined && this.named(source, name) !== undefined) {
       throw new Error(`The subscription '${name}' to ${source} is already open: close it first`);
     }
     this.hasNamed ||= name !== undefined;
-    const plan: Plan<Item> = {
-      select: what.select,
-      render: what.render,
-      ...(what.fit === undefined ? {} : { fit: what.fit }),
-      isReadFromOldest: what.isReadFromOldest,
-      position: name === undefined ? undefined : this.positions.of(source, name),
-      batchSize: settings.batchSize ?? 100,
-      delivery: {
-        invoke: what.invoke,
-        functionName: what.functionName || 'handler',
-        maximumRetryAttempts: settings.maximumRetryAttempts ?? -1,
-        bisectBatchOnFunctionError: settings.bisectBatchOnFunctionError === true,
-        reportBatchItemFailures,
-        onFailure: settings.onFailure,
-      },
-    };
+    const plan: Plan<Item> = { ...unnamed, position: name === undefined ? undefined : this.positions.of(source, name) };
     const reach = { backend: this.backend, caller: this.caller };
     const subscription = new StreamSubscription(reach, plan, (closed) => this.subscriptions.delete(closed));
     this.subscriptions.set(subscription, name === undefined ? undefined : keyOf(source, name));
@@ -230,6 +188,41 @@ export class Streams {
 }
 
 const keyOf = (source: string, name: string): string => JSON.stringify([source, name]);
+
+function batching<Item>(
+  invoke: (items: Item[]) => unknown,
+  functionName: string,
+  settings: DeliverySettings<Item> & Pick<SubscribeOptions, 'reportBatchItemFailures'>,
+): Pick<Plan<Item>, 'batchSize' | 'delivery'> {
+  return {
+    batchSize: settings.batchSize ?? 100,
+    delivery: {
+      invoke,
+      functionName: functionName || 'handler',
+      maximumRetryAttempts: settings.maximumRetryAttempts ?? -1,
+      bisectBatchOnFunctionError: settings.bisectBatchOnFunctionError === true,
+      reportBatchItemFailures: settings.reportBatchItemFailures === true,
+      onFailure: settings.onFailure,
+    },
+  };
+}
+
+/** The part of a plan that delivers records as AWS Lambda does. @throws TypeError for invalid options */
+export function lambdaDelivery(
+  handler: StreamHandler,
+  options: SubscribeOptions,
+): Pick<Plan<StreamEventRecord>, 'batchSize' | 'delivery' | 'render' | 'fit'> {
+  checkOptions(options, subscribeNames);
+  const accepts = acceptance(options);
+  return {
+    ...batching((Records) => handler({ Records }), handler.name, options),
+    fit: recordsThatFit,
+    render: (record: ChangeRecord, feed: Feed) => {
+      const rendered = lambdaRecord(record, feed);
+      return accepts(rendered) ? rendered : undefined;
+    },
+  };
+}
 
 function acceptance({ filters, filterCriteria }: SubscribeOptions): (record: StreamEventRecord) => boolean {
   expect(filters === undefined || Array.isArray(filters), 'filters', 'an array of patterns');

@@ -7,7 +7,7 @@ import type { Caller, Operation } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import { type Feed, positionOf } from '../types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
-import { type Delivered, type DeliveryOptions, deliver } from './delivery.js';
+import { type Delivered, type DeliveryOptions, deliver, type Retry } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
 import type { Position } from './positions.js';
 import { sleep, streamsAdvanced } from './waits.js';
@@ -26,6 +26,15 @@ export interface Plan<Item> {
   /** How many of the first changes go together; all unless said otherwise. */
   fit?(items: readonly Item[]): number;
   readonly delivery: Omit<DeliveryOptions<Item>, 'now' | 'pause' | 'passed'>;
+  /** Replaces the timers between attempts. */
+  readonly backoff?: Backoff;
+}
+
+/** Schedules the retries of failed batches, and counts them across restarts. */
+export interface Backoff {
+  retries(shard: string, sequenceNumber: string): number;
+  /** Resolves when the retry is due. */
+  wait(shard: string, retry: Retry): Promise<void>;
 }
 
 /** How the package reaches the engine. */
@@ -57,6 +66,8 @@ interface Reading {
   last?: string | undefined;
   stored?: string;
   running: boolean;
+  /** Whether it waits for the plan's backoff. */
+  isParked?: boolean;
   /** The count of news up to which it was read; -1 at first. */
   readTo: number;
 }
@@ -144,6 +155,18 @@ export class StreamSubscription {
     }
   }
 
+  /** Whether it has work to do before any further record or retry. */
+  protected get isBusy(): boolean {
+    const isActive = (reading: Reading): boolean =>
+      reading.running ? reading.isParked !== true : reading.readTo !== this.news;
+    return !this.stopped && (this.opening !== undefined || this.readings.some(isActive));
+  }
+
+  /** Resolves when {@link isBusy} is false. */
+  protected async settled(): Promise<void> {
+    for (this.resume(); this.isBusy; this.resume()) await new Promise<void>((resolve) => this.idle.add(resolve));
+  }
+
   private selected(): readonly Feed[] {
     return this.plan.select(this.reach.backend.feeds());
   }
@@ -228,6 +251,7 @@ export class StreamSubscription {
       now: () => this.reach.backend.clock.now(),
       // Retries send no request, so nothing else would notice that the owner is gone.
       pause: (milliseconds) => this.pause(milliseconds).finally(() => this.stopped || this.reach.backend.checkOwner()),
+      ...(this.plan.backoff && this.backoffOptions(reading, this.plan.backoff)),
       // A handler that fails because the database is closing has not failed on its records.
       passed: (last, isGivenUp) => {
         if (!isGivenUp || this.reach.backend.isOpen) this.advance(reading, last.sequenceNumber);
@@ -244,6 +268,22 @@ export class StreamSubscription {
       if (reading.rest.length === 0 && !this.stopped) this.advance(reading, reading.last);
       await this.advancing;
     }
+  }
+
+  private backoffOptions(reading: Reading, backoff: Backoff): Pick<DeliveryOptions<unknown>, 'pause' | 'earlierRetries'> {
+    return {
+      earlierRetries: (sequenceNumber) => backoff.retries(reading.shard, sequenceNumber),
+      // The halves of a batch follow immediately: a restart would join them again.
+      pause: async (_, retry) => {
+        if (retry === undefined || this.stopped) return !this.stopped;
+        const due = backoff.wait(reading.shard, retry);
+        reading.isParked = true;
+        this.settle();
+        await due;
+        reading.isParked = false;
+        return !this.stopped;
+      },
+    };
   }
 
   private advance(reading: Reading, sequenceNumber: string | undefined): void {
@@ -349,7 +389,7 @@ export class StreamSubscription {
   }
 
   private settle(): void {
-    if (!this.stopped && this.readings.some((reading) => reading.running)) return;
+    if (!this.stopped && this.readings.some((reading) => reading.running && reading.isParked !== true)) return;
     const waiting = [...this.idle];
     this.idle.clear();
     for (const resolve of waiting) resolve();
