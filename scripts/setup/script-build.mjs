@@ -2,7 +2,7 @@
 // together for pkg/dist. A runtime that imports the package then resolves and reads two files, an entry and the index, instead of fifty.
 
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compiled, glue, inRoot } from '../lib/paths.mjs';
 import { run } from '../lib/run.mjs';
@@ -13,15 +13,18 @@ import { glueFile, wasmFile } from './rust-build.mjs';
 import { buildParts, partFiles } from './split-build.mjs';
 
 /** Entries of the hosts. They stay files of their own: bundlers know `new URL(..., import.meta.url)` and `.wasm` where they see them. */
-const ENTRIES = ['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'].map(
-  (file) => `entries/${file}`,
-);
+const ENTRIES = [
+  ...['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'],
+  ...['cloudflare.js', 'cloudflare-client.js'],
+].map((file) => `entries/${file}`);
 /** The published bundles, each with the module that it starts from. */
 const BUNDLES = {
   'index.js': 'index.js',
   'cli.js': 'cli/main.js',
   'testing.js': 'testing/testing.js',
   'react.js': 'react/react.js',
+  'live.js': 'live/live.js',
+  'cloudflare.js': 'cloudflare/cloudflare.js',
   'template.js': 'template/template.js',
   'transfers.js': 'transfers/transfers.js',
   'encryption.js': 'storage/encryption/encrypted-storage.js',
@@ -34,7 +37,7 @@ const CHUNKS = { 'open-persistent.js': 'database/open-persistent.js', 'joined-re
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
 /** The entries whose declarations package.json names. */
-const DECLARED = ['testing.js', 'react.js'];
+const DECLARED = ['testing.js', 'react.js', 'live.js'];
 
 /** Compiles the TypeScript sources. The folder is complete: its modules run as the package's do, one by one. */
 async function compile() {
@@ -76,13 +79,41 @@ function bundleLinks(name) {
   };
 }
 
+/**
+ * `cloudflare.js` shares the classes and the state of the index. It is built first, and the index then exports the names that it imports.
+ * As a second entry of one build, it would split the index into several files.
+ */
+function sharedWithIndex(publicNames) {
+  const isOwn = (id) => /[\\/](?:(?:cloudflare|live)[\\/][\w-]+|base64-json|host-buffers)\.js$/.test(id);
+  const reexports = [];
+  const importer = {
+    name: 'import-from-index',
+    resolveId(source, from) {
+      const id = from !== undefined && resolve(dirname(from), source);
+      return id && !isOwn(id) ? { id: `index:${relative(compiled, id).replaceAll('\\', '/')}`, external: true } : null;
+    },
+    renderChunk: (code) =>
+      code.replace(/^import (?:\{ (.*) \} from )?"index:(.*)";$/gm, (statement, list = '', module) => {
+        const names = list.split(', ').map((name) => name.split(' as ')[0]);
+        reexports.push(`export { ${names.filter((name) => !publicNames.includes(name)).join(', ')} } from './${module}';`);
+        return statement.replace(`index:${module}`, './index.js');
+      }),
+  };
+  const exporter = {
+    name: 'export-from-index',
+    transform: (code, id) => (id === join(compiled, BUNDLES['index.js']) ? [code, ...reexports].join('\n') : null),
+  };
+  return { 'cloudflare.js': importer, 'index.js': exporter };
+}
+
 /** Puts the modules together, readable, each name kept. Everything that an entry leads to is in the index: all entries share one state. */
-async function bundle(dist) {
+async function bundle(dist, publicNames) {
   // It is there only once npm's dependencies are installed, which may be this run's doing.
   const { build } = await import('rolldown');
-  const bundles = Object.entries(BUNDLES).map(([name, source]) => ({
-    input: join(compiled, source),
-    plugins: [bundleLinks(name)],
+  const shared = sharedWithIndex(publicNames);
+  const options = (name) => ({
+    input: join(compiled, BUNDLES[name]),
+    plugins: [shared[name], bundleLinks(name)],
     makeAbsoluteExternalsRelative: false,
     // The command and the test tools use the package as others do; what they take of its modules themselves has no state.
     external: (id) => id.startsWith('node:') || ['snowglobe', 'react'].includes(id),
@@ -102,25 +133,28 @@ async function bundle(dist) {
       chunkFileNames: '[name].js',
       format: 'esm',
       banner: licence,
+      // Pages may load it without a bundler.
+      ...(name === 'live.js' && { minify: true }),
       // Editors show those of the declarations. Pages would download them.
       comments: { jsdoc: false },
     },
-  }));
+  });
+  const { 'cloudflare.js': _, ...others } = BUNDLES;
   try {
-    await build(bundles);
+    await build(options('cloudflare.js'));
+    await build(Object.keys(others).map(options));
   } catch (error) {
     throw new StepFailed(`package: bundle: ${error.message}`, 'see the modules named above in pkg-config/src.');
   }
 }
 
 /** The entries take everything that the sources' index exports, but nothing that the bundled one exports for its own parts. */
-async function writeEntries(dist) {
+function writeEntries(dist, names) {
   const all = "export * from '../index.js';";
-  const names = Object.keys(await import(pathToFileURL(join(compiled, 'index.js')))).sort();
   for (const file of ENTRIES) {
     // Bundles and chunks are beside the index, wherever their sources are.
     const text = Object.entries({ ...BUNDLES, ...CHUNKS }).reduce(
-      (result, [name, source]) => result.replace(`'../${source}'`, `'../${name}'`),
+      (result, [name, source]) => result.replaceAll(`'../${source}'`, `'../${name}'`),
       readFileSync(join(compiled, file), 'utf8'),
     );
     mkdirSync(dirname(join(dist, file)), { recursive: true });
@@ -151,11 +185,12 @@ function copyInto(folder, name, from = join(compiled, name)) {
 export async function buildScripts(dist) {
   await compile();
   rmSync(dist, { recursive: true, force: true });
-  await step('package: bundle', () => bundle(dist));
+  const publicNames = Object.keys(await import(pathToFileURL(join(compiled, 'index.js')))).sort();
+  await step('package: bundle', () => bundle(dist, publicNames));
   await buildParts();
   const declarations = filesUnder(relative(inRoot(), compiled)).filter((file) => file.endsWith('.d.ts'));
   const modules = [wasmFile, ...Object.values(partFiles)].map((file) => basename(file));
-  await writeEntries(dist);
+  writeEntries(dist, publicNames);
   for (const file of modules) copyInto(dist, file);
   for (const file of declarations) copyInto(dist, relative(compiled, file), file);
   for (const name of DECLARED) writeFileSync(join(dist, name.replace(/js$/, 'd.ts')), `export * from './${BUNDLES[name]}';\n`);

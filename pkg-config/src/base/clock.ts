@@ -36,6 +36,8 @@ export interface Clock {
    */
   schedule(deadline: number, needed: boolean, due: () => void, waitsForIdle?: boolean): void;
   cancel(): void;
+  /** If set, it receives the deadlines that no request waits for, and the clock sets no timer for them. */
+  onIdleDeadline?: ((deadline: number) => void) | undefined;
   /**
    * Marks the database as observed by the application, until the returned function is called. Otherwise a deadline that no request waits for
    * does not keep the database from being garbage collected.
@@ -125,6 +127,7 @@ const wholeSeconds = (ms: number): number => Math.floor(ms / 1000);
  */
 class TimerClock implements Clock {
   readonly callersUntilSeconds = Number.MAX_SAFE_INTEGER;
+  onIdleDeadline: ((deadline: number) => void) | undefined;
   private timer: WeakTimer<TimerClock> | undefined;
   private pending: { readonly deadline: number; readonly needed: boolean; readonly due: () => void } | undefined;
   private observers = 0;
@@ -152,6 +155,11 @@ class TimerClock implements Clock {
   }
 
   schedule(deadline: number, needed: boolean, due: () => void): void {
+    if (!needed && this.onIdleDeadline !== undefined) {
+      this.cancel();
+      this.onIdleDeadline(deadline);
+      return;
+    }
     // At least one millisecond: a clock function may never advance, and must not starve the event loop.
     const wait = Math.min(Math.max(Math.ceil(this.until(deadline)), 1), timerMsMax);
     this.pending = { deadline, needed, due };

@@ -3,7 +3,7 @@
 import { SnapshotError } from '../base/errors.js';
 import { breather } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
-import { loadOnce } from '../durable-object/load.js';
+import { EvictedError, loadOnce } from '../durable-object/load.js';
 import { ObjectDatabase, type Opener } from '../durable-object/object-database.js';
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
@@ -49,6 +49,28 @@ export async function openStored(settings: Settings, seed: number | undefined): 
 }
 
 const reopen: Opener = (module, settings, storage, notify) => fromStorage(module, settings, settings, storage, notify);
+
+/**
+ * A database in a Durable Object that is not loaded yet. `prepare` runs on each engine before any request does. If it resolves with false,
+ * that engine is discarded and the load starts over.
+ */
+export function objectDatabase(
+  storage: DurableObjectStorage,
+  settings: Settings,
+  prepare: (loaded: StoredDatabase, storage: StorageAdapter) => Promise<boolean>,
+): ObjectDatabase {
+  return new ObjectDatabase(storage, settings, async (module, current, guard, notify) => {
+    const loaded = await reopen(module, current, guard, notify);
+    try {
+      const revision = loaded.engine.revision();
+      if (await prepare(loaded, guard)) return { ...loaded, isModified: loaded.engine.revision() !== revision };
+      throw new EvictedError();
+    } catch (error) {
+      await loaded.persistence.abandon(error);
+      throw error;
+    }
+  });
+}
 
 /** Opens a database with one engine for its lifetime. */
 export async function openAlone(settings: Settings): Promise<LocalDatabase> {

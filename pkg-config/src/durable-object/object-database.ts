@@ -5,6 +5,7 @@ import { DatabaseClosedError } from '../base/errors.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
+import type { Session } from '../engine/session.js';
 import { engineOptions, type Settings } from '../options/options.js';
 import { changeKeyOf, type StoredDatabase } from '../persistence/local-database.js';
 import { release, share } from '../persistence/sharing.js';
@@ -39,6 +40,8 @@ export class ObjectDatabase implements EngineSource {
   readonly events = new StorageEvents();
   /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
   fault: string | undefined;
+  /** Called after each load, before the requests that wait for it. `isUnchanged` says that it has the data of the previous engine. */
+  onLoad: ((session: Session, isUnchanged: boolean) => void) | undefined;
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
@@ -54,8 +57,9 @@ export class ObjectDatabase implements EngineSource {
   /** Why nothing is loaded any more. */
   #ended: Error | undefined;
 
-  private constructor(storage: DurableObjectStorage, settings: Settings, reopen: Opener) {
-    this.#storage = storage;
+  /** The first request loads it. */
+  constructor(storage: DurableObjectStorage, settings: Settings, reopen: Opener) {
+    this.#storage = share(storage) as DurableObjectStorage;
     this.#settings = settings;
     this.#reopen = reopen;
     this.backend = new ReloadingBackend(this, settings);
@@ -66,7 +70,7 @@ export class ObjectDatabase implements EngineSource {
 
   /** `first` creates the first engine, and `reopen` the later ones. */
   static async open(storage: DurableObjectStorage, settings: Settings, first: Opener, reopen: Opener): Promise<ObjectDatabase> {
-    const database = new ObjectDatabase(share(storage) as DurableObjectStorage, settings, reopen);
+    const database = new ObjectDatabase(storage, settings, reopen);
     try {
       await database.#hold(database.#load(first));
     } catch (error) {
@@ -141,7 +145,7 @@ export class ObjectDatabase implements EngineSource {
 
   async #load(open: Opener): Promise<void> {
     await this.#becomeWriter();
-    const isUnchanged = (await this.#previous?.isIntact()) === true;
+    const isIntact = (await this.#previous?.isIntact()) === true;
     const settings = this.#settings;
     const loaded = await load(
       this.#storage,
@@ -153,6 +157,7 @@ export class ObjectDatabase implements EngineSource {
       },
     );
     const { engine, persistence, lease, module } = loaded;
+    const isUnchanged = isIntact && loaded.isModified !== true;
     if (this.#ended !== undefined || this.#writers.get(settings.name) !== this) {
       registry.revoke(lease);
       void persistence.abandon(new EvictedError());
@@ -176,6 +181,7 @@ export class ObjectDatabase implements EngineSource {
     };
     if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
     if (this.#isFailing) this.#tell({ state: 'saved' });
+    if (this.backend.isOpen) this.onLoad?.(session, isUnchanged);
   }
 
   #tell(event: StorageEvent): void {
@@ -194,6 +200,24 @@ export class ObjectDatabase implements EngineSource {
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
+  }
+
+  /** Frees the engine, and runs `remove`, which deletes the stored data. Writes in flight fail, and later requests wait for it. */
+  async discard(remove: () => Promise<unknown>): Promise<void> {
+    while (this.#loading !== undefined) await this.#loading.catch(() => {});
+    this.#unload(new Error('the database was deleted'));
+    this.#previous = undefined;
+    this.#loading = remove()
+      .then(() => {})
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    await this.#loading;
+  }
+
+  /** Whether the last engine was evicted after it had stored everything. */
+  get wasSaved(): boolean {
+    return this.#previous !== undefined;
   }
 
   /** Waits until another opening of the same database has finished its work, and unloads it. */

@@ -11,6 +11,8 @@ export interface StoredDatabase {
   readonly persistence: Persistence<Engine & StoredEngine>;
   /** Set if the database is encrypted. */
   readonly encryption?: EncryptedStorage;
+  /** Set if the engine was changed after it was loaded. */
+  readonly isModified?: boolean;
 }
 
 /** A database with one engine for its lifetime. In memory, it has no `persistence`. */

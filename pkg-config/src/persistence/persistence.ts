@@ -79,6 +79,8 @@ export class Persistence<Engine extends StoredEngine> {
   onTrap: (cause: unknown) => void = () => {};
   /** Set likewise. Called when changes were stored, or could not be. */
   onSettled: () => void = () => {};
+  /** If set, a failed write is retried by a later request instead of a timer. */
+  retriesOnDemand = false;
 
   /** The revision that is stored; undefined if nothing is. */
   #stored: number | undefined;
@@ -107,6 +109,7 @@ export class Persistence<Engine extends StoredEngine> {
   #working: Deferred | undefined;
   #pause: Timer | undefined;
   #retry: Timer | undefined;
+  #retryAt = Number.POSITIVE_INFINITY;
   #behindSince = Number.POSITIVE_INFINITY;
   readonly #ignorePage: () => void;
   #closing: Promise<void> | undefined;
@@ -158,6 +161,10 @@ export class Persistence<Engine extends StoredEngine> {
    * Durable Object from hibernating.
    */
   touch(): void {
+    if (this.#trouble?.isFinal === false && Date.now() >= this.#retryAt) {
+      this.#retryAt = Number.POSITIVE_INFINITY;
+      void this.#nextGroup();
+    }
     // A running loop ends only when everything is stored, and a failing storage has its own timer.
     if (this.#pause !== undefined || this.#working !== undefined || this.#trouble !== undefined) return;
     if (this.#closing !== undefined || this.#engine.revision() === this.#stored) return;
@@ -464,7 +471,8 @@ export class Persistence<Engine extends StoredEngine> {
     }
     clearHostTimeout(this.#retry);
     if (this.#trouble.isFinal || this.#isClosed) return;
-    this.#retry = laterAtLeisure(() => void this.#nextGroup(), RETRY_MS);
+    if (this.retriesOnDemand) this.#retryAt = Date.now() + RETRY_MS;
+    else this.#retry = laterAtLeisure(() => void this.#nextGroup(), RETRY_MS);
   }
 
   /** Stores what is not stored yet in one step: the browser finishes what has begun, and nothing can follow on it. */

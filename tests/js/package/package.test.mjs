@@ -10,11 +10,16 @@ import { packageRoot } from '../../support/package.mjs';
 
 test('an entry and the index are all that an import reads', () => {
   const scripts = readdirSync(join(packageRoot, 'dist'), { recursive: true }).filter((name) => name.endsWith('.js'));
-  const entries = ['browser', 'deno-module', 'deno', 'node', 'testing', 'workerd'].map((host) => join('entries', `${host}.js`));
+  const entries = ['browser', 'cloudflare', 'cloudflare-client', 'deno-module', 'deno', 'node', 'testing', 'workerd'].map(
+    (host) => join('entries', `${host}.js`),
+  );
   // These are imported while the others run, when somebody has a storage, regions, a key or a template, moves data or rehearses a load.
   const inner = ['joined-regions.js', 'open-persistent.js'];
   const later = [...inner, 'encryption.js', 'rehearsal.js', 'template.js', 'transfers.js'];
-  assert.deepEqual(scripts.sort(), ['cli.js', ...entries, 'index.js', 'react.js', 'testing.js', ...later].sort());
+  assert.deepEqual(
+    scripts.sort(),
+    ['cli.js', 'cloudflare.js', ...entries, 'index.js', 'live.js', 'react.js', 'testing.js', ...later].sort(),
+  );
   const index = readFileSync(join(packageRoot, 'dist', 'index.js'), 'utf8');
   assert.deepEqual(index.match(/^(?:import|export)\b.* from .*$/gm), null);
 });

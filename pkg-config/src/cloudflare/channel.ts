@@ -1,0 +1,155 @@
+// Sends encoded requests to a Durable Object by RPC, and retries those that are safe to repeat. It uses no wasm.
+import { isRecord } from '../base/checks.js';
+import { type ErrorMetadata, serviceException } from '../base/errors.js';
+import { hostTimeout } from '../base/host-timers.js';
+import { responseMetadata } from '../base/metadata.js';
+import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../codec/host-buffers.js';
+import type { RequestChannel, ResponseReader } from '../engine/backend.js';
+import { Pending } from '../engine/pending.js';
+import { type Failure, parseResponse, REQUEST_BYTES_MAX, requestFrame, TOO_LARGE } from './protocol.js';
+
+export interface ObjectStub {
+  snowglobe(frame: Uint8Array): Promise<unknown>;
+}
+
+/** The upper bounds of the random waits before each retry. */
+const RETRY_MS = [50, 200, 800];
+
+const READS = /^(?:Get|BatchGet|TransactGet|Describe|List|Search|Query$|Scan$)/;
+const TRANSACTIONS = new Set(['TransactWriteItems', 'ExecuteTransaction']);
+
+function hasOnlySelects(request: Record<string, unknown>): boolean {
+  const statements = request['Statements'] ?? request['TransactStatements'] ?? [request];
+  const isSelect = (one: unknown): boolean =>
+    isRecord(one) && typeof one['Statement'] === 'string' && /^\s*select\b/i.test(one['Statement']);
+  return Array.isArray(statements) && statements.every(isSelect);
+}
+
+/**
+ * Applications connect once per incoming request. So all channels of an isolate share one request area, with its tables of attribute
+ * names. It holds nothing between calls.
+ */
+const area = { buffer: new RequestBuffer(), limit: 0, busy: false };
+
+export class ObjectChannel implements RequestChannel {
+  readonly base = 0;
+  readonly window = area.buffer.window;
+  readonly #newStub: () => ObjectStub;
+  #seed: number | undefined;
+  #sequence = 0;
+  /** Whether the request in the area can be executed twice. */
+  #isIdempotent = false;
+
+  /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
+  constructor(newStub: () => ObjectStub) {
+    this.#newStub = newStub;
+  }
+
+  get limit(): number {
+    return area.limit;
+  }
+
+  get busy(): boolean {
+    return area.busy;
+  }
+
+  set busy(busy: boolean) {
+    area.busy = busy;
+  }
+
+  requestBuffer(capacity: number): void {
+    // Encoders double the area.
+    if (capacity > 2 * REQUEST_BYTES_MAX) {
+      this.requestBuffer(0);
+      throw this.#error(TOO_LARGE);
+    }
+    area.buffer.resize(capacity);
+    area.limit = capacity;
+  }
+
+  copyRequest(length: number): Uint8Array<ArrayBuffer> {
+    return this.window.current().slice(0, length);
+  }
+
+  check(): void {}
+
+  metadata(status: number): ErrorMetadata {
+    this.#seed ??= Math.floor(Math.random() * 2 ** 32);
+    return responseMetadata(status, this.#seed, ++this.#sequence);
+  }
+
+  /** Operations travel by name. */
+  operationNumber(name: string): number | undefined {
+    return /^\w{1,255}$/.test(name) ? 0 : undefined;
+  }
+
+  /** Gives a transaction the token that makes it idempotent, as AWS's SDKs do. */
+  prepare(operation: string, request: unknown): unknown {
+    this.#isIdempotent =
+      READS.test(operation) || (operation.includes('Execute') && isRecord(request) && hasOnlySelects(request));
+    if (this.#isIdempotent || !TRANSACTIONS.has(operation) || !isRecord(request)) return request;
+    this.#isIdempotent = true;
+    return { ...request, ClientRequestToken: request['ClientRequestToken'] ?? crypto.randomUUID() };
+  }
+
+  call<Result>({ name }: { readonly name: string }, length: number, reader: ResponseReader<Result>): Pending<Result> {
+    return this.#send(name, length, reader, this.#isIdempotent);
+  }
+
+  /** HTTP clients have retry policies of their own. */
+  exchange<Result>(length: number, reader: ResponseReader<Result>): Pending<Result> {
+    return this.#send('', length, reader, false);
+  }
+
+  subscribe(): never {
+    throw new TypeError('A live query cannot run over RPC: use acceptLive() in the object, and followLive() of snowglobe/live');
+  }
+
+  #send<Result>(operation: string, length: number, reader: ResponseReader<Result>, mayRetry: boolean): Pending<Result> {
+    const frame = length > REQUEST_BYTES_MAX ? undefined : requestFrame(operation, this.window.current().subarray(0, length));
+    if (area.limit > BUFFER_BYTES_KEPT) this.requestBuffer(0);
+    if (frame === undefined || frame.length > REQUEST_BYTES_MAX) throw this.#error(TOO_LARGE);
+    const pending = new Pending<Result>();
+    const waits = mayRetry ? [...RETRY_MS] : [];
+    pending.onCancel = () => void waits.splice(0);
+    this.#roundTrip(frame, waits).then(
+      (response) =>
+        pending.adopt(() => {
+          const tree = parseResponse(response);
+          if (!(tree instanceof Uint8Array)) throw this.#error(tree);
+          return reader.read({ window: responseWindow(tree), address: 0, length: tree.length });
+        }),
+      (error) => pending.reject(error),
+    );
+    return pending;
+  }
+
+  async #roundTrip(frame: Uint8Array, waits: number[]): Promise<unknown> {
+    for (;;) {
+      const stub = this.#newStub();
+      try {
+        return await stub.snowglobe(frame);
+      } catch (cause) {
+        const { message = String(cause), overloaded } = Object(cause) as { message?: string; overloaded?: boolean };
+        // Cloudflare asks callers not to retry an overloaded object immediately.
+        if (overloaded === true) throw this.#error({ name: 'ThrottlingException', status: 400, message }, cause);
+        if (/does not (?:implement the method|support RPC)/.test(message)) {
+          throw new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
+        }
+        const wait = waits.shift();
+        if (wait === undefined) {
+          const summary = `The Durable Object did not respond, and may or may not have executed the request: ${message}`;
+          throw this.#error({ name: 'InternalServerError', status: 500, message: summary }, cause);
+        }
+        await new Promise((resolve) => hostTimeout(resolve, Math.random() * wait));
+      }
+    }
+  }
+
+  #error(failure: Failure, cause?: unknown): Error {
+    const error = serviceException({ ...failure, metadata: this.metadata(failure.status) });
+    return cause === undefined
+      ? error
+      : Object.defineProperty(error, 'cause', { value: cause, configurable: true, writable: true });
+  }
+}

@@ -1,0 +1,4 @@
+// The bundle behind both entries of `snowglobe/cloudflare`.
+
+export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
+export { ObjectHost, type ObjectOptions } from './host.js';

@@ -1,0 +1,141 @@
+// `connect()`: the clients of a database in a Durable Object, for the Worker that calls it.
+import { expect } from '../base/checks.js';
+import { DynamoDBServiceException } from '../base/errors.js';
+import { type AbortSignalLike, type Caller, jsonCaller } from '../client/caller.js';
+import type { DocumentClientOptions } from '../client/client-options.js';
+import { DocumentClient } from '../client/document-client.js';
+import {
+  answerFetch,
+  errorResponse,
+  HttpChannel,
+  type HttpRequest,
+  type HttpResponse,
+  type SdkRequestHandler,
+  sdkRequestHandler,
+} from '../client/http.js';
+import { defineOperations, type Operations } from '../client/operations.js';
+import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
+import { ObjectChannel, type ObjectStub } from './channel.js';
+
+/** A Durable Object namespace, such as `env.SHOP`. */
+export interface ObjectNamespace<Id = unknown, StubOptions = unknown> {
+  idFromName(name: string): Id;
+  get(id: Id, options?: StubOptions): unknown;
+}
+
+/** A Durable Object that stores a range of partition key hashes. */
+export interface Shard {
+  /** The object's name in its namespace. */
+  readonly name: string;
+  /** The first and the last hash of the range, in hexadecimal. */
+  readonly from: string;
+  readonly to: string;
+  /** The size of its items and index entries. */
+  readonly bytes: number;
+}
+
+/** AWS's clients require a region. It does not reach the object, because their requests are not signed. */
+const REGION = 'local-1';
+
+/** A connection to the database in a Durable Object. Every operation of the API is a method that takes and returns DynamoDB JSON. */
+export interface ObjectConnection extends Operations {}
+
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the methods of the operations are generated.
+export class ObjectConnection {
+  readonly #name: string;
+  readonly #channel: ObjectChannel;
+  #json: Caller | undefined;
+  #http: HttpChannel | undefined;
+
+  /** Use {@link connect}. */
+  constructor(name: string, newStub: () => unknown) {
+    this.#name = name;
+    this.#channel = new ObjectChannel(newStub as () => ObjectStub);
+  }
+
+  /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
+  documentClient<Class extends object>(
+    options: DocumentClientOptions & { instanceOf: { readonly prototype: Class } },
+  ): DocumentClient & Class;
+  /** Returns a document client, which takes and returns plain JavaScript values. */
+  documentClient(options?: DocumentClientOptions): DocumentClient;
+  documentClient(options?: DocumentClientOptions): DocumentClient {
+    return new DocumentClient(this.#channel, { region: async () => REGION, requestHandler: this.requestHandler() }, options);
+  }
+
+  /** Returns a request handler for an AWS SDK v3 client. The binding is its credential, so its requests need no signature. */
+  requestHandler(): SdkRequestHandler {
+    return sdkRequestHandler({ exchange: (request, signal) => this.#exchange({ ...request, isTrusted: true }, signal) });
+  }
+
+  /** Returns the options for an AWS SDK client: `new DynamoDBClient(connection.clientConfig())`. */
+  clientConfig(): SdkClientConfig {
+    return sdkClientConfig({ region: REGION, credentials: undefined }, this.requestHandler());
+  }
+
+  /** Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full access. */
+  async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
+    return answerFetch({ exchange: (request, signal) => this.#exchange(request, signal) }, input, init);
+  }
+
+  /** Returns the objects that store the database. There is one. */
+  async shards(): Promise<Shard[]> {
+    let bytes = 0;
+    let ExclusiveStartTableName: string | undefined;
+    do {
+      const page = await this.listTables({ ExclusiveStartTableName });
+      for (const TableName of page.TableNames ?? []) {
+        const { Table = {} } = await this.describeTable({ TableName });
+        const indexes = [...(Table.GlobalSecondaryIndexes ?? []), ...(Table.LocalSecondaryIndexes ?? [])];
+        bytes += indexes.reduce((sum, { IndexSizeBytes = 0 }) => sum + IndexSizeBytes, Table.TableSizeBytes ?? 0);
+      }
+      ExclusiveStartTableName = page.LastEvaluatedTableName;
+    } while (ExclusiveStartTableName !== undefined);
+    return [{ name: this.#name, from: '0'.repeat(16), to: 'f'.repeat(16), bytes }];
+  }
+
+  /** An error of the RPC becomes an HTTP response, which AWS's clients understand and retry. */
+  async #exchange(request: HttpRequest, signal: AbortSignalLike | undefined): Promise<HttpResponse> {
+    this.#http ??= new HttpChannel(this.#channel, Date.now);
+    try {
+      return await this.#http.exchange(request, signal);
+    } catch (error) {
+      if (!(error instanceof DynamoDBServiceException)) throw error;
+      const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amzn-requestid': error.requestId };
+      // The details of an internal error are for the operator, and the client may be anybody.
+      if (error.$fault === 'client' || request.isTrusted === true) return errorResponse({ headers }, error);
+      console.error('snowglobe: a request failed', error);
+      return errorResponse({ headers }, { ...error, message: 'Internal server error' });
+    }
+  }
+
+  static {
+    defineOperations(ObjectConnection.prototype, (connection) => {
+      connection.#json ??= jsonCaller(connection.#channel);
+      return connection.#json;
+    });
+  }
+}
+
+/**
+ * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
+ *
+ * @param stubOptions the options of `namespace.get()`, such as `locationHint`
+ * @throws TypeError if `namespace` is not a Durable Object namespace, or `name` is not a non-empty string
+ */
+export function connect<Id, StubOptions>(
+  namespace: ObjectNamespace<Id, StubOptions>,
+  name: string,
+  stubOptions?: StubOptions,
+): ObjectConnection {
+  if (typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function') {
+    throw new TypeError("connect() expects a Durable Object namespace, such as env.SHOP. Check the binding's name");
+  }
+  // Otherwise all callers whose tenant is missing would share one database.
+  expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
+  let id: Id | undefined;
+  return new ObjectConnection(name, () => {
+    id ??= namespace.idFromName(name);
+    return namespace.get(id, stubOptions);
+  });
+}

@@ -1,0 +1,214 @@
+// Hosts a database in a Durable Object: it connects the database with the object's RPC method, alarm, stream handler and sockets.
+import { expect, isRecord } from '../base/checks.js';
+import { makeClock } from '../base/clock.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import { StorageError } from '../base/storage-error.js';
+import type { DocumentClient } from '../client/document-client.js';
+import { type LazyModules, lazyModule } from '../database/lazy-modules.js';
+import { Snowglobe } from '../database/snowglobe.js';
+import type { ObjectDatabase } from '../durable-object/object-database.js';
+import type { ResponseReader } from '../engine/backend.js';
+import { Session } from '../engine/session.js';
+import { type OpenOptions, type Settings, settingsOf } from '../options/options.js';
+import type { StoredDatabase } from '../persistence/local-database.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { DurableObjectStorage } from '../storage/durable-object.js';
+import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
+import { NEVER, SharedAlarm } from './alarm.js';
+import { LiveSockets } from './live-sockets.js';
+import { Maintenance } from './maintenance.js';
+import type { ObjectState } from './platform.js';
+import { failureFrame, failureOf, parseRequest, successFrame } from './protocol.js';
+import { applyTemplate } from './schema.js';
+import { StreamTrigger } from './stream-trigger.js';
+
+/** The options of `Snowglobe.open()`, without those that the object determines. */
+export type ObjectOptions = Omit<OpenOptions, 'storage' | 'durability'>;
+
+/** The members of the application's class. */
+export interface Application {
+  readonly options: ObjectOptions;
+  readonly template: string | object | undefined;
+  readonly onStream: StreamHandler | undefined;
+  readonly stream: SubscribeOptions;
+  /** Resolves when the object is initialised, and `onStream` may be called. */
+  readonly initialised: Promise<unknown>;
+}
+
+/** The parts that are replaced if the engine fails or the application closes `db`. */
+interface Instance {
+  readonly database: ObjectDatabase;
+  readonly db: Snowglobe;
+  readonly doc: DocumentClient;
+  readonly sockets: LiveSockets;
+}
+
+/** How long an alarm waits for `onStream`. A slower one continues afterwards. */
+const ALARM_SLICE_MS = 10_000;
+/** The next alarm after one that could not load or store the database. */
+const FAILURE_RETRY_MS = 60_000;
+
+const frames: ResponseReader<Uint8Array> = {
+  read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
+};
+
+const isServerError = (error: unknown): boolean =>
+  error instanceof StorageError ||
+  (error instanceof Error && ((error as { $fault?: string }).$fault === 'server' || isServerError(error.cause)));
+
+export class ObjectHost {
+  readonly alarm: SharedAlarm;
+  readonly #ctx: ObjectState;
+  readonly #storing: LazyModules['storing'];
+  readonly #storage: DurableObjectStorage;
+  readonly #settings: Settings;
+  readonly #maintenance: Maintenance;
+  readonly #trigger: StreamTrigger | undefined;
+  readonly #template: Application['template'];
+  /** Set for one load after the template could not be stored. */
+  #skipsTemplate = false;
+  #instance: Instance | undefined;
+  /** True from `destroy()` until a request creates a new database. */
+  #isDestroyed = false;
+  #hasAlarmFailed = false;
+
+  /** Resolves even if the database cannot be loaded: each request tries again. @throws TypeError for invalid options */
+  static async start(ctx: ObjectState, application: Application): Promise<ObjectHost> {
+    const host = new ObjectHost(ctx, application, await lazyModule('storing'));
+    await host.#whenLoaded(() => {}).catch((error) => console.error('snowglobe: the database could not be loaded', error));
+    return host;
+  }
+
+  private constructor(ctx: ObjectState, application: Application, storing: LazyModules['storing']) {
+    const { options, template, onStream, stream, initialised } = application;
+    expect(isRecord(options), 'The result of options()', options, 'an object');
+    const { storage, durability } = options as OpenOptions;
+    expect(storage === undefined, 'storage', storage, "omitted: the database uses the object's storage");
+    expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
+    this.#ctx = ctx;
+    this.#storing = storing;
+    this.#storage = new DurableObjectStorage(ctx.storage);
+    this.#settings = settingsOf({ ...options, storage: this.#storage });
+    this.#template = template;
+    this.alarm = new SharedAlarm(ctx.storage, { nextTime: () => this.#nextTime(), run: (until) => this.#work(until) });
+    this.#maintenance = new Maintenance(this.alarm);
+    this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
+  }
+
+  get instance(): Instance {
+    if (this.#instance?.database.backend.isOpen !== true) this.#instance = this.#open();
+    return this.#instance;
+  }
+
+  #open(): Instance {
+    this.#trigger?.stop();
+    this.#instance?.sockets.closeAll({ name: 'ServiceUnavailable', status: 503, message: 'The database is restarting' });
+    const database = this.#storing.objectDatabase(this.#storage, this.#settings, (loaded, storage) =>
+      this.#prepare(loaded, storage),
+    );
+    const { backend } = database;
+    const { clock } = backend;
+    clock.onIdleDeadline = (deadline) => this.#isDestroyed || this.#maintenance.schedule(deadline - clock.now());
+    database.onLoad = (session, isUnchanged) => {
+      this.#isDestroyed = false;
+      this.#trigger?.attach(backend, session, isUnchanged);
+      this.#maintenance.run(session);
+    };
+    const db: Snowglobe = Reflect.construct(Snowglobe, [database, this.#settings]);
+    return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend) };
+  }
+
+  /** Runs on each engine before any request. Returns false if the engine has to be loaded again. */
+  async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
+    const settings = this.#settings;
+    const template = this.#skipsTemplate ? undefined : this.#template;
+    this.#skipsTemplate = false;
+    persistence.retriesOnDemand = true;
+    await this.alarm.refresh();
+    const clock = makeClock(settings.clock, engine.now());
+    clock.onIdleDeadline = () => {};
+    // The lease reports traps.
+    const session = new Session(
+      engine,
+      { ...module, traps: undefined },
+      clock,
+      { seed: settings.seed, sequence: 0 },
+      persistence,
+    );
+    try {
+      await this.#trigger?.prepare(session);
+      if (template !== undefined) await applyTemplate(session, storage, settings, template);
+      return true;
+    } catch (error) {
+      if (template === undefined || !isServerError(error)) throw error;
+      // A full object must stay readable.
+      console.error('snowglobe: the template could not be applied, and will be retried at the next wake', error);
+      this.#skipsTemplate = true;
+      return false;
+    } finally {
+      await session.drain(false);
+    }
+  }
+
+  #whenLoaded(work: (session: Session) => void): Promise<void> {
+    const { database } = this.instance;
+    return database.whenReady(() => work(database.backend.session!));
+  }
+
+  /** Executes the frame of an RPC request. It never rejects. */
+  async execute(frame: unknown): Promise<Uint8Array> {
+    const request = parseRequest(frame);
+    if ('status' in request) return failureFrame(request);
+    try {
+      return await this.instance.database.backend.execute(request, frames).promise();
+    } catch (error) {
+      return failureFrame(failureOf(error));
+    }
+  }
+
+  handleAlarm(isRetry: boolean, onAlarm: () => unknown): Promise<void> {
+    return this.alarm.run(isRetry, ALARM_SLICE_MS, onAlarm);
+  }
+
+  #nextTime(): number {
+    if (this.#isDestroyed) return NEVER;
+    if (this.#hasAlarmFailed) return Date.now() + FAILURE_RETRY_MS;
+    return Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER);
+  }
+
+  async #work(until: number): Promise<void> {
+    if (this.#isDestroyed) return;
+    let timer: ReturnType<typeof hostTimeout> | undefined;
+    try {
+      const { backend } = this.instance.database;
+      // An engine that was evicted from memory stays so, unless it has work.
+      if (backend.session !== undefined || !this.instance.database.wasSaved || this.#maintenance.isDue) {
+        await this.#whenLoaded((session) => this.#maintenance.run(session));
+      }
+      const timeout = new Promise((resolve) => {
+        timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
+      });
+      await Promise.race([this.#trigger?.run(backend), timeout]);
+      await backend.flush();
+      this.#hasAlarmFailed = false;
+    } catch (error) {
+      this.#hasAlarmFailed = !this.#isDestroyed;
+      if (this.#hasAlarmFailed) console.error('snowglobe: background work failed, and will be retried', error);
+    } finally {
+      clearHostTimeout(timer);
+    }
+  }
+
+  async destroy(): Promise<void> {
+    const { database, sockets } = this.instance;
+    // Not a server error: clients that reconnected would create a new database.
+    sockets.closeAll({ name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' });
+    await database.discard(() => {
+      this.#isDestroyed = true;
+      this.#hasAlarmFailed = false;
+      this.#trigger?.stop();
+      this.#maintenance.reset();
+      return Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]);
+    });
+  }
+}

@@ -1,0 +1,66 @@
+// Runs the engine's background work (TTL sweeps, backfills, auto scaling) on the alarm instead of a timer, which would keep the object awake.
+import type { Session } from '../engine/session.js';
+import { NEVER, type SharedAlarm } from './alarm.js';
+
+/** The minimum time between alarms for timed work. Requests also do what is due. */
+const SPACING_MS = 30_000;
+/** The engine steps of one slice. Each deletes up to 1,000 items per partition, or copies about 2,000 rows. */
+const STEPS_MAX = 10;
+/** The wait between slices of unfinished work. */
+const PAUSE_MS = 1_000;
+
+export class Maintenance {
+  readonly #alarm: SharedAlarm;
+  /** The engine's next deadline, on the host's clock. */
+  #deadline = NEVER;
+  #notBefore = 0;
+  #isRunning = false;
+
+  constructor(alarm: SharedAlarm) {
+    this.#alarm = alarm;
+  }
+
+  get nextTime(): number {
+    return Math.max(this.#deadline, this.#notBefore);
+  }
+
+  get isDue(): boolean {
+    return this.#deadline <= Date.now();
+  }
+
+  /** Takes the engine's next deadline, as a time from now. */
+  schedule(waitMs: number): void {
+    if (this.#isRunning) return;
+    this.#deadline = Date.now() + waitMs;
+    // Only a backfill is due immediately.
+    if (waitMs <= 0) this.#notBefore = 0;
+    this.#alarm.require(this.nextTime, waitMs <= 0 ? 0 : SPACING_MS);
+  }
+
+  /** Does a slice of the work, and schedules the rest. */
+  run(session: Session): void {
+    let hasWorked = this.isDue;
+    let hasMore = true;
+    this.#isRunning = true;
+    try {
+      session.tick();
+      for (let steps = 0; steps < STEPS_MAX && hasMore; steps += 1) {
+        hasMore = session.use((engine) => engine.sweep() || engine.hasPostponed());
+        hasWorked ||= hasMore;
+        session.tick();
+      }
+    } finally {
+      this.#isRunning = false;
+    }
+    const waitMs = hasMore ? PAUSE_MS : session.use((engine) => engine.nextDeadline()) - session.clock.now();
+    this.#deadline = Number.isNaN(waitMs) ? NEVER : Date.now() + waitMs;
+    if (hasWorked) this.#notBefore = hasMore ? 0 : Date.now() + SPACING_MS;
+    this.#alarm.require(this.nextTime, hasMore ? 0 : SPACING_MS);
+  }
+
+  /** Forgets the deadline of a database that is deleted. */
+  reset(): void {
+    this.#deadline = NEVER;
+    this.#notBefore = 0;
+  }
+}

@@ -1,0 +1,36 @@
+// The parts of Cloudflare's runtime that this folder uses, so that it compiles without Cloudflare's types.
+import type { DurableObjectStorageLike } from '../storage/durable-object.js';
+
+export interface ObjectStorage extends DurableObjectStorageLike {
+  getAlarm(): Promise<number | null>;
+  setAlarm(time: number): Promise<void>;
+  deleteAlarm(): Promise<void>;
+  deleteAll(): Promise<void>;
+  sync(): Promise<void>;
+}
+
+export interface HibernatingSocket {
+  send(message: string): void;
+  close(code?: number, reason?: string): void;
+  serializeAttachment(value: unknown): void;
+  deserializeAttachment(): unknown;
+}
+
+export interface AutoResponse {
+  readonly request: string;
+}
+
+/** `ctx` of a Durable Object. */
+export interface ObjectState {
+  readonly storage: ObjectStorage;
+  blockConcurrencyWhile<Result>(work: () => Promise<Result>): Promise<Result>;
+  acceptWebSocket(socket: HibernatingSocket, tags?: string[]): void;
+  getWebSockets(tag?: string): HibernatingSocket[];
+  getWebSocketAutoResponse(): AutoResponse | null;
+  setWebSocketAutoResponse(pair: AutoResponse): void;
+}
+
+export const runtime = globalThis as unknown as {
+  readonly WebSocketPair: new () => Record<0 | 1, HibernatingSocket>;
+  readonly WebSocketRequestResponsePair: new (request: string, response: string) => AutoResponse;
+};

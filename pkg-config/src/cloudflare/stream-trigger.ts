@@ -1,0 +1,181 @@
+// Calls `onStream` with the changes of all tables. It is one named subscription, so its position is stored with the data. The alarm covers
+// crashes and retries: whenever a stored record may be undelivered, an alarm is stored too.
+import { jsonCaller } from '../client/caller.js';
+import type { Backend } from '../engine/backend.js';
+import type { Session } from '../engine/session.js';
+import type { Retry } from '../streams/delivery.js';
+import { type Position, Positions } from '../streams/positions.js';
+import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
+import { StreamSubscription } from '../streams/subscription.js';
+import type { Feed } from '../types/feed.js';
+import type { StreamEvent } from '../types/streams.js';
+import { NEVER, type SharedAlarm } from './alarm.js';
+import type { ObjectStorage } from './platform.js';
+
+/** No table has this name. */
+const SOURCE = '*';
+const RETRIES_KEY = 'snowglobe/stream-retries';
+/** Below the 10 seconds after which an idle object is evicted, so that this alarm rarely causes a load. */
+const RECOVERY_MS = 8_000;
+const RETRY_MS = { first: 500, max: 60_000 };
+/** As on AWS Lambda. A handler that never returns would block its shard for as long as the object lives. */
+const TIMEOUT_MS = 15 * 60_000;
+
+interface Invocation {
+  readonly startedAt: number;
+  readonly done: Promise<unknown>;
+  reject(error: Error): void;
+}
+
+const tableStreams = (feeds: readonly Feed[]): Feed[] => feeds.filter(({ kinesis }) => kinesis === undefined);
+
+export class StreamTrigger {
+  readonly #storage: ObjectStorage;
+  readonly #alarm: SharedAlarm;
+  readonly #handler: StreamHandler;
+  readonly #options: SubscribeOptions;
+  readonly #delivery: ReturnType<typeof lambdaDelivery>;
+  /** By shard, the failed batch. It is stored, because the object is evicted during a long backoff. */
+  #retries = new Map<string, Retry>();
+  readonly #parked = new Set<{ readonly until: number; resume(): void }>();
+  readonly #invocations = new Set<Invocation>();
+  #subscription: StreamSubscription | undefined;
+  /** Resolves when the current subscription may call the handler. */
+  #gate: Promise<unknown>;
+
+  /** @throws TypeError for invalid options */
+  constructor(
+    storage: ObjectStorage,
+    alarm: SharedAlarm,
+    handler: StreamHandler,
+    options: SubscribeOptions,
+    gate: Promise<unknown>,
+  ) {
+    this.#delivery = lambdaDelivery(handler, options);
+    this.#storage = storage;
+    this.#alarm = alarm;
+    this.#handler = handler;
+    this.#options = options;
+    this.#gate = gate;
+  }
+
+  #position(backend: Backend): Position {
+    return new Positions(backend).of(SOURCE, this.#options.name ?? 'onStream');
+  }
+
+  /** Registers the subscription if it is new, before any request can write. */
+  async prepare(session: Session): Promise<void> {
+    // The session's steps may delete expired items.
+    session.onRecord(() => this.#expectDelivery());
+    this.#retries = ((await this.#storage.get(RETRIES_KEY)) as Map<string, Retry> | undefined) ?? new Map();
+    const skipped = this.#options.startingPosition === 'TRIM_HORIZON' ? [] : tableStreams(session.feeds());
+    await this.#position(session).open(new Map(skipped.flatMap(({ shards }) => shards.map(({ id, newest }) => [id, newest]))));
+  }
+
+  /** Follows a new engine. If its data differs from the previous one's, delivery restarts at the stored position. */
+  attach(backend: Backend, session: Session, isUnchanged: boolean): void {
+    session.onRecord(() => this.#expectDelivery());
+    if (!isUnchanged || this.#subscription?.isClosed !== false) this.#subscribe(backend);
+  }
+
+  #expectDelivery(): void {
+    this.#alarm.require(Date.now() + RECOVERY_MS);
+  }
+
+  #subscribe(backend: Backend): void {
+    this.stop();
+    // A batch of the previous subscription must not run beside the same records.
+    this.#gate = Promise.allSettled([this.#gate, ...[...this.#invocations].map(({ done }) => done)]).then(() => {});
+    const stored = this.#position(backend);
+    // The sequence numbers of records that were rolled back or deleted are reused, so a closed subscription must not advance.
+    const advance: Position['advance'] = async (shard, sequenceNumber) => {
+      if (subscription.isClosed) return;
+      await Promise.all([stored.advance(shard, sequenceNumber), this.#retries.delete(shard) && this.#storeRetries()]);
+    };
+    const subscription = new StreamSubscription(
+      { backend, caller: jsonCaller(backend) },
+      {
+        ...this.#delivery,
+        delivery: {
+          ...this.#delivery.delivery,
+          functionName: 'onStream',
+          invoke: async (Records) => {
+            await this.#gate;
+            return subscription.isClosed ? undefined : this.#invoke({ Records });
+          },
+        },
+        select: tableStreams,
+        isReadFromOldest: () => true,
+        position: { open: stored.open, advance },
+        backoff: {
+          retries: (shard, sequenceNumber) => {
+            const retry = this.#retries.get(shard);
+            return retry?.sequenceNumber === sequenceNumber ? retry.count : 0;
+          },
+          wait: (shard, retry) => this.#park(shard, retry),
+        },
+      },
+      () => this.#alarm.require(this.nextTime),
+    );
+    this.#subscription = subscription;
+  }
+
+  async #invoke(event: StreamEvent): Promise<HandlerAnswer> {
+    this.#expectDelivery();
+    let reject!: Invocation['reject'];
+    const done = new Promise<HandlerAnswer>((resolve, rejectDone) => {
+      reject = rejectDone;
+      Promise.resolve(this.#handler(event)).then(resolve, rejectDone);
+    });
+    const invocation = { startedAt: Date.now(), done, reject };
+    this.#invocations.add(invocation);
+    return done.finally(() => this.#invocations.delete(invocation));
+  }
+
+  #park(shard: string, retry: Retry): Promise<void> {
+    const until = Date.now() + Math.min(RETRY_MS.first * 2 ** (retry.count - 1), RETRY_MS.max);
+    this.#retries.set(shard, retry);
+    this.#alarm.require(until);
+    void this.#storeRetries();
+    return new Promise((resume) => this.#parked.add({ until, resume }));
+  }
+
+  /** A failure only causes additional retries. */
+  async #storeRetries(): Promise<void> {
+    const retries = this.#retries;
+    await (retries.size === 0 ? this.#storage.delete(RETRIES_KEY) : this.#storage.put(RETRIES_KEY, retries)).catch(() => {});
+  }
+
+  get nextTime(): number {
+    const subscription = this.#subscription;
+    if (subscription === undefined) return NEVER;
+    // It has failed, for example in `onFailure`.
+    if (subscription.isClosed) return Date.now() + RETRY_MS.max;
+    const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), NEVER);
+    return Math.min(retry, subscription['isBusy'] ? Date.now() + RECOVERY_MS : NEVER);
+  }
+
+  /** Starts the retries that are due. Resolves when every batch is handled or waits for a retry. */
+  async run(backend: Backend): Promise<void> {
+    const now = Date.now();
+    for (const { startedAt, reject } of this.#invocations) {
+      if (now - startedAt >= TIMEOUT_MS) reject(new Error('onStream() did not return within 15 minutes'));
+    }
+    if (this.#subscription?.isClosed === true) this.#subscribe(backend);
+    const due = [...this.#parked].filter(({ until }) => until <= now);
+    for (const parked of due) {
+      this.#parked.delete(parked);
+      parked.resume();
+    }
+    // The subscription notices that in a microtask.
+    await undefined;
+    await this.#subscription?.['settled']();
+  }
+
+  stop(): void {
+    const subscription = this.#subscription;
+    this.#subscription = undefined;
+    this.#parked.clear();
+    subscription?.close();
+  }
+}

@@ -1,0 +1,125 @@
+// `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
+import { DurableObject } from 'cloudflare:workers';
+import type { DocumentClient } from '../client/document-client.js';
+import { ObjectHost, type ObjectOptions } from '../cloudflare/cloudflare.js';
+import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
+import type { Snowglobe } from '../database/snowglobe.js';
+import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
+import type { GetInput, QueryInput, ScanInput } from '../types/document.js';
+import type { StreamEvent } from '../types/streams.js';
+import './workerd.js';
+
+export * from './cloudflare-client.js';
+export type { ObjectOptions };
+
+/**
+ * A Durable Object with a database. Extend it, and call it through `connect()`. It has no `fetch` method, so nothing is reachable over HTTP
+ * unless the application adds one.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: a class without a type argument can use any binding.
+export class SnowglobeObject<Env = any> extends DurableObject<Env> {
+  /**
+   * The tables, in any form that `db.createFrom()` accepts. After it changes, each object adds the missing tables, GSIs, streams, TTL and
+   * PITR at its next wake. Nothing is ever removed.
+   */
+  static template: string | object | undefined;
+  /** The options of `db.streams.subscribe()` for {@link onStream}. In `onFailure`, `this` is the object. */
+  static stream: SubscribeOptions | undefined;
+
+  #started: ObjectHost | undefined;
+
+  constructor(ctx: ConstructorParameters<typeof DurableObject>[0], env: Env) {
+    super(ctx, env);
+    const state = ctx as unknown as ObjectState;
+    const { template, stream = {} } = new.target as typeof SnowglobeObject;
+    const started = state.blockConcurrencyWhile(async () => {
+      // The subclass initialises its fields first.
+      await undefined;
+      const { onFailure } = Object(stream) as SubscribeOptions;
+      this.#started = await ObjectHost.start(state, {
+        options: await this.options(),
+        template,
+        onStream: this.onStream?.bind(this),
+        stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,
+        initialised,
+      });
+    });
+    // This queues behind a `blockConcurrencyWhile()` in the subclass's constructor. If the start fails, the host resets the object.
+    const initialised: Promise<unknown> = started.then(() => state.blockConcurrencyWhile(async () => {})).catch(() => {});
+  }
+
+  get #host(): ObjectHost {
+    if (this.#started !== undefined) return this.#started;
+    throw new Error('The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile()');
+  }
+
+  /** The database. */
+  get db(): Snowglobe {
+    return this.#host.instance.db;
+  }
+
+  /** A document client for the database. */
+  get doc(): DocumentClient {
+    return this.#host.instance.doc;
+  }
+
+  /** Override it to return options of `Snowglobe.open()`, such as `credentials` or an `encryptionKey` from `this.env`. */
+  options(): ObjectOptions | Promise<ObjectOptions> {
+    return {};
+  }
+
+  /** Define it to receive the changes of all tables with a stream, as a Lambda function does: at least once, and in order for each item. */
+  onStream?(event: StreamEvent): HandlerAnswer | Promise<HandlerAnswer>;
+
+  /** Define it to handle the alarm of {@link setAlarm}. It is retried with exponential backoff until it succeeds. */
+  onAlarm?(): unknown;
+
+  /**
+   * Sets the time at which {@link onAlarm} is called, in place of `ctx.storage.setAlarm()`. `null` clears it.
+   *
+   * @throws TypeError if `time` is not a Date, epoch milliseconds or null
+   */
+  async setAlarm(time: Date | number | null): Promise<void> {
+    const ms = time instanceof Date ? time.getTime() : time;
+    if (ms !== null && !Number.isFinite(ms)) throw new TypeError('setAlarm() expects a Date, epoch milliseconds or null');
+    await this.#host.alarm.setApplicationTime(ms);
+  }
+
+  /** Returns the time of {@link setAlarm}, or null if none is set. */
+  getAlarm(): Promise<number | null> {
+    return this.#host.alarm.applicationTime();
+  }
+
+  /** Returns the response to a WebSocket upgrade request. The socket serves a live query to `followLive()`, and lets the object hibernate. */
+  acceptLive(query: GetInput | QueryInput | ScanInput): Response {
+    return this.#host.instance.sockets.accept(query);
+  }
+
+  /** Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. */
+  destroy(): Promise<void> {
+    return this.#host.destroy();
+  }
+
+  /** The RPC method that `connect()` calls. */
+  snowglobe(frame: Uint8Array): Promise<Uint8Array> {
+    return this.#host.execute(frame);
+  }
+
+  /** Runs the database's background work and {@link onAlarm}. Do not override it. */
+  alarm(info?: { readonly isRetry?: boolean }): Promise<void> {
+    return this.#host.handleAlarm(info?.isRetry === true, () => this.onAlarm?.());
+  }
+
+  /** Live queries expect no messages. Override it for your own sockets. */
+  webSocketMessage(_socket: WebSocket, _message: string | ArrayBuffer): void | Promise<void> {}
+
+  /** Completes the closing handshake, and ends a live query. If you override it, call it too. */
+  webSocketClose(socket: WebSocket, _code?: number, _reason?: string, _wasClean?: boolean): void | Promise<void> {
+    this.#host.instance.sockets.close(socket as unknown as HibernatingSocket, 1000);
+  }
+
+  /** Ends a live query. If you override it, call it too. */
+  webSocketError(socket: WebSocket, _error?: unknown): void | Promise<void> {
+    this.#host.instance.sockets.close(socket as unknown as HibernatingSocket, 1011);
+  }
+}
