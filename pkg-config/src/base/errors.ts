@@ -65,201 +65,140 @@ export class DynamoDBServiceException extends Error {
 }
 
 /** The backup is being created or restored. */
-export class BackupInUseException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#BackupInUseException';
-}
+export class BackupInUseException extends DynamoDBServiceException {}
 
 /** The backup does not exist. */
-export class BackupNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#BackupNotFoundException';
-}
+export class BackupNotFoundException extends DynamoDBServiceException {}
 
 /** A write's condition failed, so nothing was written. */
 export class ConditionalCheckFailedException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ConditionalCheckFailedException';
   /** The item that failed the condition, in DynamoDB JSON, if the request asked for it. */
   declare Item?: Record<string, AttributeValue>;
 }
 
 /** Continuous backups are not enabled for the table. */
-export class ContinuousBackupsUnavailableException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ContinuousBackupsUnavailableException';
-}
+export class ContinuousBackupsUnavailableException extends DynamoDBServiceException {}
 
 /** A PartiQL INSERT used the key of an existing item. */
-export class DuplicateItemException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#DuplicateItemException';
-}
+export class DuplicateItemException extends DynamoDBServiceException {}
 
 /** An export with different parameters has the same client token. */
-export class ExportConflictException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExportConflictException';
-}
+export class ExportConflictException extends DynamoDBServiceException {}
 
 /** The export does not exist. */
-export class ExportNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExportNotFoundException';
-}
+export class ExportNotFoundException extends DynamoDBServiceException {}
 
 /** The global table already exists. */
-export class GlobalTableAlreadyExistsException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#GlobalTableAlreadyExistsException';
-}
+export class GlobalTableAlreadyExistsException extends DynamoDBServiceException {}
 
 /** The global table does not exist. */
-export class GlobalTableNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#GlobalTableNotFoundException';
-}
+export class GlobalTableNotFoundException extends DynamoDBServiceException {}
 
 /** An idempotency token was reused with different parameters. */
-export class IdempotentParameterMismatchException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#IdempotentParameterMismatchException';
-}
+export class IdempotentParameterMismatchException extends DynamoDBServiceException {}
 
 /** An import with different parameters has the same client token. */
-export class ImportConflictException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ImportConflictException';
-}
+export class ImportConflictException extends DynamoDBServiceException {}
 
 /** The import does not exist. */
-export class ImportNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ImportNotFoundException';
-}
+export class ImportNotFoundException extends DynamoDBServiceException {}
 
 /** The index does not exist. */
-export class IndexNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#IndexNotFoundException';
-}
+export class IndexNotFoundException extends DynamoDBServiceException {}
 
 /** The endpoint is stale and must be rediscovered. */
-export class InvalidEndpointException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidEndpointException';
-}
+export class InvalidEndpointException extends DynamoDBServiceException {}
 
 /** The export time is outside the point-in-time recovery window. */
-export class InvalidExportTimeException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidExportTimeException';
-}
+export class InvalidExportTimeException extends DynamoDBServiceException {}
 
 /** The restore time is outside the point-in-time recovery window. */
-export class InvalidRestoreTimeException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#InvalidRestoreTimeException';
-}
+export class InvalidRestoreTimeException extends DynamoDBServiceException {}
 
 /** The write would make an item collection larger than 10 GB. */
-export class ItemCollectionSizeLimitExceededException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ItemCollectionSizeLimitExceededException';
-}
+export class ItemCollectionSizeLimitExceededException extends DynamoDBServiceException {}
 
 /** Too many concurrent control plane operations, or an account quota is exceeded. */
-export class LimitExceededException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#LimitExceededException';
-}
+export class LimitExceededException extends DynamoDBServiceException {}
 
 /** Point-in-time recovery is not enabled for the table. */
-export class PointInTimeRecoveryUnavailableException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#PointInTimeRecoveryUnavailableException';
-}
+export class PointInTimeRecoveryUnavailableException extends DynamoDBServiceException {}
 
 /** The resource has no policy, or its revision is not the expected one. */
-export class PolicyNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#PolicyNotFoundException';
-}
+export class PolicyNotFoundException extends DynamoDBServiceException {}
 
 /** Throttled: the request exceeds the capacity of a table, an index or a partition. Retry with backoff. */
 export class ProvisionedThroughputExceededException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ProvisionedThroughputExceededException';
   /** The throttled resources and the reasons. */
   declare ThrottlingReasons?: ThrottlingReason[];
 }
 
 /** The replica already exists. */
-export class ReplicaAlreadyExistsException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicaAlreadyExistsException';
-}
+export class ReplicaAlreadyExistsException extends DynamoDBServiceException {}
 
 /** The replica does not exist. */
-export class ReplicaNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicaNotFoundException';
-}
+export class ReplicaNotFoundException extends DynamoDBServiceException {}
 
 /** The write conflicts with a concurrent write in another region. */
-export class ReplicatedWriteConflictException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ReplicatedWriteConflictException';
-}
+export class ReplicatedWriteConflictException extends DynamoDBServiceException {}
 
 /** The table already exists, or its state does not allow the operation. */
-export class ResourceInUseException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ResourceInUseException';
-}
+export class ResourceInUseException extends DynamoDBServiceException {}
 
 /** The table, index or stream does not exist, or is not ACTIVE yet. */
-export class ResourceNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ResourceNotFoundException';
-}
+export class ResourceNotFoundException extends DynamoDBServiceException {}
 
 /** The target table of a restore or an import already exists. */
-export class TableAlreadyExistsException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableAlreadyExistsException';
-}
+export class TableAlreadyExistsException extends DynamoDBServiceException {}
 
 /** The table is being created, updated or deleted. */
-export class TableInUseException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableInUseException';
-}
+export class TableInUseException extends DynamoDBServiceException {}
 
 /** The table of a backup, an export or an import does not exist. */
-export class TableNotFoundException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TableNotFoundException';
-}
+export class TableNotFoundException extends DynamoDBServiceException {}
 
 /** Throttled: the request rate is too high. */
 export class ThrottlingException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ThrottlingException';
   /** The throttled resources and the reasons. */
   declare throttlingReasons?: ThrottlingReason[];
 }
 
 /** The transaction was cancelled. `CancellationReasons` shows which action caused it. */
 export class TransactionCanceledException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionCanceledException';
   /** One reason for each action, in order. */
   declare CancellationReasons?: CancellationReason[];
 }
 
 /** The request conflicts with a transaction in progress on the same item. Retry it. */
-export class TransactionConflictException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionConflictException';
-}
+export class TransactionConflictException extends DynamoDBServiceException {}
 
 /** A transaction with the same client request token is in progress. */
-export class TransactionInProgressException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TransactionInProgressException';
-}
+export class TransactionInProgressException extends DynamoDBServiceException {}
 
 /** The shard iterator is more than 15 minutes old. */
-export class ExpiredIteratorException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#ExpiredIteratorException';
-}
+export class ExpiredIteratorException extends DynamoDBServiceException {}
 
 /** The stream records are past their retention period. */
-export class TrimmedDataAccessException extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#TrimmedDataAccessException';
-}
+export class TrimmedDataAccessException extends DynamoDBServiceException {}
 
 /** A server-side failure. Unless a fault was injected or the storage has failed, it indicates a bug. */
-export class InternalServerError extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#InternalServerError';
-}
+export class InternalServerError extends DynamoDBServiceException {}
 
 /** Throttled: the request exceeds the account's throughput quota. */
 export class RequestLimitExceeded extends DynamoDBServiceException {
-  static override readonly shapeId: string = 'com.amazonaws.dynamodb#RequestLimitExceeded';
   /** The throttled resources and the reasons. */
   declare ThrottlingReasons?: ThrottlingReason[];
 }
 
-const classes: Record<string, typeof DynamoDBServiceException> = {
+type Classes = Record<string, typeof DynamoDBServiceException>;
+
+/** Derives each class's shape id from its name. A static initializer in each class would be compiled on every import. */
+function withShapeIds(classes: Classes): Classes {
+  for (const name in classes) Object.assign(classes[name]!, { shapeId: `com.amazonaws.dynamodb#${name}` });
+  return classes;
+}
+
+const classes = /* @__PURE__ */ withShapeIds({
   BackupInUseException,
   BackupNotFoundException,
   ConditionalCheckFailedException,
@@ -297,16 +236,13 @@ const classes: Record<string, typeof DynamoDBServiceException> = {
   TrimmedDataAccessException,
   InternalServerError,
   RequestLimitExceeded,
-};
+});
 
 /** Creates the error class of that name, or a plain {@link DynamoDBServiceException} if the API has none. */
 export function serviceException(failure: ServiceFailure): DynamoDBServiceException {
   const Exception = Object.hasOwn(classes, failure.name) ? classes[failure.name]! : DynamoDBServiceException;
   return new Exception(failure);
 }
-
-export const withCause = <Failure extends Error>(failure: Failure, cause: unknown): Failure =>
-  Object.defineProperty(failure, 'cause', { value: cause, configurable: true, writable: true });
 
 /** Errors that AWS's service framework returns before it dispatches an operation. `Error::type_prefix` is the engine's equivalent. */
 const coralServiceNames = new Set([

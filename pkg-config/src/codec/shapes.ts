@@ -19,9 +19,11 @@ export const shape = (members: Record<string, Content>): Shape => ({
   holdsValues: Object.values(members).includes('value'),
 });
 
+const noMembers: Shape['members'] = new Map();
+
 /** A list or map that holds the same everywhere. */
 export const each = (content: Content): Shape => ({
-  members: new Map(),
+  members: noMembers,
   each: content,
   holdsValues: content === 'value',
 });

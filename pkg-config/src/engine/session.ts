@@ -1,6 +1,7 @@
 // The local backend: one engine in this thread. It executes requests in place, holds each response until the storage has what it shows,
 // and advances time for requests that wait. It accepts no more requests once it is closed or superseded, or the engine has trapped.
 
+import { withCause } from '../base/cause.js';
 import type { Clock } from '../base/clock.js';
 import {
   DatabaseClosedError,
@@ -8,7 +9,6 @@ import {
   EngineFailedError,
   isTrap,
   serviceException,
-  withCause,
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { Decoder } from '../codec/decoder.js';

@@ -1,8 +1,9 @@
 // The messages between the owner of a database, which has its engine, and its clients: other tabs, or the other end of a port.
 //
 // Releases must recognize each other, so `who`, `opening`, `welcome`, `leave`, `bye` and the field `to` never change incompatibly.
+import { withCause } from '../base/cause.js';
 import { isRecord } from '../base/checks.js';
-import { DynamoDBServiceException, type ErrorMetadata, serviceException, withCause } from '../base/errors.js';
+import { DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { ClusterNetwork, ClusterView } from '../cluster/watch.js';
 import type { EventLog, RequestId } from '../engine/backend.js';
@@ -109,12 +110,16 @@ const listOf =
   (shape: Shape): Check =>
   (value) =>
     Array.isArray(value) && [...value].every(object(shape));
-const oneOf = <Message extends { kind: string }>(shapes: Record<Message['kind'], Shape>) => {
-  const checks = new Map<unknown, Check>(Object.entries<Shape>(shapes).map(([kind, shape]) => [kind, object(shape)]));
-  return (value: unknown): value is Message => isRecord(value) && checks.get(value['kind'])?.(value) === true;
+/** The checks are built on first use, because most processes never receive a message. */
+const oneOf = <Message extends { kind: string }>(shapes: () => Record<Message['kind'], Shape>) => {
+  let checks: Map<unknown, Check> | undefined;
+  return (value: unknown): value is Message => {
+    checks ??= new Map(Object.entries<Shape>(shapes()).map(([kind, shape]) => [kind, object(shape)]));
+    return isRecord(value) && checks.get(value['kind'])?.(value) === true;
+  };
 };
 
-export const isStatus = object({
+const statusShape = (): Shape => ({
   aheadMs: number,
   recordCount: number,
   eventCount: number,
@@ -126,7 +131,9 @@ export const isStatus = object({
   storage: optional(object({ state: string, message: optional(string) })),
 });
 
-export const isClientMessage = oneOf<ClientMessage>({
+export const isStatus: Check = (value) => object(statusShape())(value);
+
+export const isClientMessage = oneOf<ClientMessage>(() => ({
   who: { from: number, protocol: number },
   request: { number, client: number, acknowledged: number, isRetry: boolean, operation: optional(string), bytes },
   control: { number, name: string, args: Array.isArray },
@@ -134,21 +141,21 @@ export const isClientMessage = oneOf<ClientMessage>({
   unsubscribe: { number },
   observe: { from: number, isObserved: boolean },
   bye: {},
-});
+}));
 
-const errorShape: Shape = { name: string, message: string, status: optional(number) };
+const errorShape = (): Shape => ({ name: string, message: string, status: optional(number) });
 
-export const isOwnerMessage = oneOf<OwnerMessage>({
+export const isOwnerMessage = oneOf<OwnerMessage>(() => ({
   opening: {},
   // The other fields depend on the version.
   welcome: { owner: number, protocol: number },
-  status: { status: isStatus },
+  status: { status: object(statusShape()) },
   result: { number },
   update: { number },
-  error: { number, error: object({ ...errorShape, cause: optional(object(errorShape)) }) },
+  error: { number, error: object({ ...errorShape(), cause: optional(object(errorShape())) }) },
   presence: { lock: optional(string) },
   leave: {},
-});
+}));
 
 export interface SerializedError {
   readonly name: string;

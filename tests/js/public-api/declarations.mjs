@@ -53,6 +53,11 @@ function exportsOf(file) {
 const isPublic = ({ key, accessibility, kind }) =>
   key !== undefined && key.type !== 'PrivateIdentifier' && accessibility !== 'private' && kind !== 'constructor';
 
+function inheritedStatics({ superClass }, file) {
+  const parent = superClass && follow(moduleAt(file).locals.get(superClass.name), file);
+  return parent?.node?.body?.body.filter((member) => member.static) ?? [];
+}
+
 function* membersOf(node, path, file, visited) {
   const within = (child, childPath = path) => membersOf(child, childPath, file, visited);
   switch (node?.type) {
@@ -60,7 +65,7 @@ function* membersOf(node, path, file, visited) {
     case 'TSInterfaceDeclaration':
       for (const { expression } of node.extends ?? []) yield* within(expression);
       yield* within(node.superClass);
-      return yield* within({ type: 'TSTypeLiteral', members: node.body.body });
+      return yield* within({ type: 'TSTypeLiteral', members: [...inheritedStatics(node, file), ...node.body.body] });
     case 'TSTypeLiteral':
       for (const member of node.members.filter(isPublic)) {
         const name = `${path}.${nameOf(member.key)}`;
