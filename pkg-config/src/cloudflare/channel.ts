@@ -1,6 +1,6 @@
 // Sends encoded requests to a Durable Object by RPC, and retries those that are safe to repeat. It uses no wasm.
 import { isRecord } from '../base/checks.js';
-import { type ErrorMetadata, serviceException } from '../base/errors.js';
+import { type ErrorMetadata, serviceException, withCause } from '../base/errors.js';
 import { hostTimeout } from '../base/host-timers.js';
 import { responseMetadata } from '../base/metadata.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../codec/host-buffers.js';
@@ -18,11 +18,24 @@ const RETRY_MS = [50, 200, 800];
 const READS = /^(?:Get|BatchGet|TransactGet|Describe|List|Search|Query$|Scan$)/;
 const TRANSACTIONS = new Set(['TransactWriteItems', 'ExecuteTransaction']);
 
-function hasOnlySelects(request: Record<string, unknown>): boolean {
-  const statements = request['Statements'] ?? request['TransactStatements'] ?? [request];
+/** Why a request may be executed twice: it changes nothing, or it has a `ClientRequestToken`. */
+type Idempotence = 'read' | 'token' | 'none';
+
+function isRead(operation: string, request: unknown): boolean {
+  if (READS.test(operation)) return true;
+  if (!operation.includes('Execute') || !isRecord(request)) return false;
+  const list = operation === 'ExecuteTransaction' ? 'TransactStatements' : 'Statements';
+  const statements = operation === 'ExecuteStatement' ? [request] : request[list];
   const isSelect = (one: unknown): boolean =>
     isRecord(one) && typeof one['Statement'] === 'string' && /^\s*select\b/i.test(one['Statement']);
   return Array.isArray(statements) && statements.every(isSelect);
+}
+
+/** The fields that the runtime adds to the error of an RPC. */
+interface RpcError {
+  readonly message?: string;
+  readonly overloaded?: boolean;
+  readonly durableObjectReset?: boolean;
 }
 
 /**
@@ -37,8 +50,8 @@ export class ObjectChannel implements RequestChannel {
   readonly #newStub: () => ObjectStub;
   #seed: number | undefined;
   #sequence = 0;
-  /** Whether the request in the area can be executed twice. */
-  #isIdempotent = false;
+  /** That of the request in the area. */
+  #idempotence: Idempotence = 'none';
 
   /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
   constructor(newStub: () => ObjectStub) {
@@ -85,34 +98,35 @@ export class ObjectChannel implements RequestChannel {
 
   /** Gives a transaction the token that makes it idempotent, as AWS's SDKs do. */
   prepare(operation: string, request: unknown): unknown {
-    this.#isIdempotent =
-      READS.test(operation) || (operation.includes('Execute') && isRecord(request) && hasOnlySelects(request));
-    if (this.#isIdempotent || !TRANSACTIONS.has(operation) || !isRecord(request)) return request;
-    this.#isIdempotent = true;
+    this.#idempotence = isRead(operation, request) ? 'read' : 'none';
+    if (this.#idempotence === 'read' || !TRANSACTIONS.has(operation) || !isRecord(request)) return request;
+    this.#idempotence = 'token';
     return { ...request, ClientRequestToken: request['ClientRequestToken'] ?? crypto.randomUUID() };
   }
 
   call<Result>({ name }: { readonly name: string }, length: number, reader: ResponseReader<Result>): Pending<Result> {
-    return this.#send(name, length, reader, this.#isIdempotent);
+    return this.#send(name, length, reader, this.#idempotence);
   }
 
   /** HTTP clients have retry policies of their own. */
   exchange<Result>(length: number, reader: ResponseReader<Result>): Pending<Result> {
-    return this.#send('', length, reader, false);
+    return this.#send('', length, reader, 'none');
   }
 
   subscribe(): never {
     throw new TypeError('A live query cannot run over RPC: use acceptLive() in the object, and followLive() of snowglobe/live');
   }
 
-  #send<Result>(operation: string, length: number, reader: ResponseReader<Result>, mayRetry: boolean): Pending<Result> {
+  #send<Result>(operation: string, length: number, reader: ResponseReader<Result>, idempotence: Idempotence): Pending<Result> {
     const frame = length > REQUEST_BYTES_MAX ? undefined : requestFrame(operation, this.window.current().subarray(0, length));
     if (area.limit > BUFFER_BYTES_KEPT) this.requestBuffer(0);
     if (frame === undefined || frame.length > REQUEST_BYTES_MAX) throw this.#error(TOO_LARGE);
     const pending = new Pending<Result>();
-    const waits = mayRetry ? [...RETRY_MS] : [];
-    pending.onCancel = () => void waits.splice(0);
-    this.#roundTrip(frame, waits).then(
+    let isCancelled = false;
+    pending.onCancel = () => {
+      isCancelled = true;
+    };
+    this.#roundTrip(frame, idempotence, () => isCancelled).then(
       (response) =>
         pending.adopt(() => {
           const tree = parseResponse(response);
@@ -124,32 +138,34 @@ export class ObjectChannel implements RequestChannel {
     return pending;
   }
 
-  async #roundTrip(frame: Uint8Array, waits: number[]): Promise<unknown> {
-    for (;;) {
+  async #roundTrip(frame: Uint8Array, idempotence: Idempotence, isCancelled: () => boolean): Promise<unknown> {
+    for (let attempt = 0; ; attempt += 1) {
       const stub = this.#newStub();
       try {
         return await stub.snowglobe(frame);
       } catch (cause) {
-        const { message = String(cause), overloaded } = Object(cause) as { message?: string; overloaded?: boolean };
-        // Cloudflare asks callers not to retry an overloaded object immediately.
-        if (overloaded === true) throw this.#error({ name: 'ThrottlingException', status: 400, message }, cause);
+        const { message = String(cause), overloaded, durableObjectReset } = Object(cause) as RpcError;
         if (/does not (?:implement the method|support RPC)/.test(message)) {
           throw new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
         }
-        const wait = waits.shift();
-        if (wait === undefined) {
+        // Applications repeat a throttled write, so it must not have been executed: by an earlier attempt, or before an overload reset the object.
+        const mayHaveRun = attempt > 0 || durableObjectReset === true || /\breset\b/.test(message);
+        if (overloaded === true && (idempotence === 'read' || !mayHaveRun)) {
+          throw this.#error({ name: 'ThrottlingException', status: 400, message }, cause);
+        }
+        // Cloudflare asks callers not to retry an overloaded object.
+        const wait = idempotence === 'none' || overloaded === true ? undefined : RETRY_MS[attempt];
+        if (wait !== undefined && !isCancelled()) await new Promise((resolve) => hostTimeout(resolve, Math.random() * wait));
+        if (wait === undefined || isCancelled()) {
           const summary = `The Durable Object did not respond, and may or may not have executed the request: ${message}`;
           throw this.#error({ name: 'InternalServerError', status: 500, message: summary }, cause);
         }
-        await new Promise((resolve) => hostTimeout(resolve, Math.random() * wait));
       }
     }
   }
 
   #error(failure: Failure, cause?: unknown): Error {
     const error = serviceException({ ...failure, metadata: this.metadata(failure.status) });
-    return cause === undefined
-      ? error
-      : Object.defineProperty(error, 'cause', { value: cause, configurable: true, writable: true });
+    return cause === undefined ? error : withCause(error, cause);
   }
 }

@@ -1,6 +1,6 @@
 // `connect()`: the clients of a database in a Durable Object, for the Worker that calls it.
 import { expect } from '../base/checks.js';
-import { DynamoDBServiceException } from '../base/errors.js';
+import { DynamoDBServiceException, ResourceNotFoundException } from '../base/errors.js';
 import { type AbortSignalLike, type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { DocumentClient } from '../client/document-client.js';
@@ -84,14 +84,22 @@ export class ObjectConnection {
     let ExclusiveStartTableName: string | undefined;
     do {
       const page = await this.listTables({ ExclusiveStartTableName });
-      for (const TableName of page.TableNames ?? []) {
-        const { Table = {} } = await this.describeTable({ TableName });
-        const indexes = [...(Table.GlobalSecondaryIndexes ?? []), ...(Table.LocalSecondaryIndexes ?? [])];
-        bytes += indexes.reduce((sum, { IndexSizeBytes = 0 }) => sum + IndexSizeBytes, Table.TableSizeBytes ?? 0);
-      }
+      for (const name of page.TableNames ?? []) bytes += await this.#tableBytes(name);
       ExclusiveStartTableName = page.LastEvaluatedTableName;
     } while (ExclusiveStartTableName !== undefined);
     return [{ name: this.#name, from: '0'.repeat(16), to: 'f'.repeat(16), bytes }];
+  }
+
+  async #tableBytes(TableName: string): Promise<number> {
+    try {
+      const { Table = {} } = await this.describeTable({ TableName });
+      const indexes = [...(Table.GlobalSecondaryIndexes ?? []), ...(Table.LocalSecondaryIndexes ?? [])];
+      return indexes.reduce((sum, { IndexSizeBytes = 0 }) => sum + IndexSizeBytes, Table.TableSizeBytes ?? 0);
+    } catch (error) {
+      // It was deleted after it was listed.
+      if (error instanceof ResourceNotFoundException) return 0;
+      throw error;
+    }
   }
 
   /** An error of the RPC becomes an HTTP response, which AWS's clients understand and retry. */

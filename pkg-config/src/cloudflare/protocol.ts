@@ -48,15 +48,20 @@ export function requestFrame(operation: string, tree: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** The engine validates the tree. */
+/** A tree starts with its tag and the length of the rest. */
+const isWhole = (tree: Uint8Array): boolean =>
+  tree.length >= 5 && (tree[1]! | (tree[2]! << 8) | (tree[3]! << 16) | (tree[4]! << 24)) === tree.length - 5;
+
+/** The engine validates the contents of the tree. */
 export function parseRequest(frame: unknown): EncodedRequest | Failure {
   if (!(frame instanceof Uint8Array) || frame.length < HEADER_BYTES) return malformed('RPC request');
   if (frame[0] !== VERSION) return unknownVersion('Worker', frame[0]!);
   if (frame.length > REQUEST_BYTES_MAX) return TOO_LARGE;
   const start = HEADER_BYTES + frame[1]!;
-  if (frame.length <= start) return malformed('RPC request');
+  const bytes = frame.subarray(start);
+  if (!isWhole(bytes)) return malformed('RPC request');
   const operation = start === HEADER_BYTES ? undefined : String.fromCharCode(...frame.subarray(HEADER_BYTES, start));
-  return { operation, bytes: frame.subarray(start) };
+  return { operation, bytes };
 }
 
 function responseFrame(outcome: number, body: Uint8Array): Uint8Array {
@@ -80,9 +85,7 @@ export function parseResponse(frame: unknown): Uint8Array | Failure {
   const body = frame.subarray(HEADER_BYTES);
   if (frame[1] !== Outcome.Failure) {
     if (frame[0] !== VERSION) return invalid(unknownVersion('Durable Object', frame[0]!));
-    // A tree starts with its tag and the length of the rest.
-    const isWhole = body.length >= 5 && new DataView(body.buffer, body.byteOffset).getUint32(1, true) === body.length - 5;
-    return frame[1] === Outcome.Success && isWhole ? body : invalid();
+    return frame[1] === Outcome.Success && isWhole(body) ? body : invalid();
   }
   try {
     const failure: unknown = JSON.parse(new TextDecoder().decode(body), fromBase64);
