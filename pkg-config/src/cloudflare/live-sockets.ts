@@ -1,5 +1,6 @@
 // Serves live queries on hibernating WebSockets. A socket's attachment holds its query and a digest of the last result that it was sent. A
 // wake reopens the queries, and sends a whole result only where the digest differs. Sockets with the same query share its evaluation.
+import { DynamoDBServiceException } from '../base/errors.js';
 import { liveOperation, type News } from '../client/live-query.js';
 import { toBase64 } from '../codec/base64-json.js';
 import { Decoder } from '../codec/decoder.js';
@@ -85,7 +86,8 @@ export class LiveSockets {
       socket.serializeAttachment(attachment);
       this.#join(socket, attachment);
     } catch (error) {
-      this.#reject(socket, { name: 'ValidationException', status: 400, message: (error as Error).message });
+      const invalid = { name: 'ValidationException', status: 400, message: (error as Error).message };
+      this.#reject(socket, error instanceof DynamoDBServiceException ? failureOf(error) : invalid);
     }
     return new Response(null, { status: 101, webSocket: client } as ResponseInit);
   }
@@ -119,7 +121,9 @@ export class LiveSockets {
         return () => this.#update(group, news);
       },
       fail: (error) => {
-        for (const socket of [...group.sockets.keys()]) this.#reject(socket, failureOf(error));
+        const failure = failureOf(error);
+        if (failure.status >= 500) console.error('snowglobe: a live query failed', error);
+        for (const socket of [...group.sockets.keys()]) this.#reject(socket, failure);
       },
     });
     return group;
@@ -148,10 +152,10 @@ export class LiveSockets {
   }
 
   #resultMessage({ query, count, rows }: Group): string {
-    // An object has one automatic response, which the application may have set.
+    // An object has one automatic response, which the application may have set. Ours must not intercept a `ping` on its sockets.
     let response = this.#ctx.getWebSocketAutoResponse();
     if (response === null) {
-      response = new runtime.WebSocketRequestResponsePair('ping', 'pong');
+      response = new runtime.WebSocketRequestResponsePair('snowglobe:ping', 'snowglobe:pong');
       this.#ctx.setWebSocketAutoResponse(response);
     }
     return messageWith({ kind: 'result', shape: query.shape, count, ping: response.request }, 'items', listOf(rows));
@@ -169,7 +173,9 @@ export class LiveSockets {
     }
   }
 
-  #reject(socket: HibernatingSocket, { name, message = '', status }: Failure): void {
+  #reject(socket: HibernatingSocket, { name, message: details = '', status }: Failure): void {
+    // The details of an internal error are for the operator, and the client may be anybody.
+    const message = status >= 500 ? 'Internal server error' : details;
     try {
       socket.send(JSON.stringify({ snowglobe: 1, kind: 'error', name, message, status } satisfies LiveMessage));
     } catch {

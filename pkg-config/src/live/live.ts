@@ -74,7 +74,7 @@ class Result {
       for (const [at, removed, items] of message.changes) this.#rows = spliced(this.#rows, at, removed, items.map(row));
     } else return false;
     this.#count = message.count;
-    return count !== message.count || this.#rows.some((one, at) => one !== rows[at]);
+    return count !== message.count || this.#rows.some((one, at) => one.text !== rows[at]?.text);
   }
 
   value(): object {
@@ -171,7 +171,7 @@ export function followLive<Value = LiveItems<Attributes>>(
     disconnect();
     const own = attempt;
     // A large result on a slow network gets more time with each failure.
-    after(SILENCE_MS * (failures + 1), retry);
+    after(SILENCE_MS * Math.min(failures + 1, 6), retry);
     let target: string | URL;
     try {
       target = fixedUrl ?? (await (url as () => string | URL | Promise<string | URL>)());
@@ -185,7 +185,7 @@ export function followLive<Value = LiveItems<Attributes>>(
       socket = new WebSocket(socketUrl(target).href);
       listen(socket, own);
     } catch (error) {
-      queueMicrotask(() => fail(error as Error));
+      queueMicrotask(() => own === attempt && fail(error as Error));
     }
   }
 
