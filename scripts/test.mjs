@@ -110,6 +110,8 @@ const SUITES = {
     async run() {
       if (testFiles('runtimes').length === 0) return undefined;
       await ensureRuntimes();
+      // Some of them also run in workerd.
+      await ensureLibraries();
       return withArchive((env) => inBrowsers('runtimes', { env, concurrency: 1 }));
     },
   },

@@ -1,0 +1,54 @@
+// An object that serves any live query, and a chat on sockets of its own.
+
+import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { posts } from './tables.mjs';
+
+export class Board extends SnowglobeObject {
+  static template = { Tables: [posts] };
+  #instance = crypto.randomUUID();
+
+  fetch(request) {
+    const query = new URL(request.url).searchParams.get('query');
+    if (query === 'oversized') return this.acceptLive({ TableName: 'Posts', FilterExpression: 'x'.repeat(16_000) });
+    if (query === 'largest') {
+      const ExpressionAttributeValues = { ':a': 'x'.repeat(15_800) };
+      return this.acceptLive({ TableName: 'Posts', FilterExpression: 'a <> :a', ExpressionAttributeValues });
+    }
+    if (query !== 'chat') return this.acceptLive(JSON.parse(query));
+    const { 0: client, 1: socket } = new WebSocketPair();
+    this.ctx.acceptWebSocket(socket, ['chat']);
+    socket.serializeAttachment({ user: 'ada' });
+    return new Response(null, { status: 101, webSocket: client });
+  }
+
+  /** A careless broadcast, which also reaches the sockets of live queries. */
+  webSocketMessage(sender, message) {
+    for (const socket of this.ctx.getWebSockets()) socket.send(`${sender.deserializeAttachment().user}: ${message}`);
+  }
+
+  instance() {
+    return this.#instance;
+  }
+
+  sockets() {
+    return this.ctx.getWebSockets().length;
+  }
+
+  setAutoResponse() {
+    this.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair('anybody?', 'here'));
+  }
+
+  reset() {
+    this.ctx.abort('reset by the test');
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const [, name, method] = new URL(request.url).pathname.split('/');
+    const board = env.BOARD.getByName(name);
+    if (method === 'live') return board.fetch(request);
+    if (method === 'snowglobe') return new Response(await board.snowglobe(await request.bytes()));
+    return Response.json((await board[method]().catch(() => {})) ?? null);
+  },
+};

@@ -1,0 +1,76 @@
+// connect() between two Workers in workerd. `MUTATIONS=20000` sends more malformed frames.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { bundle, here, json, nodeTest, report, startWorkerd, worker } from './workers.mjs';
+
+const CLASSES = ['Shop', 'Guarded', 'Small', 'Other'];
+const MUTATIONS = Number(process.env.MUTATIONS ?? 200);
+
+let objects;
+let caller;
+let workerd;
+
+/** @param TITLES a part of the titles of the tests in rpc-cases.mjs that run */
+function start(compatibilityDate, TITLES) {
+  const bound = CLASSES.map((className) => [className.toUpperCase(), { className, scriptName: 'objects', useSQLite: true }]);
+  return startWorkerd({
+    workers: [
+      worker(caller, [], {
+        compatibilityDate,
+        compatibilityFlags: ['nodejs_compat'],
+        durableObjects: Object.fromEntries(bound),
+        bindings: { TITLES, MUTATIONS },
+      }),
+      // The flag enables `setMaxPageCountForTest()`.
+      worker(objects, CLASSES, { name: 'objects', compatibilityDate, compatibilityFlags: ['experimental'] }),
+    ],
+  });
+}
+
+before(async () => {
+  objects = await bundle({ entryPoints: [here('rpc-objects.mjs')] });
+  caller = await bundle({ entryPoints: [here('rpc-caller.mjs')], plugins: [nodeTest] });
+  workerd = start('2026-04-26', '');
+});
+after(() => workerd.dispose());
+
+const get = (path) => workerd.dispatchFetch(`http://worker${path}`);
+
+test('requests and errors', (t) => report(t, get('/tests')));
+
+test('errors at the first compatibility date with RPC', async (t) => {
+  const old = start('2024-04-03', 'class');
+  t.after(() => old.dispose());
+  await report(t, old.dispatchFetch('http://worker/tests'));
+});
+
+test('one connection serves successive and concurrent incoming requests', async () => {
+  const ids = Array.from({ length: 30 }, (_, n) => `${n}`);
+  for (const id of ['first', 'second']) assert.equal(await json(get(`/shared?${id}`)), id);
+  assert.deepEqual(await Promise.all(ids.map((id) => json(get(`/shared?${id}`)))), ids);
+});
+
+test('the calling Worker instantiates no wasm until it opens a database of its own', async () => {
+  await json(get('/shared?any'));
+  assert.equal(await json(get('/instances')), 0);
+  assert.ok((await json(get('/open'))) > 0);
+});
+
+test('a bundle of snowglobe/cloudflare/client has no wasm, and reaches an object', async (t) => {
+  const contents = `
+    import { connect } from 'snowglobe/cloudflare/client';
+    export default { fetch: async (_, env) => Response.json((await connect(env.SHOP, 'a').listTables()).TableNames) };`;
+  const modules = await bundle({ stdin: { contents, resolveDir: here('.') }, minify: true });
+  assert.deepEqual(
+    modules.map(({ type }) => type),
+    ['ESModule'],
+  );
+  t.diagnostic(`${modules[0].contents.length} bytes`);
+  const durableObjects = { SHOP: { className: 'Shop', scriptName: 'objects', useSQLite: true } };
+  const pair = startWorkerd({
+    workers: [worker(modules, [], { durableObjects }), worker(objects, ['Shop'], { name: 'objects' })],
+  });
+  t.after(() => pair.dispose());
+  assert.deepEqual(await json(pair.dispatchFetch('http://worker/')), ['Orders']);
+});

@@ -1,0 +1,28 @@
+/** The definition of a table with the partition key `id`. */
+export const keyed = (TableName) => ({
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+});
+
+const keys = (hash, range) => [
+  { AttributeName: hash, KeyType: 'HASH' },
+  { AttributeName: range, KeyType: 'RANGE' },
+];
+
+export const posts = {
+  TableName: 'Posts',
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: Object.entries({ topic: 'S', id: 'N', author: 'S', votes: 'N' }).map(
+    ([AttributeName, AttributeType]) => ({
+      AttributeName,
+      AttributeType,
+    }),
+  ),
+  KeySchema: keys('topic', 'id'),
+  GlobalSecondaryIndexes: [{ IndexName: 'byAuthor', KeySchema: keys('author', 'id'), Projection: { ProjectionType: 'ALL' } }],
+  LocalSecondaryIndexes: [
+    { IndexName: 'byVotes', KeySchema: keys('topic', 'votes'), Projection: { ProjectionType: 'KEYS_ONLY' } },
+  ],
+};

@@ -1,0 +1,71 @@
+// Bundles and starts the Workers of this folder. They import the checkout's package, because they also import its other tests.
+
+import assert from 'node:assert/strict';
+import { basename } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import { Miniflare } from 'miniflare';
+
+export const here = (path) => fileURLToPath(new URL(path, import.meta.url));
+
+/** Returns the modules for Miniflare, the entry first. `options` are esbuild's. */
+export async function bundle(options) {
+  const { outputFiles } = await build({
+    outdir: 'bundle',
+    write: false,
+    bundle: true,
+    format: 'esm',
+    target: 'es2022',
+    conditions: ['workerd', 'worker', 'browser'],
+    mainFields: ['browser', 'module', 'main'],
+    keepNames: true,
+    external: ['cloudflare:workers', 'node:*'],
+    loader: { '.wasm': 'copy' },
+    // The checkout's tsconfig.json maps `snowglobe` to its sources.
+    tsconfigRaw: {},
+    logLevel: 'error',
+    ...options,
+  });
+  const modules = outputFiles.map(({ path, contents }) => ({
+    type: path.endsWith('.wasm') ? 'CompiledWasm' : 'ESModule',
+    path: basename(path),
+    contents: path.endsWith('.wasm') ? contents : new TextDecoder().decode(contents),
+  }));
+  return modules.sort((a, b) => b.type.localeCompare(a.type));
+}
+
+/** The options of a Worker that defines and binds these classes. */
+export const worker = (modules, classes, more) => ({
+  modules,
+  compatibilityDate: '2026-04-26',
+  durableObjects: Object.fromEntries(classes.map((className) => [className.toUpperCase(), { className, useSQLite: true }])),
+  ...more,
+});
+
+/** workerd logs every reset of an object. `WORKERD_LOG=1` shows its output. */
+export function startWorkerd(options) {
+  const handleRuntimeStdio = (...streams) => {
+    for (const stream of streams) stream.on('data', (chunk) => process.env.WORKERD_LOG && process.stderr.write(chunk));
+  };
+  return new Miniflare({ cf: false, handleRuntimeStdio, ...options });
+}
+
+/** Returns the JSON of a response. The Workers report an exception as a 500 with its stack. */
+export async function json(pending) {
+  const response = await pending;
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+}
+
+/** An esbuild plugin for tests that run inside workerd. */
+export const nodeTest = {
+  name: 'node-test',
+  setup: ({ onResolve }) => onResolve({ filter: /^node:test$/ }, () => ({ path: here('node-test.mjs') })),
+};
+
+/** Reports the results of `runTests()` as subtests of `t`. */
+export async function report(t, response) {
+  const results = await json(response);
+  assert.notEqual(results.length, 0);
+  for (const { title, failure } of results) await t.test(title, () => assert.ok(failure === undefined, failure));
+}
