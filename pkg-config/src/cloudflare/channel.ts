@@ -1,6 +1,7 @@
 // Sends encoded requests to a Durable Object by RPC, and retries those that are safe to repeat. It uses no wasm.
+import { withCause } from '../base/cause.js';
 import { isRecord } from '../base/checks.js';
-import { type ErrorMetadata, serviceException, withCause } from '../base/errors.js';
+import { type ErrorMetadata, serviceException } from '../base/errors.js';
 import { hostTimeout } from '../base/host-timers.js';
 import { responseMetadata } from '../base/metadata.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../codec/host-buffers.js';
