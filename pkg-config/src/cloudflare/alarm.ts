@@ -6,13 +6,22 @@ import type { ObjectStorage } from './platform.js';
 export const NEVER = Number.POSITIVE_INFINITY;
 
 const APPLICATION_KEY = 'snowglobe/alarm';
+/** Counts the consecutive runs in which the database's work has failed. The object is evicted between them. */
+const FAILURES_KEY = 'snowglobe/alarm-failures';
 /** The host rejects times that are centuries away, such as a TTL in milliseconds. */
 const WAIT_MS_MAX = 365 * 24 * 3_600_000;
-/** After six retries the host drops an alarm, and may still report its time. */
-const ABANDONED_MS = 5 * 60_000;
-/** The next alarm, if a run crashes the object repeatedly. */
-const FALLBACK_MS = 60_000;
-const RETRY_MS = { first: 2_000, max: 3_600_000 };
+/** The host drops an alarm after two minutes of retries, and may still report its time. So one that is this late is set again. */
+const OVERDUE_MS = 60_000;
+/** How long a run waits for the database's work. A slow `onStream` continues afterwards. */
+const SLICE_MS = 10_000;
+/** The first retry of the database's work, and the next alarm if a run keeps crashing the object. */
+const WORK_RETRY_MS = 60_000;
+const APPLICATION_RETRY_MS = 2_000;
+const RETRY_MS_MAX = 3_600_000;
+
+const retryTime = (firstMs: number, failures: number): number => Date.now() + Math.min(firstMs * 2 ** failures, RETRY_MS_MAX);
+const clamped = (time: number, now: number): number => Math.ceil(Math.min(Math.max(time, now), now + WAIT_MS_MAX));
+const logFailure = (error: unknown): void => console.error('snowglobe: the alarm could not be set', error);
 
 interface ApplicationAlarm {
   readonly time: number;
@@ -22,9 +31,9 @@ interface ApplicationAlarm {
 
 /** The database's share of the alarm. */
 export interface BackgroundWork {
-  /** When it next needs the alarm, in epoch milliseconds. */
-  nextTime(): number;
-  /** Does a bounded slice of the work that is due, and returns by `until`. It never rejects. */
+  /** When it next needs the alarm, in epoch milliseconds. Undefined while the stored state is unknown. */
+  nextTime(): number | undefined;
+  /** Does a bounded slice of the work that is due, and returns by `until`. */
   run(until: number): Promise<void>;
 }
 
@@ -33,7 +42,12 @@ export class SharedAlarm {
   readonly #work: BackgroundWork;
   #scheduled = NEVER;
   #application: ApplicationAlarm | undefined;
+  /** The alarm for which `onAlarm()` is running. */
+  #firing: ApplicationAlarm | undefined;
   #isRunning = false;
+  /** True if the fields above may differ from the storage: a write has failed, or the application's transaction may have been rolled back. */
+  #isInDoubt = false;
+  #writes = 0;
 
   constructor(storage: ObjectStorage, work: BackgroundWork) {
     this.#storage = storage;
@@ -42,56 +56,74 @@ export class SharedAlarm {
 
   /** Reads the stored state, which `deleteAll()` and rollbacks change without notice. */
   async refresh(): Promise<void> {
+    const writes = this.#writes;
     const [scheduled, stored] = await Promise.all([this.#storage.getAlarm(), this.#storage.get(APPLICATION_KEY)]);
+    if (writes !== this.#writes) return this.refresh();
     const found = stored as ApplicationAlarm | undefined;
     // A run recognises its own alarm by identity.
-    if (found?.time !== this.#application?.time) this.#application = found;
+    if (found?.time !== this.#application?.time) this.#application = found?.time === this.#firing?.time ? this.#firing : found;
     this.#scheduled = scheduled ?? NEVER;
-    this.require(this.#application?.time ?? NEVER);
+    this.#isInDoubt = false;
+    this.require(this.#applicationTime);
   }
 
   /**
    * Ensures that the alarm fires by `time`, or up to `slackMs` later if it is set already. The host commits it no later than the writes
-   * that follow.
+   * that follow. During a run there is nothing to do: the host repeats a run that does not end.
    */
   require(time: number, slackMs = 0): void {
     if (this.#isRunning || time === NEVER) return;
     const now = Date.now();
-    if (this.#scheduled < now - ABANDONED_MS) this.#setLater(now);
-    else if (this.#scheduled > Math.min(Math.max(time, now), now + WAIT_MS_MAX) + slackMs) this.#setLater(time);
-  }
-
-  #setLater(time: number): void {
-    this.#set(time).catch((error) => console.error('snowglobe: the alarm could not be set', error));
+    const isInDoubt = this.#isInDoubt;
+    const isOverdue = this.#scheduled < now - OVERDUE_MS;
+    if (!isInDoubt && !isOverdue && this.#scheduled <= clamped(time, now) + slackMs) return;
+    this.#isInDoubt = false;
+    const earliest = Math.min(time, this.#scheduled, this.#applicationTime, this.#work.nextTime() ?? NEVER);
+    this.#set(earliest)
+      .then(() => (isInDoubt ? this.refresh() : undefined))
+      .catch(logFailure);
   }
 
   async #set(time: number): Promise<void> {
-    const now = Date.now();
-    this.#scheduled = time === NEVER ? NEVER : Math.ceil(Math.min(Math.max(time, now), now + WAIT_MS_MAX));
-    try {
-      await (time === NEVER ? this.#storage.deleteAlarm() : this.#storage.setAlarm(this.#scheduled));
-    } catch (error) {
-      this.#scheduled = NEVER;
+    this.#scheduled = time === NEVER ? NEVER : clamped(time, Date.now());
+    await this.#write(time === NEVER ? this.#storage.deleteAlarm() : this.#storage.setAlarm(this.#scheduled));
+  }
+
+  async #store(alarm: ApplicationAlarm | undefined): Promise<void> {
+    const previous = this.#application;
+    this.#application = alarm;
+    const written = alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : this.#storage.put(APPLICATION_KEY, alarm);
+    await this.#write(written).catch((error) => {
+      if (this.#application === alarm) this.#application = previous;
       throw error;
-    }
+    });
   }
 
-  get #nextTime(): number {
-    return Math.min(this.#application?.time ?? NEVER, this.#work.nextTime());
+  async #write(written: Promise<unknown>): Promise<void> {
+    this.#writes += 1;
+    await written.catch((error) => {
+      this.#isInDoubt = true;
+      throw error;
+    });
   }
 
+  get #applicationTime(): number {
+    return this.#application?.time ?? NEVER;
+  }
+
+  /** Like the host's `getAlarm()`, it returns null while the handler runs. */
   async applicationTime(): Promise<number | null> {
+    if (this.#firing !== undefined && this.#firing === this.#application) return null;
     return ((await this.#storage.get(APPLICATION_KEY)) as ApplicationAlarm | undefined)?.time ?? null;
   }
 
   async setApplicationTime(time: number | null): Promise<void> {
-    const stored = this.#store(time === null ? undefined : { time, failures: 0 });
-    await Promise.all([stored, this.#isRunning || this.#set(this.#nextTime)]);
-  }
-
-  async #store(alarm: ApplicationAlarm | undefined): Promise<void> {
-    this.#application = alarm;
-    await (alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : this.#storage.put(APPLICATION_KEY, alarm));
+    await this.#store(time === null ? undefined : { time, failures: 0 });
+    // A database that is not loaded may depend on the stored alarm.
+    if (this.#work.nextTime() === undefined) await this.refresh();
+    const next = Math.min(this.#applicationTime, this.#work.nextTime() ?? this.#scheduled);
+    this.#isInDoubt = true;
+    if (!this.#isRunning) await this.#set(next);
   }
 
   /** Clears both shares. The caller deletes all stored values. */
@@ -100,35 +132,63 @@ export class SharedAlarm {
     return this.#set(NEVER);
   }
 
-  /** Handles the host's alarm. If the object crashes meanwhile, the host retries it. */
-  async run(isRetry: boolean, sliceMs: number, onAlarm: () => unknown): Promise<void> {
+  /** Handles the host's alarm. If it rejects, or the object crashes meanwhile, the host retries it. */
+  async run(isRetry: boolean, onAlarm: () => unknown): Promise<void> {
+    let workRetryTime: number | undefined;
     this.#isRunning = true;
-    this.#scheduled = NEVER;
     try {
-      if (isRetry) await this.#set(Date.now() + FALLBACK_MS).then(() => this.#storage.sync());
+      if (isRetry) await this.#set(Date.now() + WORK_RETRY_MS).then(() => this.#storage.sync());
       await this.refresh();
       const now = Date.now();
-      const alarm = this.#application;
-      const isDue = alarm !== undefined && alarm.time <= now;
-      const until = Math.min(now + sliceMs, isDue ? NEVER : (alarm?.time ?? NEVER));
-      await Promise.all([this.#work.run(until), isDue && this.#runApplication(alarm, onAlarm)]);
+      const due = this.#applicationTime <= now ? this.#application : undefined;
+      const until = Math.min(now + SLICE_MS, due === undefined ? this.#applicationTime : NEVER);
+      const [work, application] = [this.#runWork(until), due && this.#runApplication(due, onAlarm)];
+      await Promise.allSettled([work, application]);
+      await application;
+      workRetryTime = await work;
+      // A request may have loaded the database since.
+      if (workRetryTime !== undefined && this.#work.nextTime() !== undefined) workRetryTime = retryTime(WORK_RETRY_MS, 0);
+    } catch (error) {
+      // A new alarm would replace the host's retry, so it must not be later.
+      this.#scheduled = Date.now();
+      this.#isInDoubt = true;
+      throw error;
     } finally {
       this.#isRunning = false;
     }
-    const next = this.#nextTime;
+    const next = Math.min(this.#applicationTime, workRetryTime ?? this.#work.nextTime() ?? retryTime(WORK_RETRY_MS, 0));
     // The host deletes the alarm that has fired.
-    if (next !== NEVER || this.#scheduled > Date.now()) await this.#set(next);
-    else this.#scheduled = NEVER;
+    if (next !== NEVER || this.#scheduled !== NEVER) await this.#set(next);
+  }
+
+  /** Returns the time of the retry if it fails. */
+  async #runWork(until: number): Promise<number | undefined> {
+    const failures = ((await this.#storage.get(FAILURES_KEY)) as number | undefined) ?? 0;
+    try {
+      await this.#work.run(until);
+      if (failures > 0) await this.#storage.delete(FAILURES_KEY);
+      return undefined;
+    } catch (error) {
+      console.error('snowglobe: background work failed, and will be retried', error);
+      // If the storage is what fails, the backoff does not grow.
+      await this.#storage.put(FAILURES_KEY, failures + 1).catch(() => {});
+      return retryTime(WORK_RETRY_MS, failures);
+    }
   }
 
   async #runApplication(alarm: ApplicationAlarm, onAlarm: () => unknown): Promise<void> {
     let next: ApplicationAlarm | undefined;
+    this.#firing = alarm;
     try {
       await onAlarm();
     } catch (error) {
       console.error('snowglobe: onAlarm() failed, and will be retried unless it has called setAlarm()', error);
-      const { failures } = alarm;
-      next = { time: Date.now() + Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max), failures: failures + 1 };
+      next = { time: retryTime(APPLICATION_RETRY_MS, alarm.failures), failures: alarm.failures + 1 };
+    }
+    try {
+      if (this.#isInDoubt) await this.refresh();
+    } finally {
+      this.#firing = undefined;
     }
     if (this.#application === alarm) await this.#store(next);
   }

@@ -1,6 +1,7 @@
 // Hosts a database in a Durable Object: it connects the database with the object's RPC method, alarm, stream handler and sockets.
 import { expect, isRecord } from '../base/checks.js';
-import { makeClock } from '../base/clock.js';
+import { isVirtual, makeClock } from '../base/clock.js';
+import { DatabaseClosedError } from '../base/errors.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import type { DocumentClient } from '../client/document-client.js';
@@ -43,11 +44,6 @@ interface Instance {
   readonly sockets: LiveSockets;
 }
 
-/** How long an alarm waits for `onStream`. A slower one continues afterwards. */
-const ALARM_SLICE_MS = 10_000;
-/** The next alarm after one that could not load or store the database. */
-const FAILURE_RETRY_MS = 60_000;
-
 const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
 };
@@ -68,9 +64,8 @@ export class ObjectHost {
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
   #instance: Instance | undefined;
-  /** True from `destroy()` until a request creates a new database. */
-  #isDestroyed = false;
-  #hasAlarmFailed = false;
+  /** It stays `'destroyed'` until a request begins to create a new database. */
+  #state: 'loading' | 'loaded' | 'destroyed' = 'loading';
 
   /** Resolves even if the database cannot be loaded: each request tries again. @throws TypeError for invalid options */
   static async start(ctx: ObjectState, application: Application): Promise<ObjectHost> {
@@ -91,7 +86,7 @@ export class ObjectHost {
     this.#settings = settingsOf({ ...options, storage: this.#storage });
     this.#template = template;
     this.alarm = new SharedAlarm(ctx.storage, { nextTime: () => this.#nextTime(), run: (until) => this.#work(until) });
-    this.#maintenance = new Maintenance(this.alarm);
+    this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
     this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
   }
 
@@ -101,6 +96,7 @@ export class ObjectHost {
   }
 
   #open(): Instance {
+    if (this.#state === 'loaded') this.#state = 'loading';
     this.#trigger?.stop();
     this.#instance?.sockets.closeAll({ name: 'ServiceUnavailable', status: 503, message: 'The database is restarting' });
     const database = this.#storing.objectDatabase(this.#storage, this.#settings, (loaded, storage) =>
@@ -108,11 +104,11 @@ export class ObjectHost {
     );
     const { backend } = database;
     const { clock } = backend;
-    clock.onIdleDeadline = (deadline) => this.#isDestroyed || this.#maintenance.schedule(deadline - clock.now());
+    clock.onIdleDeadline = (deadline) => this.#state === 'loaded' && this.#maintenance.schedule(deadline - clock.now());
     database.onLoad = (session, isUnchanged) => {
-      this.#isDestroyed = false;
       this.#trigger?.attach(backend, session, isUnchanged);
-      this.#maintenance.run(session);
+      this.#maintenance.catchUp(session);
+      this.#state = 'loaded';
     };
     const db: Snowglobe = Reflect.construct(Snowglobe, [database, this.#settings]);
     return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend) };
@@ -123,6 +119,7 @@ export class ObjectHost {
     const settings = this.#settings;
     const template = this.#skipsTemplate ? undefined : this.#template;
     this.#skipsTemplate = false;
+    this.#state = 'loading';
     persistence.retriesOnDemand = true;
     await this.alarm.refresh();
     const clock = makeClock(settings.clock, engine.now());
@@ -137,6 +134,8 @@ export class ObjectHost {
     );
     try {
       await this.#trigger?.prepare(session);
+      // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
+      clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
       if (template !== undefined) await applyTemplate(session, storage, settings, template);
       return true;
     } catch (error) {
@@ -166,23 +165,22 @@ export class ObjectHost {
     }
   }
 
-  handleAlarm(isRetry: boolean, onAlarm: () => unknown): Promise<void> {
-    return this.alarm.run(isRetry, ALARM_SLICE_MS, onAlarm);
-  }
-
-  #nextTime(): number {
-    if (this.#isDestroyed) return NEVER;
-    if (this.#hasAlarmFailed) return Date.now() + FAILURE_RETRY_MS;
-    return Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER);
+  #nextTime(): number | undefined {
+    if (this.#state === 'destroyed') return NEVER;
+    const backend = this.#instance?.database.backend;
+    const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
+    return isKnown ? Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER) : undefined;
   }
 
   async #work(until: number): Promise<void> {
-    if (this.#isDestroyed) return;
+    if (this.#state === 'destroyed') return;
+    const { database } = this.instance;
+    const { backend } = database;
+    const { discards } = database;
     let timer: ReturnType<typeof hostTimeout> | undefined;
     try {
-      const { backend } = this.instance.database;
       // An engine that was evicted from memory stays so, unless it has work.
-      if (backend.session !== undefined || !this.instance.database.wasSaved || this.#maintenance.isDue) {
+      if (backend.session !== undefined || !database.wasSaved || this.#maintenance.isDue) {
         await this.#whenLoaded((session) => this.#maintenance.run(session));
       }
       const timeout = new Promise((resolve) => {
@@ -190,10 +188,9 @@ export class ObjectHost {
       });
       await Promise.race([this.#trigger?.run(backend), timeout]);
       await backend.flush();
-      this.#hasAlarmFailed = false;
     } catch (error) {
-      this.#hasAlarmFailed = !this.#isDestroyed;
-      if (this.#hasAlarmFailed) console.error('snowglobe: background work failed, and will be retried', error);
+      // `destroy()` and `db.close()` interrupt it.
+      if (database.discards === discards && !(error instanceof DatabaseClosedError)) throw error;
     } finally {
       clearHostTimeout(timer);
     }
@@ -204,8 +201,7 @@ export class ObjectHost {
     // Not a server error: clients that reconnected would create a new database.
     sockets.closeAll({ name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' });
     await database.discard(() => {
-      this.#isDestroyed = true;
-      this.#hasAlarmFailed = false;
+      this.#state = 'destroyed';
       this.#trigger?.stop();
       this.#maintenance.reset();
       return Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]);

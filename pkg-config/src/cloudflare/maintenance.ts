@@ -6,18 +6,23 @@ import { NEVER, type SharedAlarm } from './alarm.js';
 const SPACING_MS = 30_000;
 /** The engine steps of one slice. Each deletes up to 1,000 items per partition, or copies about 2,000 rows. */
 const STEPS_MAX = 10;
+/** The steps after a load, which has taken time in proportion to the data anyway. They cover what fits in an isolate. */
+const LOAD_STEPS_MAX = 200;
 /** The wait between slices of unfinished work. */
 const PAUSE_MS = 1_000;
 
 export class Maintenance {
   readonly #alarm: SharedAlarm;
+  /** A virtual clock does not advance by waiting. */
+  readonly #isVirtual: boolean;
   /** The engine's next deadline, on the host's clock. */
   #deadline = NEVER;
   #notBefore = 0;
   #isRunning = false;
 
-  constructor(alarm: SharedAlarm) {
+  constructor(alarm: SharedAlarm, isVirtual: boolean) {
     this.#alarm = alarm;
+    this.#isVirtual = isVirtual;
   }
 
   get nextTime(): number {
@@ -37,14 +42,19 @@ export class Maintenance {
     this.#alarm.require(this.nextTime, waitMs <= 0 ? 0 : SPACING_MS);
   }
 
+  /** Does the work that has become due while there was no engine, so that the first request sees no long-expired item. */
+  catchUp(session: Session): void {
+    this.run(session, LOAD_STEPS_MAX);
+  }
+
   /** Does a slice of the work, and schedules the rest. */
-  run(session: Session): void {
+  run(session: Session, stepsMax = STEPS_MAX): void {
     let hasWorked = this.isDue;
     let hasMore = true;
     this.#isRunning = true;
     try {
       session.tick();
-      for (let steps = 0; steps < STEPS_MAX && hasMore; steps += 1) {
+      for (let steps = 0; steps < stepsMax && hasMore; steps += 1) {
         hasMore = session.use((engine) => engine.sweep() || engine.hasPostponed());
         hasWorked ||= hasMore;
         session.tick();
@@ -53,7 +63,7 @@ export class Maintenance {
       this.#isRunning = false;
     }
     const waitMs = hasMore ? PAUSE_MS : session.use((engine) => engine.nextDeadline()) - session.clock.now();
-    this.#deadline = Number.isNaN(waitMs) ? NEVER : Date.now() + waitMs;
+    this.#deadline = Number.isNaN(waitMs) || (this.#isVirtual && !hasMore) ? NEVER : Date.now() + waitMs;
     if (hasWorked) this.#notBefore = hasMore ? 0 : Date.now() + SPACING_MS;
     this.#alarm.require(this.nextTime, hasMore ? 0 : SPACING_MS);
   }

@@ -30,6 +30,9 @@ export async function applyTemplate(
   { name, region, account = '000000000000' }: Settings,
   template: string | object,
 ): Promise<void> {
+  if (typeof template === 'string' && !/^\s*[{[]|\n/.test(template)) {
+    throw new TypeError('static template must be the template itself, not a path: import the file as text or JSON');
+  }
   const key = `${name}/template`;
   const [digest, applied] = await Promise.all([digestOf(template), storage.get(key)]);
   if (applied?.join() === digest.join()) return;

@@ -6,7 +6,7 @@ import type { Session } from '../engine/session.js';
 import type { Retry } from '../streams/delivery.js';
 import { type Position, Positions } from '../streams/positions.js';
 import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
-import { StreamSubscription } from '../streams/subscription.js';
+import { type Activity, StreamSubscription } from '../streams/subscription.js';
 import type { Feed } from '../types/feed.js';
 import type { StreamEvent } from '../types/streams.js';
 import { NEVER, type SharedAlarm } from './alarm.js';
@@ -40,6 +40,7 @@ export class StreamTrigger {
   readonly #parked = new Set<{ readonly until: number; resume(): void }>();
   readonly #invocations = new Set<Invocation>();
   #subscription: StreamSubscription | undefined;
+  #activity: Activity | undefined;
   /** Resolves when the current subscription may call the handler. */
   #gate: Promise<unknown>;
 
@@ -86,11 +87,15 @@ export class StreamTrigger {
     this.stop();
     // A batch of the previous subscription must not run beside the same records.
     this.#gate = Promise.allSettled([this.#gate, ...[...this.#invocations].map(({ done }) => done)]).then(() => {});
-    const stored = this.#position(backend);
-    // The sequence numbers of records that were rolled back or deleted are reused, so a closed subscription must not advance.
+    // The sequence numbers of records that were rolled back or deleted are reused, so a closed subscription must not advance. The
+    // reload that closes it may be caused by this very call.
     const advance: Position['advance'] = async (shard, sequenceNumber) => {
       if (subscription.isClosed) return;
-      await Promise.all([stored.advance(shard, sequenceNumber), this.#retries.delete(shard) && this.#storeRetries()]);
+      await backend.control('database.position', [], async (session) => {
+        if (subscription.isClosed) return;
+        const advanced = this.#position(session).advance(shard, sequenceNumber);
+        await Promise.all([advanced, this.#retries.delete(shard) && this.#storeRetries()]);
+      });
     };
     const subscription = new StreamSubscription(
       { backend, caller: jsonCaller(backend) },
@@ -106,13 +111,16 @@ export class StreamTrigger {
         },
         select: tableStreams,
         isReadFromOldest: () => true,
-        position: { open: stored.open, advance },
+        position: { open: this.#position(backend).open, advance },
         backoff: {
           retries: (shard, sequenceNumber) => {
             const retry = this.#retries.get(shard);
             return retry?.sequenceNumber === sequenceNumber ? retry.count : 0;
           },
           wait: (shard, retry) => this.#park(shard, retry),
+          attach: (activity) => {
+            this.#activity = activity;
+          },
         },
       },
       () => this.#alarm.require(this.nextTime),
@@ -152,7 +160,7 @@ export class StreamTrigger {
     // It has failed, for example in `onFailure`.
     if (subscription.isClosed) return Date.now() + RETRY_MS.max;
     const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), NEVER);
-    return Math.min(retry, subscription['isBusy'] ? Date.now() + RECOVERY_MS : NEVER);
+    return Math.min(retry, this.#activity!.isBusy() ? Date.now() + RECOVERY_MS : NEVER);
   }
 
   /** Starts the retries that are due. Resolves when every batch is handled or waits for a retry. */
@@ -169,7 +177,13 @@ export class StreamTrigger {
     }
     // The subscription notices that in a microtask.
     await undefined;
-    await this.#subscription?.['settled']();
+    await this.#activity?.settled();
+    if (this.#retries.size === 0 || this.#subscription === undefined || this.nextTime !== NEVER) return;
+    console.warn(
+      'snowglobe: a batch on which onStream() had failed is no longer in its stream, which keeps records for 24 hours',
+    );
+    this.#retries.clear();
+    await this.#storeRetries();
   }
 
   stop(): void {

@@ -31,6 +31,8 @@ export type Opener = (
 /** How long an opening waits for another one in the same object that makes no progress. */
 const HANDOVER_MS = 1_000;
 
+const DELETED = 'the database was deleted';
+
 /** By `ctx.storage` and name, the opening that may write. If a database is opened twice, the two take turns. */
 const writers = new WeakMap<object, Map<string, ObjectDatabase>>();
 
@@ -42,6 +44,8 @@ export class ObjectDatabase implements EngineSource {
   fault: string | undefined;
   /** Called after each load, before the requests that wait for it. `isUnchanged` says that it has the data of the previous engine. */
   onLoad: ((session: Session, isUnchanged: boolean) => void) | undefined;
+  /** Counts the calls of {@link discard}. */
+  discards = 0;
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
@@ -118,8 +122,10 @@ export class ObjectDatabase implements EngineSource {
   }
 
   async #verify(work: () => void): Promise<void> {
+    const { discards } = this;
     for (;;) {
       if (this.#ended !== undefined) throw this.#ended;
+      if (discards !== this.discards) throw new Error(DELETED);
       const loaded = this.#current;
       if (loaded === undefined) {
         this.#loading ??= this.#load(this.#reopen).finally(() => {
@@ -202,10 +208,12 @@ export class ObjectDatabase implements EngineSource {
     this.backend.unload(reason);
   }
 
-  /** Frees the engine, and runs `remove`, which deletes the stored data. Writes in flight fail, and later requests wait for it. */
+  /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
   async discard(remove: () => Promise<unknown>): Promise<void> {
     while (this.#loading !== undefined) await this.#loading.catch(() => {});
-    this.#unload(new Error('the database was deleted'));
+    this.discards += 1;
+    this.backend.cancelTasks(DELETED);
+    this.#unload(new Error(DELETED));
     this.#previous = undefined;
     this.#loading = remove()
       .then(() => {})

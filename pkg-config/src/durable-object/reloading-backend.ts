@@ -2,7 +2,7 @@
 import { hostMicrotask } from '../base/host-timers.js';
 import type { DatabaseState, StorageState } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
-import { Session } from '../engine/session.js';
+import { Session, SupersededError } from '../engine/session.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { Summary, Workload } from './lease.js';
@@ -41,6 +41,8 @@ export class ReloadingBackend extends SwitchingBackend {
   readonly #queue: Task[] = [];
   /** Resolves when the tasks at the head of the queue have been started. */
   #round: Promise<void> | undefined;
+  /** Tasks up to this number fail instead of being retried. */
+  #cancelled = { number: 0, reason: '' };
 
   protected readonly detachedState: DatabaseState = {
     now: () => this.#summary?.now ?? 0,
@@ -117,11 +119,18 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   protected dispatch(task: Task): void {
-    if (this.#isReady) this.#run(super.session!, task);
+    if (task.number <= this.#cancelled.number) this.giveUp(task, new SupersededError(this.#cancelled.reason));
+    else if (this.#isReady) this.#run(super.session!, task);
     else {
       this.#queue.push(task);
       this.#runQueueSoon();
     }
+  }
+
+  /** Fails the tasks that are queued or get interrupted. Otherwise they would load a database that is being deleted, and so create it. */
+  cancelTasks(reason: string): void {
+    this.#cancelled = { number: this.lastNumber, reason };
+    for (const task of this.#queue.splice(0)) this.dispatch(task);
   }
 
   #run(session: Session, task: Task): void {

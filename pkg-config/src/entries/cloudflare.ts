@@ -85,7 +85,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     await this.#host.alarm.setApplicationTime(ms);
   }
 
-  /** Returns the time of {@link setAlarm}, or null if none is set. */
+  /** Returns the time of {@link setAlarm}, or null if none is set or {@link onAlarm} is running for it. */
   getAlarm(): Promise<number | null> {
     return this.#host.alarm.applicationTime();
   }
@@ -107,7 +107,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   /** Runs the database's background work and {@link onAlarm}. Do not override it. */
   alarm(info?: { readonly isRetry?: boolean }): Promise<void> {
-    return this.#host.handleAlarm(info?.isRetry === true, () => this.onAlarm?.());
+    return this.#host.alarm.run(info?.isRetry === true, () => this.onAlarm?.());
   }
 
   /** Live queries expect no messages. Override it for your own sockets. */

@@ -35,6 +35,15 @@ export interface Backoff {
   retries(shard: string, sequenceNumber: string): number;
   /** Resolves when the retry is due. */
   wait(shard: string, retry: Retry): Promise<void>;
+  /** Called when the subscription is created. */
+  attach(activity: Activity): void;
+}
+
+/** Tells the owner of a {@link Backoff} whether a subscription has work, other than retries that are not due. */
+export interface Activity {
+  isBusy(): boolean;
+  /** Resolves when it is no longer busy. */
+  settled(): Promise<void>;
 }
 
 /** How the package reaches the engine. */
@@ -100,6 +109,7 @@ export class StreamSubscription {
     private readonly closed: (subscription: StreamSubscription) => void,
   ) {
     this.getRecords = reach.caller.operation('GetRecords');
+    plan.backoff?.attach({ isBusy: () => this.isBusy, settled: () => this.settled() });
     const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
     this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
     this.unwatch = reach.backend.onRecord(() => this.wake());
@@ -155,15 +165,13 @@ export class StreamSubscription {
     }
   }
 
-  /** Whether it has work to do before any further record or retry. */
-  protected get isBusy(): boolean {
+  private get isBusy(): boolean {
     const isActive = (reading: Reading): boolean =>
       reading.running ? reading.isParked !== true : reading.readTo !== this.news;
     return !this.stopped && (this.opening !== undefined || this.readings.some(isActive));
   }
 
-  /** Resolves when {@link isBusy} is false. */
-  protected async settled(): Promise<void> {
+  private async settled(): Promise<void> {
     for (this.resume(); this.isBusy; this.resume()) await new Promise<void>((resolve) => this.idle.add(resolve));
   }
 
@@ -377,6 +385,8 @@ export class StreamSubscription {
   }
 
   private fail(error: unknown): void {
+    // A request that was in flight when it was closed.
+    if (this.stopped) return;
     for (const reading of this.readings) reading.running = false;
     const isOver = error instanceof DatabaseClosedError || error instanceof EngineFailedError;
     if (!isOver) {

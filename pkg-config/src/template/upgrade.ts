@@ -20,11 +20,14 @@ export async function upgradeTable(target: Target, wanted: TableDefinition): Pro
     const definition = await definitionAt(target.call, TableName);
     return definition && { ...definition, recovery: await recoveryAt(target.call, TableName) };
   };
-  const existing = await current();
+  let existing = await current();
+  if (existing === undefined) {
+    existing = { ...wanted, expiry: undefined, recovery: undefined };
+    await createTable(target, existing);
+  }
   const rejections: string[] = [];
-  if (existing === undefined) await createTable(target, wanted);
   await untilActive(target, TableName);
-  for (const [operation, input] of existing === undefined ? [] : updates(existing, wanted)) {
+  for (const [operation, input] of updates(existing, wanted)) {
     await target.call(operation, { TableName, ...input }).catch((error: Error & { $fault?: string }) => {
       if (error.$fault !== 'client') throw error;
       rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
