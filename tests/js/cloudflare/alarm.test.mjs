@@ -1,0 +1,213 @@
+// The alarm of `SnowglobeObject` over hours and days, on a simulated object.
+
+import assert from 'node:assert/strict';
+import { beforeEach, test } from 'node:test';
+import { attribute, key } from '../../support/definitions.mjs';
+import { SimulatedObject, sleep, time } from './simulated-object.mjs';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+const TableName = 'Orders';
+const template = {
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [attribute('id', 'N')],
+  KeySchema: [key('id')],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+  TimeToLiveSpecification: { AttributeName: 'ttl' },
+  PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+};
+
+let messages;
+beforeEach((t) => {
+  messages = [];
+  for (const level of ['error', 'warn']) t.mock.method(console, level, (...parts) => messages.push(parts.join(' ')));
+});
+
+/** `members` is read for each new instance. */
+const objectOf = (members = {}) => new SimulatedObject(() => ({ template, ...members }));
+const inSeconds = (seconds) => Math.floor(time.now / 1000) + seconds;
+const put = (object, Item) => object.request(({ instance }) => instance.doc.put({ TableName, Item }));
+const count = (object) => object.request(async ({ instance }) => (await instance.doc.scan({ TableName })).Count);
+
+const activities = {
+  'a transaction with a token': ({ doc }) =>
+    doc.transactWrite({ ClientRequestToken: 'token', TransactItems: [{ Put: { TableName, Item: { id: 2 } } }] }),
+  'a disabled stream': ({ db }) => db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } }),
+  'a deleted table': ({ db }) => db.deleteTable({ TableName }),
+  'a backup': ({ db }) => db.createBackup({ TableName, BackupName: 'backup' }),
+  'provisioned capacity': ({ db }) =>
+    db.updateTable({
+      TableName,
+      BillingMode: 'PROVISIONED',
+      ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits: 1 },
+    }),
+  'an item that is deleted before it expires': async ({ doc }) => {
+    await doc.put({ TableName, Item: { id: 2, ttl: inSeconds(600) } });
+    await doc.delete({ TableName, Key: { id: 2 } });
+  },
+};
+for (const [name, activity] of Object.entries(activities)) {
+  test(`the alarms end after ${name}`, async () => {
+    const object = objectOf({ onStream() {} });
+    await put(object, { id: 1 });
+    await object.request(({ instance }) => activity(instance));
+    await object.advance(40 * DAY_MS);
+    assert.equal(object.disk.alarm, undefined);
+    assert.ok(object.alarmRuns <= 3, `${object.alarmRuns} alarms`);
+    assert.deepEqual(messages, []);
+  });
+}
+
+test('a virtual clock, on which nothing becomes due, causes no alarm', async () => {
+  const object = objectOf({ options: { clock: 'virtual' } });
+  await put(object, { id: 1, ttl: inSeconds(10) });
+  await object.advance(DAY_MS);
+  assert.equal(object.alarmRuns, 0);
+});
+
+test('a new object creates its tables without waiting', async () => {
+  const { now } = time;
+  await put(objectOf(), { id: 1 });
+  assert.equal(time.now, now);
+});
+
+test('items that expire every second cause an alarm every 30 seconds', async () => {
+  const object = objectOf();
+  for (let id = 0; id < 300; id += 1) await put(object, { id, ttl: inSeconds(id) });
+  await object.advance(335_000);
+  assert.ok(object.alarmRuns <= 11, `${object.alarmRuns} alarms`);
+  assert.equal(object.disk.alarm, undefined);
+});
+
+test('a steady stream of writes sets the alarm once in eight seconds', async () => {
+  const object = objectOf({ onStream() {} });
+  let writes = 0;
+  object.fault = (operation) => void (operation === 'setAlarm' && writes++);
+  for (let id = 0; id < 160; id += 1) {
+    await put(object, { id, ttl: inSeconds(86_400) });
+    await object.advance(500);
+  }
+  assert.ok(writes <= 21, `${writes} writes`);
+});
+
+test('a database that cannot be loaded is retried with backoff, and its work is done after a fix', async () => {
+  const members = {};
+  const object = objectOf(members);
+  await put(object, { id: 1, ttl: inSeconds(60) });
+  members.template = { Tabels: [] };
+  await object.advance(DAY_MS);
+  assert.ok(object.alarmRuns > 20 && object.alarmRuns < 35, `${object.alarmRuns} alarms`);
+  delete members.template;
+  await object.advance(HOUR_MS + MINUTE_MS);
+  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.disk.values.has('snowglobe/alarm-failures'), false);
+  assert.equal(await count(object), 0);
+});
+
+test('a handler that always fails is retried once a minute until its records are a day old', async () => {
+  const times = [];
+  const object = objectOf({
+    onStream() {
+      times.push(time.now);
+      throw new Error('always');
+    },
+  });
+  await put(object, { id: 1 });
+  await object.advance(10 * MINUTE_MS);
+  const waits = times.slice(1, 10).map((at, n) => at - times[n]);
+  assert.deepEqual(waits, [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000]);
+  // The object is asleep, so time can jump.
+  await object.advance(object.disk.alarm.time - time.now - 1);
+  time.now += 2 * DAY_MS;
+  await object.advance(10 * MINUTE_MS);
+  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.disk.values.has('snowglobe/stream-retries'), false);
+  assert.match(messages.at(-1), /had failed is no longer in its stream/);
+});
+
+test('a handler that never returns times out after 15 minutes', async () => {
+  const times = [];
+  const object = objectOf({ onStream: () => (times.push(time.now) === 1 ? sleep(DAY_MS) : undefined) });
+  await put(object, { id: 1 });
+  await object.advance(20 * MINUTE_MS);
+  assert.equal(times.length, 2);
+  assert.ok(times[1] - times[0] >= 15 * MINUTE_MS);
+  assert.equal(object.disk.alarm, undefined);
+});
+
+test("a slow handler does not delay the application's alarm", async () => {
+  const times = [];
+  const object = objectOf({ onStream: () => sleep(MINUTE_MS), onAlarm: () => times.push(time.now) });
+  await put(object, { id: 1 });
+  const at = time.now + 12_000;
+  await object.request(({ alarm }) => alarm.setApplicationTime(at));
+  await object.advance(2 * MINUTE_MS);
+  assert.deepEqual(times, [at]);
+});
+
+test('an alarm that the host has dropped is set again at the next wake', async () => {
+  let calls = 0;
+  const object = objectOf({ onAlarm: () => calls++ });
+  await object.request(({ alarm }) => alarm.setApplicationTime(time.now + 1_000));
+  object.disk.alarm.retryAt = Number.POSITIVE_INFINITY;
+  await object.advance(130_000);
+  await count(object);
+  await object.advance(0);
+  assert.equal(calls, 1);
+});
+
+test('an alarm that is years away fires on time', async () => {
+  const times = [];
+  const object = objectOf({ onAlarm: () => times.push(time.now) });
+  const at = time.now + 1_000 * DAY_MS;
+  await object.request(({ alarm }) => alarm.setApplicationTime(at));
+  await object.advance(2_000 * DAY_MS);
+  assert.deepEqual([times, object.alarmRuns], [[at], 3]);
+});
+
+test('an upgrade that is interrupted at any storage call completes at the next wake', async () => {
+  const { TimeToLiveSpecification, StreamSpecification, PointInTimeRecoverySpecification, ...plain } = template;
+  const index = (IndexName) => ({ IndexName, KeySchema: [key('id')], Projection: { ProjectionType: 'ALL' } });
+  for (let calls = 0, isInterrupted = true; isInterrupted; calls += 1) {
+    const members = { template: plain };
+    const object = objectOf(members);
+    await put(object, { id: 1 });
+    await put(object, { id: 2, ttl: inSeconds(60) });
+    object.reset();
+    await object.settle();
+    members.template = [
+      { ...template, GlobalSecondaryIndexes: [index('one'), index('two')] },
+      { ...template, TableName: 'More' },
+    ];
+    let left = calls;
+    object.fault = () => (left-- === 0 ? 'late crash' : undefined);
+    void object.call(() => {});
+    await object.advance(HOUR_MS);
+    isInterrupted = left < 0;
+    left = -1;
+    const states = await object.request(({ instance }) => instance.db.createFrom(members.template));
+    assert.deepEqual(
+      states.map(({ state }) => state),
+      ['same', 'same'],
+      `after ${calls} calls`,
+    );
+    assert.equal(await count(object), 1);
+  }
+  assert.deepEqual(messages, []);
+});
+
+test('a full object stays readable if its template cannot be stored', async () => {
+  const members = {};
+  const object = objectOf(members);
+  await put(object, { id: 1 });
+  await object.advance(MINUTE_MS);
+  members.template = [template, { ...template, TableName: 'More' }];
+  object.fault = (operation) => (operation === 'put' ? 'error' : undefined);
+  assert.equal(await count(object), 1);
+  assert.match(messages.join(), /the template could not be applied/);
+  object.fault = () => {};
+  await object.advance(MINUTE_MS);
+  assert.deepEqual((await object.request(({ instance }) => instance.db.listTables())).TableNames, ['More', TableName]);
+});
