@@ -138,8 +138,9 @@ export class EndpointClient implements Client {
 
   /** Sends a signed request to one of the routes of `snowglobe serve`. */
   async post(path: string, body: string): Promise<Response> {
-    const headers = await signPost(await this.identity.credentials(), this.identity.region, this.url, {}, body, path);
-    return fetch(new URL(path, this.url), { method: 'POST', headers, body });
+    const url = new URL(path, this.url);
+    const headers = await signPost(await this.identity.credentials(), this.identity.region, url, {}, body);
+    return fetch(url, { method: 'POST', headers, body });
   }
 
   async flush(): Promise<void> {}

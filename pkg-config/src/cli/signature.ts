@@ -15,9 +15,9 @@ export async function signPost(
   url: URL,
   headers: Readonly<Record<string, string>>,
   body: string,
-  path = '/',
 ): Promise<Record<string, string>> {
   const signer = new SignatureV4({ credentials, region, service: 'dynamodb', sha256: Sha256, applyChecksum: false });
-  const { protocol, hostname, host } = url;
-  return (await signer.sign({ method: 'POST', protocol, hostname, path, headers: { ...headers, host }, body })).headers;
+  const { protocol, hostname, host, pathname: path, searchParams } = url;
+  const query = Object.fromEntries([...searchParams.keys()].map((name) => [name, searchParams.getAll(name)]));
+  return (await signer.sign({ method: 'POST', protocol, hostname, path, query, headers: { ...headers, host }, body })).headers;
 }
