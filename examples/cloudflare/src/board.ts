@@ -1,0 +1,64 @@
+// The Durable Object of one board: its tables, its stream handler and its live queries.
+import type { StreamEvent, StreamEventRecord } from 'snowglobe';
+import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { type Activity, activity, type Task, tasks } from './schema';
+
+const KEEP_ACTIVITY_SECONDS = 7 * 24 * 3600;
+
+const tasksIn = (state: Task['state']) => ({
+  TableName: 'Tasks',
+  IndexName: 'ByState',
+  KeyConditionExpression: '#state = :state',
+  ExpressionAttributeNames: { '#state': 'state' },
+  ExpressionAttributeValues: { ':state': state },
+  ScanIndexForward: false,
+  Limit: 100,
+});
+
+const recentActivity = {
+  TableName: 'Activity',
+  KeyConditionExpression: 'feed = :feed',
+  ExpressionAttributeValues: { ':feed': 'all' },
+  ScanIndexForward: false,
+  Limit: 10,
+};
+
+/** A page chooses a query by name. It cannot send one of its own. */
+const QUERIES = new Map(Object.entries({ open: tasksIn('open'), done: tasksIn('done'), activity: recentActivity }));
+
+export class Board extends SnowglobeObject<Env> {
+  static template = { Tables: [tasks, activity] };
+
+  fetch(request: Request): Response {
+    const query = QUERIES.get(new URL(request.url).searchParams.get('query') ?? '');
+    return query === undefined ? new Response('Unknown query', { status: 404 }) : this.acceptLive(query);
+  }
+
+  /** Delivery is at least once. An entry depends only on its record, so a redelivery overwrites it with the same item. */
+  async onStream({ Records }: StreamEvent): Promise<void> {
+    const entries = Records.map(activityOf).filter((entry) => entry !== undefined);
+    await Promise.all(entries.map((Item) => this.doc.put({ TableName: 'Activity', Item })));
+  }
+}
+
+/** Returns undefined if the task's state is unchanged. */
+function activityOf({ eventID, eventName, userIdentity, dynamodb }: StreamEventRecord): Activity | undefined {
+  const { NewImage, OldImage, SequenceNumber, ApproximateCreationDateTime: time } = dynamodb;
+  const text = (image: typeof NewImage, name: string) => (image?.[name] && 'S' in image[name] ? image[name].S : '');
+  const state = text(NewImage, 'state');
+  if (state === text(OldImage, 'state')) return undefined;
+  const actions = {
+    INSERT: 'Added',
+    MODIFY: state === 'done' ? 'Completed' : 'Reopened',
+    // Only TTL deletions have an identity.
+    REMOVE: userIdentity === undefined ? 'Deleted' : 'Expired',
+  } as const;
+  return {
+    feed: 'all',
+    position: `${time}#${SequenceNumber.padStart(40, '0')}#${eventID}`,
+    action: actions[eventName],
+    title: text(NewImage ?? OldImage, 'title'),
+    time,
+    expires: time + KEEP_ACTIVITY_SECONDS,
+  };
+}

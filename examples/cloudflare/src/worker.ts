@@ -1,0 +1,72 @@
+// The HTTP API. Each board is a tenant with a database of its own, so no key or query names a board.
+import type { DocumentClient } from 'snowglobe';
+import { connect } from 'snowglobe/cloudflare';
+import type { Task } from './schema';
+
+export { Board } from './board';
+
+const UUID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
+const ROUTE = new RegExp(`^/boards/(${UUID})/(?:(live|tasks)|tasks/(${UUID}))$`);
+const TITLE_LENGTH_MAX = 200;
+
+const reject = (status: number, message: string) => new Response(message, { status });
+
+export default {
+  async fetch(request, env) {
+    // The only place that selects a tenant. A board's random id is its credential: anybody with the link can edit it, or create a board.
+    // With user accounts, take the id from the session instead.
+    const [, board, resource = 'task', id] = ROUTE.exec(new URL(request.url).pathname) ?? [];
+    if (board === undefined) return reject(404, 'Not found');
+    const doc = connect(env.BOARD, board).documentClient();
+
+    switch (`${request.method} ${resource}`) {
+      case 'GET live':
+        if (request.headers.get('Upgrade') !== 'websocket') return reject(426, 'Expected a WebSocket');
+        return env.BOARD.getByName(board).fetch(request);
+      case 'POST tasks':
+        return addTask(doc, await fieldOf(request, 'title'));
+      case 'PATCH task':
+        return setState(doc, id, await fieldOf(request, 'state'), Number(env.KEEP_DONE_SECONDS));
+      case 'DELETE task':
+        await doc.delete({ TableName: 'Tasks', Key: { id } });
+        return new Response(null, { status: 204 });
+      default:
+        return reject(405, 'Method not allowed');
+    }
+  },
+} satisfies ExportedHandler<Env>;
+
+async function fieldOf(request: Request, name: string): Promise<unknown> {
+  const body = await request.json<Record<string, unknown> | null>().catch(() => null);
+  return body?.[name];
+}
+
+async function addTask(doc: DocumentClient, title: unknown): Promise<Response> {
+  if (typeof title !== 'string' || title.trim() === '' || title.length > TITLE_LENGTH_MAX) {
+    return reject(400, `A title must have 1 to ${TITLE_LENGTH_MAX} characters`);
+  }
+  const task: Task = { id: crypto.randomUUID(), title: title.trim(), state: 'open', createdAt: Date.now() };
+  await doc.put({ TableName: 'Tasks', Item: task });
+  return Response.json(task, { status: 201 });
+}
+
+async function setState(doc: DocumentClient, id: string, state: unknown, keepSeconds: number): Promise<Response> {
+  if (state !== 'open' && state !== 'done') return reject(400, "The state must be 'open' or 'done'");
+  const expires = Math.ceil(Date.now() / 1000) + keepSeconds;
+  try {
+    const { Attributes } = await doc.update({
+      TableName: 'Tasks',
+      Key: { id },
+      UpdateExpression: state === 'done' ? 'SET #state = :state, expires = :expires' : 'SET #state = :state REMOVE expires',
+      // Otherwise the update would recreate a task that somebody has deleted.
+      ConditionExpression: 'attribute_exists(id)',
+      ExpressionAttributeNames: { '#state': 'state' },
+      ExpressionAttributeValues: state === 'done' ? { ':state': state, ':expires': expires } : { ':state': state },
+      ReturnValues: 'ALL_NEW',
+    });
+    return Response.json(Attributes);
+  } catch (error) {
+    if (error instanceof Error && error.name === 'ConditionalCheckFailedException') return reject(404, 'No such task');
+    throw error;
+  }
+}

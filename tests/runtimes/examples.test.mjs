@@ -1,0 +1,165 @@
+// examples/cloudflare and examples/deno with the packed package, started as their READMEs say.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { cp } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, before, describe, test } from 'node:test';
+import { AxeBuilder } from '@axe-core/playwright';
+import { inRoot } from '../../scripts/lib/paths.mjs';
+import { launchChromium } from '../support/chromium.mjs';
+import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { packedProject } from '../support/packed.mjs';
+
+/** What running an example in the checkout leaves behind. */
+const GENERATED = /^(?:node_modules|\.wrangler|links\.sqlite.*)$/;
+
+const copyExample = (name, project) =>
+  cp(inRoot('examples', name), project, { recursive: true, filter: (path) => !GENERATED.test(basename(path)) });
+
+/** Starts a server in a process group of its own, and waits for the line with its address. */
+async function serve(command, args, cwd, env) {
+  const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', command, ...args], { cwd, env, detached: true });
+  const closed = once(child, 'close');
+  const printed = [];
+  for await (const line of createInterface({ input: child.stdout })) {
+    printed.push(line);
+    const [, origin] = /(?:Ready|Listening) on (http:\/\/[\w.]+:\d+)/.exec(line) ?? [];
+    if (origin === undefined) continue;
+    child.stdout.resume();
+    const stop = async () => {
+      process.kill(-child.pid, 'SIGKILL');
+      await closed;
+    };
+    return { origin, stop };
+  }
+  throw new Error(`${command} did not start:\n${printed.join('\n')}`);
+}
+
+describe('examples/cloudflare', () => {
+  let app;
+  let server;
+  let browser;
+  before(async () => {
+    app = await cloudflareProject();
+    await copyExample('cloudflare', app.project);
+    const flags = ['--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0', '--var', 'KEEP_DONE_SECONDS:5'];
+    server = await serve('npm', ['run', 'dev', '--', ...flags], app.project, app.environment);
+    browser = await launchChromium();
+  });
+  after(async () => {
+    await browser?.close();
+    await server?.stop();
+    await app?.remove();
+  });
+
+  async function open(url = server.origin) {
+    const page = await browser.context.newPage();
+    await page.goto(url);
+    await page.waitForFunction(() => document.querySelector('[aria-busy]') === null);
+    return page;
+  }
+
+  /** Waits until a list has these texts. */
+  const shows = (page, list, texts) =>
+    page.waitForFunction(
+      ([list, texts]) =>
+        [...document.querySelectorAll(`#${list} :is(label, p)`)].map((one) => one.textContent).join('\n') === texts,
+      [list, texts.join('\n')],
+    );
+
+  async function add(page, title) {
+    await page.getByLabel('New task').fill(title);
+    await page.getByRole('button', { name: 'Add' }).click();
+    await page.getByLabel(title, { exact: true }).waitFor();
+  }
+
+  const send = (method, path, body) => fetch(server.origin + path, { method, body });
+
+  test('two windows show the same board, and another board shows nothing of it', async () => {
+    const first = await open();
+    const [second, other] = [await open(first.url()), await open()];
+    const markup = '<img src=x onerror=alert(1)> & "figs"';
+    await add(first, 'Buy figs');
+    await add(second, markup);
+    await shows(first, 'open', [markup, 'Buy figs']);
+    await shows(first, 'activity', [`Added ${markup}`, 'Added Buy figs']);
+    assert.equal(await first.locator('img').count(), 0);
+    await first.getByRole('button', { name: `Delete ${markup}` }).click();
+    await shows(second, 'open', ['Buy figs']);
+
+    await add(other, 'Other');
+    await shows(other, 'open', ['Other']);
+    await shows(other, 'activity', ['Added Other']);
+    await second.reload();
+    await shows(second, 'activity', [`Deleted ${markup}`, `Added ${markup}`, 'Added Buy figs']);
+    assert.deepEqual((await new AxeBuilder({ page: second }).analyze()).violations, []);
+  });
+
+  test('TTL deletes a completed task, and the stream handler reports it', async () => {
+    const page = await open();
+    await add(page, 'Eat figs');
+    await page.getByLabel('Eat figs', { exact: true }).click();
+    await shows(page, 'activity', ['Expired Eat figs', 'Completed Eat figs', 'Added Eat figs']);
+    await Promise.all([shows(page, 'open', []), shows(page, 'done', [])]);
+  });
+
+  test("the API rejects invalid requests, and another board's task", async () => {
+    const [board, other] = [`/boards/${randomUUID()}`, `/boards/${randomUUID()}`];
+    const { id } = await (await send('POST', `${board}/tasks`, '{"title":"Mine"}')).json();
+    for (const [status, ...request] of [
+      [404, 'PATCH', `${other}/tasks/${id}`, '{"state":"done"}'],
+      [204, 'DELETE', `${other}/tasks/${id}`],
+      [404, 'POST', '/boards/undefined/tasks', '{"title":"Lost"}'],
+      [400, 'POST', `${board}/tasks`, '{'],
+      [400, 'POST', `${board}/tasks`, 'null'],
+      [400, 'POST', `${board}/tasks`, '{"title":" "}'],
+      [400, 'POST', `${board}/tasks`, JSON.stringify({ title: 'x'.repeat(201) })],
+      [400, 'PATCH', `${board}/tasks/${id}`, '{"state":"lost"}'],
+      [405, 'GET', `${board}/tasks`],
+      [426, 'GET', `${board}/live?query=open`],
+      [200, 'PATCH', `${board}/tasks/${id}`, '{"state":"done"}'],
+    ]) {
+      assert.equal((await send(...request)).status, status, request.join(' '));
+    }
+    const reopened = await (await send('PATCH', `${board}/tasks/${id}`, '{"state":"open"}')).json();
+    assert.deepEqual([reopened.title, reopened.expires], ['Mine', undefined]);
+  });
+
+  test("compiles with Cloudflare's types", () => app.shell('npm run check'));
+});
+
+test('examples/deno keeps its links across a crash', async (t) => {
+  const { project, remove } = await packedProject();
+  t.after(remove);
+  await copyExample('deno', project);
+  const { NODE_OPTIONS: _, ...inherited } = process.env;
+  const env = { ...inherited, PORT: '0', DENO_DIR: join(project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
+  const deno = inRoot('tests', 'runtimes', 'node_modules', '.bin', 'deno');
+  async function withServer(use) {
+    const { origin, stop } = await serve(deno, ['task', 'start'], project, env);
+    await use((method, path, body) => fetch(origin + path, { method, body, redirect: 'manual' })).finally(stop);
+  }
+
+  const url = 'https://example.com/';
+  await withServer(async (send) => {
+    for (const [status, ...request] of [
+      [201, 'PUT', '/home', url],
+      [409, 'PUT', '/home', `${url}other`],
+      [400, 'PUT', '/script', 'javascript:alert(1)'],
+      [404, 'GET', '/missing'],
+      [404, 'GET', '/missing/stats'],
+      [405, 'POST', '/home'],
+    ]) {
+      assert.equal((await send(...request)).status, status, request.join(' '));
+    }
+    const visits = await Promise.all(Array.from({ length: 20 }, () => send('GET', '/home')));
+    for (const { status, headers } of visits) assert.deepEqual([status, headers.get('location')], [302, url]);
+  });
+  await withServer(async (send) => {
+    assert.deepEqual(await (await send('GET', '/home/stats')).json(), { name: 'home', url, visits: 20 });
+  });
+});
