@@ -112,7 +112,9 @@ const SUITES = {
       await ensureRuntimes();
       // Some of them also run in workerd.
       await ensureLibraries();
-      return withArchive((env) => inBrowsers('runtimes', { env, concurrency: 1 }));
+      // The AWS CLI and boto3 call a Worker.
+      const python = await ensurePython();
+      return withArchive((env) => inBrowsers('runtimes', { env: { ...env, ...python }, concurrency: 1 }));
     },
   },
   packaging: {

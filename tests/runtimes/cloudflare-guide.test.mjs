@@ -1,0 +1,265 @@
+// docs/cloudflare.md with the packed package. Each block with a file name after its language is written to that file, type-checked, and run
+// in workerd.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { Miniflare } from 'miniflare';
+import { connect } from 'snowglobe/cloudflare/client';
+import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { startServer } from '../support/server.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
+
+const read = (name) => readFile(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
+const page = await read('cloudflare');
+const blocks = [...page.matchAll(/^```\w+(?: (\S+))?\n([\s\S]*?)^```$/gm)].map(([, file, text]) => [file, text]);
+const files = Object.fromEntries(blocks);
+
+let app;
+before(async () => {
+  app = await cloudflareProject();
+  await app.write(files);
+});
+after(() => app.remove());
+
+/** Runs a file as a Worker. `shop(name)` connects to one of its objects. */
+async function start(file, options) {
+  await rm(join(app.project, 'bundle'), { recursive: true, force: true });
+  const modules = await bundleWorker(join(app.project, file), app.project);
+  const miniflare = new Miniflare({
+    modules,
+    compatibilityDate: '2026-04-26',
+    cf: false,
+    durableObjects: { SHOP: { className: 'Shop', useSQLite: true } },
+    ...options,
+  });
+  const namespace = await miniflare.getDurableObjectNamespace('SHOP');
+  return {
+    origin: (await miniflare.ready).origin,
+    stub: (name = 'acme') => namespace.getByName(name),
+    doc: (name = 'acme') => connect(namespace, name).documentClient(),
+    stop: () => miniflare.dispose(),
+  };
+}
+
+async function withWorker(file, options, use) {
+  const worker = await start(file, options);
+  await use(worker).finally(worker.stop);
+}
+
+async function until(condition) {
+  while (!(await condition())) await sleep(50);
+}
+
+const scan = async (doc, TableName = 'Orders') => (await doc.scan({ TableName })).Items;
+const timeout = 120_000;
+
+test("every block is a file, and compiles with Cloudflare's types", async () => {
+  assert.deepEqual(
+    Object.keys(files),
+    blocks.map(([file]) => file),
+  );
+  const compilerOptions = { strict: true, noEmit: true, target: 'ES2022', lib: ['ES2022'], module: 'preserve', types: [] };
+  await app.write({
+    'workers.json': JSON.stringify({ compilerOptions, include: ['src', 'worker-configuration.d.ts'] }),
+    'page.json': JSON.stringify({ compilerOptions: { ...compilerOptions, lib: ['ES2022', 'DOM'] }, files: ['page.ts'] }),
+  });
+  await app.shell('wrangler types; tsc -p workers.json; tsc -p page.json');
+});
+
+test('setup: the Worker stores an order, until destroy()', () =>
+  withWorker('src/index.ts', {}, async ({ origin, stub }) => {
+    const printed = await (await fetch(origin, { method: 'POST' })).text();
+    assert.ok(page.includes(`prints \`${printed}\``), printed);
+    await stub().destroy();
+    assert.deepEqual(await (await fetch(origin)).json(), []);
+  }));
+
+test('errors keep their names', async () => {
+  await app.write({
+    'errors.js': `import { placeOrder } from './src/place-order';
+      export { Shop } from './src/index';
+      export default { fetch: async (_, env) => new Response(await placeOrder(env, 'acme', '1')) };`,
+  });
+  await withWorker('errors.js', {}, async ({ origin }) => {
+    for (const expected of ['placed', 'duplicate']) assert.equal(await (await fetch(origin)).text(), expected);
+  });
+});
+
+test('options: the data is readable with its key only', async () => {
+  const durableObjectsPersist = await mkdtemp(join(app.project, 'objects-'));
+  const [right, wrong] = [0, 1].map(() => ({
+    durableObjectsPersist,
+    bindings: { DATA_KEY: randomBytes(32).toString('base64') },
+    handleRuntimeStdio: (...streams) => streams.map((stream) => stream.resume()),
+  }));
+  await withWorker('src/encrypted.ts', right, ({ doc }) => doc().put({ TableName: 'Orders', Item: { id: '1' } }));
+  await withWorker('src/encrypted.ts', wrong, ({ doc }) => assert.rejects(scan(doc()), /key/));
+  await withWorker('src/encrypted.ts', right, async ({ doc }) => assert.deepEqual(await scan(doc()), [{ id: '1' }]));
+});
+
+test('the stream handler records each change', { timeout }, () =>
+  withWorker('src/audited.ts', {}, async ({ doc }) => {
+    await doc().put({ TableName: 'Orders', Item: { id: '1' } });
+    await doc().delete({ TableName: 'Orders', Key: { id: '1' } });
+    await until(async () => (await scan(doc(), 'Audit')).length >= 2);
+    assert.deepEqual((await scan(doc(), 'Audit')).map(({ eventName }) => eventName).sort(), ['INSERT', 'REMOVE']);
+  }),
+);
+
+test('the page follows the live query', { timeout }, () =>
+  withWorker('src/live.ts', {}, async ({ origin, doc }) => {
+    assert.equal((await fetch(origin)).status, 426);
+    await doc().put({ TableName: 'Orders', Item: { id: '1' } });
+    await app.write({
+      'page.mjs': `globalThis.location = new URL('${origin}');
+        const { log } = console;
+        console.log = (...values) => { log(...values); stop() };
+        ${files['page.ts']}`,
+    });
+    assert.equal(await app.shell('node --experimental-websocket page.mjs'), "[ { id: '1' } ]\n");
+  }),
+);
+
+test('the alarm calls onAlarm()', { timeout }, async () => {
+  let printed = '';
+  const handleRuntimeStdio = (...streams) => streams.map((stream) => stream.on('data', (text) => (printed += text)));
+  await withWorker('src/reminder.ts', { handleRuntimeStdio }, async ({ doc, stub }) => {
+    await doc().put({ TableName: 'Orders', Item: { id: '1' } });
+    await stub().reportIn(10);
+    await until(() => printed.includes('\n'));
+    assert.equal(printed, '1 orders\n');
+  });
+});
+
+test('the object of docs/storage.md migrates with its data', async () => {
+  const [, code] = /^## Durable Object$[\s\S]*?^```js\n([\s\S]*?)^```$/m.exec(await read('storage'));
+  await app.write({ 'old.js': `${code}export default { fetch: (request, env) => env.SHOP.getByName('acme').fetch(request) }` });
+  const options = { durableObjectsPersist: await mkdtemp(join(app.project, 'objects-')) };
+  const Item = { path: '/figs', visits: 1 };
+  await withWorker('old.js', options, async ({ origin }) =>
+    assert.deepEqual(await (await fetch(`${origin}/figs`)).json(), Item),
+  );
+  await withWorker('src/migrated.ts', options, async ({ doc }) => assert.deepEqual(await scan(doc(), 'Visits'), [Item]));
+});
+
+test('testing: with Vitest', async () => {
+  assert.match(await app.shell('vitest run'), /Tests +1 passed/);
+});
+
+test('testing: with Miniflare', async () => {
+  await app.shell('wrangler deploy --dry-run --outdir dist');
+  assert.equal(await app.shell('node miniflare.mjs'), "[ 'Orders' ]\n");
+});
+
+describe('the signed endpoint', () => {
+  const secrets = { KEY_acme: 'secret-of-acme', KEY_globex: 'secret-of-globex', KEY_empty: '' };
+  let worker;
+  let aws;
+  before(async () => {
+    [worker, aws] = await Promise.all([start('src/endpoint.ts', { bindings: secrets }), startServer('--memory')]);
+  });
+  after(() => Promise.all([worker?.stop(), aws?.stop()]));
+
+  const client = (endpoint, secretAccessKey, accessKeyId = 'admin') =>
+    new DynamoDB({ endpoint, region: 'eu-west-1', maxAttempts: 1, credentials: { accessKeyId, secretAccessKey } });
+
+  /** Runs a script of the page for a tenant. A local server stands in for AWS. */
+  function run(script, tenant) {
+    const local = script
+      .replace(/^export ENDPOINT=.*\n/, '')
+      .replaceAll(/(--from|--endpoint) aws\b/g, `$1 ${aws.endpoint}`)
+      .replaceAll('npx snowglobe', 'snowglobe');
+    return app.shell(`aws() { "$PYTHON" -m awscli "$@"; }\n${local}`, {
+      PYTHON: process.env.PYTHON ?? 'python3',
+      ENDPOINT: `${worker.origin}/${tenant}`,
+      SECRET: secrets[`KEY_${tenant}`],
+      AWS_ACCESS_KEY_ID: 'aws-user',
+      AWS_SECRET_ACCESS_KEY: 'aws-secret',
+    });
+  }
+
+  test('serves the AWS CLI and boto3, each tenant with its own data', async () => {
+    assert.deepEqual(JSON.parse(await run(files['list-tables.sh'], 'globex')), { TableNames: ['Orders'] });
+    await run('"$PYTHON" client.py', 'globex');
+    assert.deepEqual(await scan(worker.doc('globex')), [{ id: '2', customer: 'Grace' }]);
+    assert.deepEqual(await scan(worker.doc('acme')), []);
+  });
+
+  test('data arrives by copy, and returns by export and import', async () => {
+    const source = client(aws.endpoint, 'any');
+    const table = (TableName) => ({
+      TableName,
+      BillingMode: 'PAY_PER_REQUEST',
+      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+      KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    });
+    const items = Array.from({ length: 60 }, (_, at) => ({
+      id: { S: String(at + 100) },
+      customer: { S: at % 2 ? 'Ada' : 'Zoë' },
+      total: { N: '12345678901234567890.123456789' },
+      tags: { SS: ['gift'] },
+      receipt: { B: Uint8Array.of(0, at, 255) },
+    }));
+    const itemsAt = async (dynamodb, TableName) =>
+      (await dynamodb.scan({ TableName })).Items.sort((a, b) => a.id.S.localeCompare(b.id.S));
+    for (const TableName of ['Orders', 'Returns']) {
+      await source.createTable(table(TableName));
+      await Promise.all(items.map((Item) => source.putItem({ TableName, Item })));
+    }
+
+    // The template has created Orders, but not Returns.
+    await run(files['copy-in.sh'].replace('Orders', 'Orders Returns'), 'acme');
+    const target = client(`${worker.origin}/acme`, secrets.KEY_acme);
+    assert.deepEqual([await itemsAt(target, 'Orders'), await itemsAt(target, 'Returns')], [items, items]);
+    assert.equal((await target.scan({ TableName: 'Orders', IndexName: 'ByCustomer' })).Count, items.length);
+
+    await source.deleteTable({ TableName: 'Orders' });
+    await source.createTable(table('Orders'));
+    await run(files['copy-back.sh'], 'acme');
+    assert.deepEqual(await itemsAt(source, 'Orders'), items);
+
+    await target.deleteItem({ TableName: 'Returns', Key: { id: items[0].id } });
+    const key = 'AWS_ACCESS_KEY_ID=admin AWS_SECRET_ACCESS_KEY=$SECRET';
+    await run(`${key} snowglobe import orders.jsonl --table Returns --endpoint "$ENDPOINT/?via=import"`, 'acme');
+    assert.deepEqual(await itemsAt(target, 'Returns'), items);
+  });
+
+  test("rejects unsigned requests, wrong keys and another tenant's key", async () => {
+    const put = { TableName: 'Orders', Item: { id: { S: 'rejected' } } };
+    const endpoint = `${worker.origin}/acme`;
+    const unsigned = await fetch(endpoint, {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.PutItem' },
+      body: JSON.stringify(put),
+    });
+    assert.match((await unsigned.json()).__type, /MissingAuthenticationToken/);
+    await assert.rejects(client(endpoint, 'wrong').putItem(put), { name: 'InvalidSignatureException' });
+    await assert.rejects(client(endpoint, secrets.KEY_globex).putItem(put), { name: 'InvalidSignatureException' });
+    await assert.rejects(client(endpoint, secrets.KEY_acme, 'other').putItem(put), { name: 'UnrecognizedClientException' });
+    assert.equal((await worker.doc().get({ TableName: 'Orders', Key: { id: 'rejected' } })).Item, undefined);
+  });
+
+  test('is closed for a tenant whose secret is missing or empty', async () => {
+    for (const tenant of ['', 'initech', 'empty']) {
+      const { $metadata } = await client(`${worker.origin}/${tenant}`, 'undefined')
+        .listTables({})
+        .then(assert.fail, (error) => error);
+      assert.equal($metadata.httpStatusCode, 403);
+    }
+    // The object is closed too, if a Worker forwards requests without that check.
+    await app.write({
+      'unchecked.js': `import { connect } from 'snowglobe/cloudflare';
+        export { Shop } from './src/endpoint';
+        export default { fetch: (request, env) => connect(env.SHOP, 'initech').fetch(request) };`,
+    });
+    await withWorker('unchecked.js', {}, async ({ origin, doc }) => {
+      await assert.rejects(client(origin, 'undefined').listTables({}), { name: 'InvalidSignatureException' });
+      assert.deepEqual(await scan(doc('initech')), []);
+    });
+  });
+});
