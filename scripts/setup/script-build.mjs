@@ -45,7 +45,7 @@ async function compile() {
   const [command, args] = nodeTool('typescript/bin/tsc', '--project', inRoot('tsconfig.json'), '--noEmitOnError');
   await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'fix the type errors above.' });
   for (const file of [wasmFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
-  writeFileSync(join(compiled, 'engine', 'glue.js'), glueFactory(readFileSync(glueFile, 'utf8')));
+  writeFileSync(join(compiled, 'engine', 'glue.js'), await glueFactory(readFileSync(glueFile, 'utf8')));
   copyInto(compiled, 'engine/glue.d.ts', inRoot('pkg-config', 'src', 'engine', 'glue.d.ts'));
   // Sources that TypeScript cannot read (Deno's entry) are JavaScript already.
   const sources = inRoot('pkg-config', 'src');
@@ -54,11 +54,20 @@ async function compile() {
   }
 }
 
-/** wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/engine/wasm.ts. */
-function glueFactory(source) {
+/**
+ * wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/engine/wasm.ts.
+ * The glue is a fifth of the index, so it is minified. The parentheses make V8 parse the function once instead of twice.
+ */
+async function glueFactory(source) {
   const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
   const body = source.replace(/^export \{.*$/gm, '').replace(/^export /gm, '');
-  return `export function createGlue() {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n}\n`;
+  const factory = `export const createGlue = (function () {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n});`;
+  const { minifySync } = await import('rolldown/utils');
+  const options = { compress: { target: 'es2022' }, mangle: { keepNames: { class: true, function: false } } };
+  const { code, errors } = minifySync('glue.js', factory, { ...options, codegen: { removeWhitespace: false } });
+  if (errors.length > 0)
+    throw new StepFailed(`package: glue: ${errors[0].message}`, 'see glueFactory in scripts/setup/script-build.mjs.');
+  return code;
 }
 
 /** Stands in for two globals in the bundle. */
