@@ -14,6 +14,14 @@ import { type Failure, failureOf } from './protocol.js';
 const TAG = 'snowglobe:live';
 /** An attachment has at most 16,384 bytes. */
 const QUERY_BYTES_MAX = 16_000;
+/** A result is held in the isolate's memory several times over. Exhausting that would reset all its objects, again at each reconnection. */
+const RESULT_BYTES_MAX = 4 * 2 ** 20;
+
+const RESULT_TOO_LARGE: Failure = {
+  name: 'ValidationException',
+  status: 400,
+  message: 'The result of the live query exceeds 4 MB. Use Limit or ProjectionExpression',
+};
 
 interface Query {
   readonly operation: string;
@@ -116,14 +124,15 @@ export class LiveSockets {
     const decoder = new Decoder(this.#backend.window, 'json');
     const group: Group = { query, sockets: new Map(), rows: [], count: 0, digest: undefined, close: () => {} };
     group.close = this.#backend.subscribe(query.operation, query.bytes, {
-      read: ({ address, window }) => {
+      read: ({ address, length, window }) => {
+        if (length > RESULT_BYTES_MAX) return () => this.#rejectAll(group, RESULT_TOO_LARGE);
         const news = decoder.decode(address, {}, window) as News;
         return () => this.#update(group, news);
       },
       fail: (error) => {
         const failure = failureOf(error);
         if (failure.status >= 500) console.error('snowglobe: a live query failed', error);
-        for (const socket of [...group.sockets.keys()]) this.#reject(socket, failure);
+        this.#rejectAll(group, failure);
       },
     });
     return group;
@@ -133,6 +142,10 @@ export class LiveSockets {
     const previous = IsWhole ? undefined : group.digest;
     const changes = Changes.map(({ At, Removed, Items }) => [At, Removed, Items.map(rowOf)] as const);
     group.rows = changes.reduce<readonly Row[]>((rows, change) => spliced(rows, ...change), IsWhole ? [] : group.rows);
+    if (group.rows.reduce((sum, { text }) => sum + text.length, 0) > RESULT_BYTES_MAX) {
+      this.#rejectAll(group, RESULT_TOO_LARGE);
+      return;
+    }
     group.count = Count;
     group.digest = group.rows.reduce<Row['hash']>((sum, { hash }) => mix(mix(sum, hash[0]), hash[1]), [Count, 0]).join();
 
@@ -182,6 +195,10 @@ export class LiveSockets {
       // The client has gone.
     }
     this.close(socket, status >= 500 ? 1011 : 1008);
+  }
+
+  #rejectAll(group: Group, failure: Failure): void {
+    for (const socket of [...group.sockets.keys()]) this.#reject(socket, failure);
   }
 
   /** Closes any socket of the object, and its query if no other socket follows that. */

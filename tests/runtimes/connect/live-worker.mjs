@@ -34,6 +34,10 @@ export class Board extends SnowglobeObject {
     return this.ctx.getWebSockets().length;
   }
 
+  openQueries() {
+    return this.db.backend.liveQueries.size;
+  }
+
   setAutoResponse() {
     this.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair('anybody?', 'here'));
   }

@@ -250,6 +250,20 @@ describe('live queries', { concurrency: true }, () => {
     }
   });
 
+  test('a result of more than 4 MB ends its query, and no other', async (t) => {
+    const { put, follow } = board(t);
+    const [growing, counting] = [ALL, { TableName, Select: 'COUNT' }].map(follow);
+    await until(() => [growing.counts(), counting.counts()], [[0], [0]]);
+    for (let id = 1; id <= 11; id += 1) await put(id, { text: 'x'.repeat(400_000) });
+    for (const { errors } of [growing, follow(ALL)]) {
+      await until(
+        () => errors.map(({ name, message }) => [name, /exceeds 4 MB/.test(message)]),
+        [['ValidationException', true]],
+      );
+    }
+    await until(() => [growing.counts().at(-1), counting.counts().at(-1)], [10, 11]);
+  });
+
   test('destroy() ends the queries, and a later one finds the new database', async (t) => {
     const { call, put, follow } = board(t);
     await put(1);
@@ -264,12 +278,13 @@ describe('live queries', { concurrency: true }, () => {
     assert.deepEqual([client.counts(), client.connections.length], [[1], 1]);
   });
 
-  test('many sockets follow one query, and leave it one by one', async (t) => {
+  test('many sockets share one query, and leave it one by one', async (t) => {
     const { call, put, follow } = board(t);
     const clients = Array.from({ length: 40 }, () => follow(ALL));
     for (const client of clients) await until(client.counts, [0]);
     await put(1);
     for (const client of clients) await until(client.counts, [0, 1]);
+    assert.equal(await call('openQueries'), 1);
     for (const client of clients.slice(0, -1)) client.stop();
     await until(() => call('sockets'), 1);
     await put(2);
@@ -277,6 +292,7 @@ describe('live queries', { concurrency: true }, () => {
     assert.deepEqual(clients[0].counts(), [0, 1]);
     clients.at(-1).stop();
     await until(() => call('sockets'), 0);
+    assert.equal(await call('openQueries'), 0);
     await put(3);
     await until(follow(ALL).counts, [3]);
   });
