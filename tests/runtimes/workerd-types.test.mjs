@@ -15,11 +15,13 @@ const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 test("a Durable Object compiles with Cloudflare's types", async (t) => {
   const { project, remove } = await packedProject();
   t.after(remove);
-  await copyFile(here('workerd/typed.ts'), join(project, 'worker.ts'));
+  const sources = ['typed.ts', 'typed-object.ts'];
+  for (const file of sources) await copyFile(here(`workerd/${file}`), join(project, file));
   const compilerOptions = {
     strict: true,
     noEmit: true,
     skipLibCheck: false,
+    noImplicitOverride: true,
     exactOptionalPropertyTypes: true,
     target: 'ES2022',
     lib: ['ES2022'],
@@ -27,7 +29,7 @@ test("a Durable Object compiles with Cloudflare's types", async (t) => {
     moduleResolution: 'bundler',
     types: [],
   };
-  const files = ['worker.ts', here('node_modules/@cloudflare/workers-types/index.d.ts')];
+  const files = [...sources, here('node_modules/@cloudflare/workers-types/index.d.ts')];
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   const compiler = inRoot('node_modules', 'typescript', 'bin', 'tsc');
   const { stdout, code = 0 } = await promisify(execFile)(process.execPath, [compiler, '-p', project]).catch((error) => error);
