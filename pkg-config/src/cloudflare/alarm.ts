@@ -64,7 +64,7 @@ export class SharedAlarm {
     if (found?.time !== this.#application?.time) this.#application = found?.time === this.#firing?.time ? this.#firing : found;
     this.#scheduled = scheduled ?? NEVER;
     this.#isInDoubt = false;
-    this.require(this.#applicationTime);
+    this.require(Math.min(this.#applicationTime, this.#scheduled));
   }
 
   /**
@@ -146,8 +146,6 @@ export class SharedAlarm {
       await Promise.allSettled([work, application]);
       await application;
       workRetryTime = await work;
-      // A request may have loaded the database since.
-      if (workRetryTime !== undefined && this.#work.nextTime() !== undefined) workRetryTime = retryTime(WORK_RETRY_MS, 0);
     } catch (error) {
       // A new alarm would replace the host's retry, so it must not be later.
       this.#scheduled = Date.now();
@@ -156,7 +154,10 @@ export class SharedAlarm {
     } finally {
       this.#isRunning = false;
     }
-    const next = Math.min(this.#applicationTime, workRetryTime ?? this.#work.nextTime() ?? retryTime(WORK_RETRY_MS, 0));
+    // Work that has failed may still be due. In the same millisecond, the host could take the next alarm for this one.
+    const soonest = Date.now() + (workRetryTime === undefined ? 1 : WORK_RETRY_MS);
+    const workTime = Math.max(this.#work.nextTime() ?? workRetryTime ?? retryTime(WORK_RETRY_MS, 0), soonest);
+    const next = Math.min(Math.max(this.#applicationTime, Date.now() + 1), workTime);
     // The host deletes the alarm that has fired.
     if (next !== NEVER || this.#scheduled !== NEVER) await this.#set(next);
   }

@@ -200,11 +200,18 @@ export class ObjectHost {
     const { database, sockets } = this.instance;
     // Not a server error: clients that reconnected would create a new database.
     sockets.closeAll({ name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' });
-    await database.discard(() => {
+    await database.discard(async () => {
       this.#state = 'destroyed';
       this.#trigger?.stop();
       this.#maintenance.reset();
-      return Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]);
+      try {
+        await Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]);
+      } catch (error) {
+        // The data may still be there, and have work.
+        this.#state = 'loading';
+        this.alarm.require(Date.now());
+        throw error;
+      }
     });
   }
 }

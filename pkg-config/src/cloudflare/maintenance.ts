@@ -1,5 +1,7 @@
 // Runs the engine's background work (TTL sweeps, backfills, auto scaling) on the alarm instead of a timer, which would keep the object awake.
+import type { Engine } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
+import type { StoredEngine } from '../engine/stored-format.js';
 import { NEVER, type SharedAlarm } from './alarm.js';
 
 /** The minimum time between alarms for timed work. Requests also do what is due. */
@@ -10,6 +12,16 @@ const STEPS_MAX = 10;
 const LOAD_STEPS_MAX = 200;
 /** The wait between slices of unfinished work. */
 const PAUSE_MS = 1_000;
+
+/** Returns false if there was nothing to do, or if the deletions were rejected or are delayed by simulated latency. */
+function step(session: Session): boolean {
+  const revision = (): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
+  const before = revision();
+  const hasExpired = session.use((engine) => engine.sweep());
+  const isBackfilling = session.use((engine) => engine.hasPostponed());
+  session.tick();
+  return isBackfilling || (hasExpired && revision() !== before);
+}
 
 export class Maintenance {
   readonly #alarm: SharedAlarm;
@@ -55,15 +67,15 @@ export class Maintenance {
     try {
       session.tick();
       for (let steps = 0; steps < stepsMax && hasMore; steps += 1) {
-        hasMore = session.use((engine) => engine.sweep() || engine.hasPostponed());
+        hasMore = step(session);
         hasWorked ||= hasMore;
-        session.tick();
       }
     } finally {
       this.#isRunning = false;
     }
-    const waitMs = hasMore ? PAUSE_MS : session.use((engine) => engine.nextDeadline()) - session.clock.now();
-    this.#deadline = Number.isNaN(waitMs) || (this.#isVirtual && !hasMore) ? NEVER : Date.now() + waitMs;
+    const waitMs = session.use((engine) => engine.nextDeadline()) - session.clock.now();
+    const deadline = Number.isNaN(waitMs) || this.#isVirtual ? NEVER : Date.now() + waitMs;
+    this.#deadline = hasMore ? Date.now() + PAUSE_MS : deadline;
     if (hasWorked) this.#notBefore = hasMore ? 0 : Date.now() + SPACING_MS;
     this.#alarm.require(this.nextTime, hasMore ? 0 : SPACING_MS);
   }

@@ -57,7 +57,8 @@ export class StreamTrigger {
     this.#alarm = alarm;
     this.#handler = handler;
     this.#options = options;
-    this.#gate = gate;
+    // If the handler resets the object each time, the wake must have renewed the alarm before the host drops it.
+    this.#gate = gate.then(() => storage.sync()).catch(() => {});
   }
 
   #position(backend: Backend): Position {
@@ -179,9 +180,7 @@ export class StreamTrigger {
     await undefined;
     await this.#activity?.settled();
     if (this.#retries.size === 0 || this.#subscription === undefined || this.nextTime !== NEVER) return;
-    console.warn(
-      'snowglobe: a batch on which onStream() had failed is no longer in its stream, which keeps records for 24 hours',
-    );
+    // Their records have been trimmed or rolled back.
     this.#retries.clear();
     await this.#storeRetries();
   }

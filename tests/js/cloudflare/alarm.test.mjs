@@ -124,7 +124,6 @@ test('a handler that always fails is retried once a minute until its records are
   await object.advance(10 * MINUTE_MS);
   assert.equal(object.disk.alarm, undefined);
   assert.equal(object.disk.values.has('snowglobe/stream-retries'), false);
-  assert.match(messages.at(-1), /had failed is no longer in its stream/);
 });
 
 test('a handler that never returns times out after 15 minutes', async () => {
@@ -144,7 +143,8 @@ test("a slow handler does not delay the application's alarm", async () => {
   const at = time.now + 12_000;
   await object.request(({ alarm }) => alarm.setApplicationTime(at));
   await object.advance(2 * MINUTE_MS);
-  assert.deepEqual(times, [at]);
+  // The run that waits for the handler ends then, and the next one follows.
+  assert.deepEqual(times, [at + 1]);
 });
 
 test('an alarm that the host has dropped is set again at the next wake', async () => {
@@ -210,4 +210,94 @@ test('a full object stays readable if its template cannot be stored', async () =
   object.fault = () => {};
   await object.advance(MINUTE_MS);
   assert.deepEqual((await object.request(({ instance }) => instance.db.listTables())).TableNames, ['More', TableName]);
+});
+
+test('the alarm outlasts a handler that resets the object more often than the host retries', async () => {
+  let calls = 0;
+  const object = objectOf({
+    onStream() {
+      calls += 1;
+      if (calls === 1) return sleep(DAY_MS);
+      if (calls <= 30) object.reset();
+    },
+  });
+  await put(object, { id: 1 });
+  object.reset();
+  await object.advance(HOUR_MS);
+  assert.deepEqual([calls, object.disk.alarm], [31, undefined]);
+});
+
+test('onAlarm() can destroy a database that cannot be loaded', async () => {
+  const members = {};
+  const object = objectOf(members);
+  await object.request(({ alarm }) => alarm.setApplicationTime(time.now + MINUTE_MS));
+  Object.assign(members, { template: { Tabels: [] }, onAlarm: () => sleep(100).then(() => object.instance.host.destroy()) });
+  await object.advance(HOUR_MS);
+  assert.deepEqual([object.disk, object.alarmRuns], [{ values: new Map(), alarm: undefined }, 1]);
+});
+
+test('a destroy() that fails leaves the data with its alarm', async () => {
+  const object = objectOf();
+  await put(object, { id: 1, ttl: inSeconds(86_400) });
+  const { time: expiry } = object.disk.alarm;
+  object.fault = (operation) => (operation === 'deleteAll' ? 'error' : undefined);
+  await assert.rejects(
+    object.request((host) => host.destroy()),
+    /deleteAll has failed/,
+  );
+  await object.advance(MINUTE_MS);
+  assert.deepEqual([object.disk.alarm.time, await count(object)], [expiry, 1]);
+});
+
+test('a full storage with expired items causes an alarm a minute at most', async () => {
+  const object = objectOf();
+  await put(object, { id: 1, ttl: inSeconds(10) });
+  object.fault = (operation) => (operation === 'put' ? 'error' : undefined);
+  await object.advance(10 * MINUTE_MS);
+  assert.ok(object.alarmRuns <= 10, `${object.alarmRuns} alarms`);
+  object.fault = () => {};
+  await object.advance(2 * MINUTE_MS);
+  assert.deepEqual([object.disk.alarm, await count(object)], [undefined, 0]);
+});
+
+test('items expire and reach onStream() with simulated latency', async () => {
+  const events = [];
+  const object = objectOf({
+    options: { cluster: { network: { latencyMs: [5, 40] } } },
+    onStream: ({ Records }) => void events.push(...Records.map(({ eventName }) => eventName)),
+  });
+  await put(object, { id: 1, ttl: inSeconds(100) });
+  await object.advance(HOUR_MS);
+  assert.deepEqual([events, object.disk.alarm], [['INSERT', 'REMOVE'], undefined]);
+});
+
+test('a failing onFailure() loses no batch', async () => {
+  const failures = [];
+  const onFailure = ({ records }) => {
+    if (failures.push(records.length) < 3) throw new Error('the dead-letter queue is down');
+  };
+  const object = objectOf({
+    onStream: () => Promise.reject(new Error('always')),
+    stream: { maximumRetryAttempts: 0, onFailure },
+  });
+  await put(object, { id: 1 });
+  await object.advance(HOUR_MS);
+  assert.deepEqual([failures, object.disk.alarm], [[1, 1, 1], undefined]);
+});
+
+test('a batch that was rolled back does not move the position past later changes', async () => {
+  const ids = [];
+  const object = objectOf({
+    async onStream({ Records }) {
+      await sleep(1_000);
+      ids.push(...Records.map(({ dynamodb }) => Number(dynamodb.Keys.id.N)));
+    },
+  });
+  await object.request(({ instance: { doc } }, instance) =>
+    instance.rollBack(() => Promise.all([1, 2].map((id) => doc.put({ TableName, Item: { id } }))).then(() => sleep(1))),
+  );
+  await object.advance(2_000);
+  await put(object, { id: 3 });
+  await object.advance(MINUTE_MS);
+  assert.equal(ids.at(-1), 3);
 });

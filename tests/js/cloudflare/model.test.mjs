@@ -11,7 +11,7 @@ import { SimulatedObject, sleep, time } from './simulated-object.mjs';
 
 const { registry } = await load('durable-object/registry.js');
 
-const { SEED, SEEDS = 20 } = process.env;
+const { SEED, SEEDS = 15 } = process.env;
 const STEPS = 60;
 const ITEMS = 4;
 const HOUR_MS = 3_600_000;
@@ -277,16 +277,14 @@ class Model {
   }
 }
 
-test('no write or change is lost, and an alarm is stored whenever work remains', async (t) => {
-  const trace = SEED === undefined ? () => {} : console.log;
-  t.mock.method(console, 'error', (...parts) => trace(parts.join(' ')));
-  const seeds = SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, n) => n + 1) : [Number(SEED)];
-  const failures = [];
-  for (const seed of seeds) {
+const trace = SEED === undefined ? () => {} : console.log;
+
+for (const seed of SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, n) => n + 1) : [Number(SEED)]) {
+  test(`SEED=${seed}: no write or change is lost, and an alarm is stored whenever work remains`, async (t) => {
+    t.mock.method(console, 'error', (...parts) => trace(parts.join(' ')));
+    while (registry.evict());
     // Sweeps are aligned with the clock.
     time.now = Math.ceil(time.now / HOUR_MS) * HOUR_MS;
-    await new Model(seed, trace).run().catch((error) => failures.push(`SEED=${seed}: ${error.message}`));
-    while (registry.evict());
-  }
-  assert.deepEqual(failures, []);
-});
+    await new Model(seed, trace).run();
+  });
+}

@@ -41,6 +41,8 @@ class Instance {
   usedAt = time.now;
   /** The alarm that is being handled. The storage hides it, and deletes it afterwards unless another was set. */
   firing;
+  /** The same, but already while the constructor runs. */
+  pendingAlarm;
   isInTransaction = false;
   gated = [];
 
@@ -137,11 +139,12 @@ export class SimulatedObject {
     if (instance?.isAlive !== true) return;
     instance.isAlive = false;
     if (kind === 'late crash' && !instance.isInTransaction) this.disk = copyOf(instance.state);
-    if (instance.firing !== undefined) this.#retry(instance.firing);
+    if (instance.pendingAlarm !== undefined) this.#retry(instance.pendingAlarm);
   }
 
+  /** After six retries, the host drops the alarm, and still reports its time. */
   #retry(alarm) {
-    alarm.retryAt = time.now + 2_000 * 2 ** Math.min(alarm.retries, 5);
+    alarm.retryAt = alarm.retries < 6 ? time.now + 2_000 * 2 ** alarm.retries : Number.POSITIVE_INFINITY;
     alarm.retries += 1;
   }
 
@@ -189,7 +192,7 @@ export class SimulatedObject {
       const { instance } = this;
       const { alarm } = this.disk;
       const events = [...timers].map((timer) => [timer.at, () => timers.delete(timer) && timer.call()]);
-      if (alarm !== undefined && instance?.firing === undefined && !instance?.isAlarmPending) {
+      if (alarm !== undefined && instance?.pendingAlarm === undefined) {
         events.push([alarm.retryAt ?? alarm.time, () => this.#fire(alarm)]);
       }
       if (instance?.events === 0 && timers.size === 0) events.push([instance.usedAt + IDLE_MS, () => this.reset()]);
@@ -217,8 +220,8 @@ export class SimulatedObject {
     };
     const handled = this.call(handle);
     const { instance } = this;
-    instance.isAlarmPending = true;
-    void handled.then(() => (instance.isAlarmPending = false));
+    instance.pendingAlarm = alarm;
+    void handled.then(() => (instance.pendingAlarm = undefined));
   }
 
   /** Calls the object, and lets time pass until it has responded. */
