@@ -5,6 +5,7 @@ import { type Activity, activity, type Task, tasks } from './schema';
 
 const KEEP_ACTIVITY_SECONDS = 7 * 24 * 3600;
 
+/** The newest 100 tasks in a state. A live query is not paginated, so it needs a limit. */
 const tasksIn = (state: Task['state']) => ({
   TableName: 'Tasks',
   IndexName: 'ByState',
