@@ -40,6 +40,7 @@ async function start(file, options) {
   const namespace = await miniflare.getDurableObjectNamespace('SHOP');
   return {
     origin: (await miniflare.ready).origin,
+    namespace,
     stub: (name = 'acme') => namespace.getByName(name),
     doc: (name = 'acme') => connect(namespace, name).documentClient(),
     stop: () => miniflare.dispose(),
@@ -157,7 +158,7 @@ test('testing: with Miniflare', async () => {
 });
 
 describe('the signed endpoint', () => {
-  const secrets = { KEY_acme: 'secret-of-acme', KEY_globex: 'secret-of-globex', KEY_empty: '' };
+  const secrets = { KEY_acme: 'secret-of-acme', KEY_globex: 'secret-of-globex', KEY_hooli: 'secret-of-hooli', KEY_empty: '' };
   let worker;
   let aws;
   before(async () => {
@@ -242,6 +243,12 @@ describe('the signed endpoint', () => {
     await assert.rejects(client(endpoint, secrets.KEY_globex).putItem(put), { name: 'InvalidSignatureException' });
     await assert.rejects(client(endpoint, secrets.KEY_acme, 'other').putItem(put), { name: 'UnrecognizedClientException' });
     assert.equal((await worker.doc().get({ TableName: 'Orders', Key: { id: 'rejected' } })).Item, undefined);
+  });
+
+  test('accepts the key of an object that was woken without its name, as by an alarm', async () => {
+    const { namespace, origin } = worker;
+    await namespace.get(namespace.idFromString(namespace.idFromName('hooli').toString())).getAlarm();
+    assert.deepEqual((await client(`${origin}/hooli`, secrets.KEY_hooli).listTables({})).TableNames, ['Orders']);
   });
 
   test('is closed for a tenant whose secret is missing or empty', async () => {

@@ -49,6 +49,8 @@ describe('examples/cloudflare', () => {
     const flags = ['--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0', '--var', 'KEEP_DONE_SECONDS:5'];
     server = await serve('npm', ['run', 'dev', '--', ...flags], app.project, app.environment);
     browser = await launchChromium();
+    // TTL alarms can be 30 seconds apart.
+    browser.context.setDefaultTimeout(90_000);
   });
   after(async () => {
     await browser?.close();

@@ -53,7 +53,7 @@ export async function cloudflareProject() {
 
     /** Runs shell commands and returns their standard output. An error's message has all of the output. */
     async shell(script, env) {
-      const options = { cwd: project, env: { ...environment, ...env }, timeout: 120_000 };
+      const options = { cwd: project, env: { ...environment, ...env }, timeout: 300_000 };
       const { stdout } = await promisify(execFile)('sh', ['-ec', script], options).catch((error) => {
         throw new Error(`${script}\n${error.stdout}\n${error.stderr}`);
       });
