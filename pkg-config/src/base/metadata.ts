@@ -5,6 +5,7 @@ import { splitmix32 } from './random.js';
 import { isWorkerd } from './workerd.js';
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
+const ID_LENGTH = 52;
 
 /** The `$metadata` of a response, in the shape of the AWS SDK. */
 export class ResponseMetadata {
@@ -23,7 +24,10 @@ export class ResponseMetadata {
   /** 52 letters and digits, as on AWS, derived from the database's seed and the request's sequence number. */
   get requestId(): string {
     const random = splitmix32((this.#seed ^ Math.imul(this.#sequence, 0x9e37_79b9)) >>> 0);
-    return Array.from({ length: 52 }, () => ALPHABET[random() % ALPHABET.length]).join('');
+    // On workerd, each response computes it. `Array.from()` and `join()` take several times as long.
+    const codes: number[] = [];
+    while (codes.length < ID_LENGTH) codes.push(ALPHABET.charCodeAt(random() % ALPHABET.length));
+    return String.fromCharCode(...codes);
   }
 
   /** Customises the output of `console.log` in Node and Deno. */
