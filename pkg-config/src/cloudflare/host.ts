@@ -44,6 +44,9 @@ interface Instance {
   readonly sockets: LiveSockets;
 }
 
+/** An object is evicted after ten idle seconds, and each wake replays the journal. */
+const JOURNAL_BYTES = 512 * 1024;
+
 const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
 };
@@ -121,6 +124,7 @@ export class ObjectHost {
     this.#skipsTemplate = false;
     this.#state = 'loading';
     persistence.retriesOnDemand = true;
+    persistence.limitJournal(JOURNAL_BYTES);
     await this.alarm.refresh();
     const clock = makeClock(settings.clock, engine.now());
     clock.onIdleDeadline = () => {};

@@ -6,9 +6,9 @@
 import { StorageError } from '../base/storage-error.js';
 import { release } from '../persistence/sharing.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
-import { type DurableObjectStorage, peek } from '../storage/durable-object.js';
+import { type DurableObjectStorage, listWithValues, peek } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
-import { cipherKey } from '../storage/keys.js';
+import { cipherKey, journalPrefix } from '../storage/keys.js';
 import type { Lease } from './lease.js';
 import { registry } from './registry.js';
 
@@ -41,6 +41,8 @@ export class GuardedStorage implements StorageAdapter {
   readonly #idKey: string;
   /** The latest write. Before the first one, the newest values that were found. */
   #witnesses: readonly Witness[] = [];
+  /** The journal values that were listed during the load, the oldest first. */
+  readonly #listed = new Map<string, Uint8Array>();
   #hasWritten = false;
   #hasGap = false;
   #isClosed = false;
@@ -80,7 +82,9 @@ export class GuardedStorage implements StorageAdapter {
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
+    const listed = this.#listed.get(key);
     await registry.admitRead(this.lease);
+    if (listed !== undefined) return this.#run(async () => listed);
     const value = await this.#run(() => this.storage.get(key));
     this.lease.readBytes += value?.length ?? 0;
     if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
@@ -88,10 +92,30 @@ export class GuardedStorage implements StorageAdapter {
   }
 
   async list(prefix: string): Promise<string[]> {
-    const keys = await this.#run(() => this.storage.list(prefix));
+    const keepsValues = this.lease.isLoading && prefix === journalPrefix(this.database);
+    const keys = await this.#run(() => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values)));
     const newest = keys.at(-1);
     if (newest !== undefined && !this.#hasWritten) this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
     return keys;
+  }
+
+  /** If memory is short, the oldest values go: a checkpoint may have superseded them. */
+  #keep(values: ReadonlyMap<string, unknown>): void {
+    for (const [key, value] of values) {
+      if (!(value instanceof Uint8Array)) continue;
+      this.#listed.set(key, value);
+      this.lease.readBytes += value.length;
+    }
+    for (const [key, { length }] of this.#listed) {
+      if (!registry.isLoadingMuch(this.lease)) break;
+      this.#listed.delete(key);
+      this.lease.readBytes -= length;
+    }
+  }
+
+  /** To be called when the load has ended. */
+  dropListedValues(): void {
+    this.#listed.clear();
   }
 
   #noteFound(key: string, value: Uint8Array): void {

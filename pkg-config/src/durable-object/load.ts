@@ -62,6 +62,8 @@ export async function load(
       await guard.close();
       // The load starts over if it was evicted, or if data was removed meanwhile, which makes the rest look damaged.
       if (!(error instanceof EvictedError) && (await guard.isIntact())) throw error;
+    } finally {
+      guard.dropListedValues();
     }
   }
 }

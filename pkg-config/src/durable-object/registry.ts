@@ -59,10 +59,18 @@ class Registry {
   }
 
   #mustWait(lease: Lease): boolean {
+    return this.#activeLoads(lease)[0] !== lease && this.isLoadingMuch(lease);
+  }
+
+  /** Whether the load of `lease` and those beside it have read more than they may hold together. */
+  isLoadingMuch(lease: Lease): boolean {
+    return this.#activeLoads(lease).reduce((sum, { readBytes }) => sum + readBytes, 0) > LOADING_BYTES_MAX;
+  }
+
+  #activeLoads(lease: Lease): Lease[] {
     const stalledAtMs = Date.now() - LOAD_STALLED_MS;
     for (const other of this.#loading) if (!other.isLoading) this.#loading.delete(other);
-    const active = [...this.#loading].filter((other) => other === lease || other.usedAtMs > stalledAtMs);
-    return active[0] !== lease && active.reduce((sum, { readBytes }) => sum + readBytes, 0) > LOADING_BYTES_MAX;
+    return [...this.#loading].filter((other) => other === lease || other.usedAtMs > stalledAtMs);
   }
 
   /** Revokes a lease when `owner` is collected. */

@@ -22,6 +22,8 @@ import { type Checkpoint, triples } from './recovery.js';
 const JOURNAL_BYTES_MIN = 4 * 1024 * 1024;
 const JOURNAL_SHARE = 4;
 const JOURNAL_VALUES_MAX = 4096;
+/** A lower limit on the bytes also lowers that on the values: reading a value costs about as much as replaying this many bytes. */
+const VALUE_BYTES = JOURNAL_BYTES_MIN / JOURNAL_VALUES_MAX;
 /** Keys that are deleted together. Deno KV takes 80 KB of keys at once, and each may have 2 KB. */
 const DELETED_TOGETHER = 40;
 /** What a step that writes no page counts as, in bytes. */
@@ -48,6 +50,8 @@ export class Checkpoints<Engine extends StoredEngine> {
   #debtBytes = 0;
   /** Whether the checkpoint is to be completed before this owner's first write is acknowledged. */
   isOverdue: boolean;
+  /** The length that the journal may have however small the database is. */
+  journalBytesMin = JOURNAL_BYTES_MIN;
 
   constructor(
     private readonly format: StoredFormat<unknown>,
@@ -85,8 +89,9 @@ export class Checkpoints<Engine extends StoredEngine> {
   }
 
   #exceedsLimit(factor: number): boolean {
-    const bytesMax = Math.max(JOURNAL_BYTES_MIN, (this.current?.bytes ?? 0) / JOURNAL_SHARE);
-    return this.journal.bytes > factor * bytesMax || this.journal.values > factor * JOURNAL_VALUES_MAX;
+    const bytesMax = Math.max(this.journalBytesMin, (this.current?.bytes ?? 0) / JOURNAL_SHARE);
+    const valuesMax = Math.min(JOURNAL_VALUES_MAX, bytesMax / VALUE_BYTES);
+    return this.journal.bytes > factor * bytesMax || this.journal.values > factor * valuesMax;
   }
 
   #start(): void {

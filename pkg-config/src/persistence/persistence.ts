@@ -149,6 +149,11 @@ export class Persistence<Engine extends StoredEngine> {
     };
   }
 
+  /** Makes the checkpoints of a small database more frequent, so that it opens faster. */
+  limitJournal(bytes: number): void {
+    this.#checkpoints.journalBytesMin = bytes;
+  }
+
   /** Stores a database that comes from elsewhere, whole. */
   storeAll(): Promise<void> {
     this.#needsAll = true;

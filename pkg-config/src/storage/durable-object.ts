@@ -52,6 +52,26 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   }
 }
 
+type PageVisitor = (values: ReadonlyMap<string, unknown>) => void;
+
+async function listKeys(host: DurableObjectStorageLike, prefix: string, visit?: PageVisitor): Promise<string[]> {
+  const keys: string[] = [];
+  for (;;) {
+    const last = keys.at(-1);
+    const options = { prefix, limit: LISTED_MAX, ...(last === undefined ? {} : { startAfter: last }) };
+    const page = await fromStore(STORE, host.list(options));
+    keys.push(...page.keys());
+    visit?.(page);
+    if (page.size !== LISTED_MAX) return keys;
+  }
+}
+
+/** Like `storage.list()`, and shows `visit` the values that the host returns with the keys, unless the application has replaced a method. */
+export function listWithValues(storage: DurableObjectStorage, prefix: string, visit: PageVisitor): Promise<string[]> {
+  const { get, list } = DurableObjectStorage.prototype;
+  return storage.get === get && storage.list === list ? listKeys(hostStorageOf(storage), prefix, visit) : storage.list(prefix);
+}
+
 /** Storage adapter for a Durable Object, whose singleton makes it the only writer: `new DurableObjectStorage(ctx.storage)`. */
 export class DurableObjectStorage implements StorageAdapter {
   readonly maxValueBytes = MAX_VALUE_BYTES;
@@ -94,15 +114,8 @@ export class DurableObjectStorage implements StorageAdapter {
     await fromStore(STORE, this.#storage.delete(key));
   }
 
-  async list(prefix: string): Promise<string[]> {
-    const keys: string[] = [];
-    for (;;) {
-      const last = keys.at(-1);
-      const options = { prefix, limit: LISTED_MAX, ...(last === undefined ? {} : { startAfter: last }) };
-      const page = await fromStore(STORE, this.#storage.list(options));
-      keys.push(...page.keys());
-      if (page.size !== LISTED_MAX) return keys;
-    }
+  list(prefix: string): Promise<string[]> {
+    return listKeys(this.#storage, prefix);
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
