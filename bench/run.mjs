@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,live,memory,cold,first,vectors,tables` selects sections;
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,live,memory,cold,first,vectors,tables,edge` selects sections;
 // `--write` updates the tables of docs/performance.md.
 
 import { spawnSync } from 'node:child_process';
@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
 import { item } from './documents.mjs';
+import { measureEdge } from './edge.mjs';
 import { measureFirst } from './first.mjs';
 import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
@@ -48,7 +49,7 @@ const DIMENSIONS = 384;
 const { values: options } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
-    only: { type: 'string', default: 'in-process,chromium,console,stored,live,memory,vectors,tables,cold,first,http' },
+    only: { type: 'string', default: 'in-process,chromium,console,stored,live,memory,vectors,tables,cold,first,edge,http' },
     write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
   },
@@ -71,6 +72,7 @@ if (sections.has('vectors')) await searches();
 if (sections.has('tables')) await wholeTables();
 if (sections.has('cold')) cold();
 if (sections.has('first')) first();
+if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
 
 async function inProcess() {

@@ -17,6 +17,8 @@ export async function bundleWorker(entry, project) {
     external: ['cloudflare:workers'],
     loader: { '.wasm': 'copy' },
     outExtension: { '.js': '.mjs' },
+    // The repository's own configuration maps the package's name to its sources.
+    tsconfigRaw: {},
     logLevel: 'error',
   });
   const files = (await readdir(outdir)).filter((file) => file !== 'worker.mjs');

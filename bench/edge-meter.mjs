@@ -1,0 +1,54 @@
+// Counts what Cloudflare bills for SQLite-backed Durable Objects. SQL cursors report their rows. The key-value and alarm methods do not,
+// so each key that they read, list, write or delete counts as a row, and so does a read that finds nothing.
+
+/** The totals of all objects in the isolate. */
+export const usage = { rowsRead: 0, rowsWritten: 0, bytesRead: 0, alarms: 0, wakes: 0 };
+
+function noteRead(value) {
+  usage.rowsRead += 1;
+  usage.bytesRead += value?.byteLength ?? 0;
+}
+
+const noteWrite = () => {
+  usage.rowsWritten += 1;
+};
+
+const COUNTERS = {
+  get: noteRead,
+  getAlarm: noteRead,
+  list: (values) => (values.size === 0 ? noteRead() : values.forEach(noteRead)),
+  put: noteWrite,
+  delete: noteWrite,
+  setAlarm: noteWrite,
+  deleteAlarm: noteWrite,
+  exec({ rowsRead, rowsWritten }) {
+    usage.rowsRead += rowsRead;
+    usage.rowsWritten += rowsWritten;
+  },
+};
+
+function countCalls(target) {
+  for (const [name, count] of Object.entries(COUNTERS)) {
+    const method = target[name]?.bind(target);
+    if (method === undefined) continue;
+    const counted = (result) => {
+      count(result);
+      return result;
+    };
+    target[name] = (...args) => {
+      if (Array.isArray(args[0]) || (name === 'put' && args.length === 1)) throw new Error('The meter counts single keys only');
+      const result = method(...args);
+      return result instanceof Promise ? result.then(counted) : counted(result);
+    };
+  }
+  return target;
+}
+
+/** Adds all later use of a `ctx.storage` to {@link usage}. */
+export function meter(storage) {
+  // Each access to these properties may return a new object.
+  for (const api of ['kv', 'sql']) Object.defineProperty(storage, api, { value: countCalls(storage[api]) });
+  const transaction = storage.transaction.bind(storage);
+  storage.transaction = (closure) => transaction((inner) => closure(countCalls(inner)));
+  countCalls(storage);
+}

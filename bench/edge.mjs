@@ -1,0 +1,179 @@
+// Snowglobe in a Durable Object, beside the object's own key-value and SQL storage. A Worker calls all of them over RPC.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { obstacle, withWorkerd } from './edge-workerd.mjs';
+import { duration, printComparison, printTable, printTarget } from './report.mjs';
+import { summary } from './rounds.mjs';
+
+const MB = 2 ** 20;
+const BATCH = 'batch write 25';
+const TRANSACTION = 'transaction 10';
+const BURST = { get: 250, put: 100, [BATCH]: 15 };
+/** Calls that write about 2 MB of items: several checkpoints, with the deletions that follow them. */
+const LONG_RUN = { get: 100, put: 4_800, [BATCH]: 220, [TRANSACTION]: 520 };
+const LARGE = 50_000;
+/** Likewise for a large table, whose checkpoints are further apart. */
+const LARGE_BATCHES = 1_000;
+const TENANTS = 200;
+const TENANT_ITEMS = 500;
+const MEMORY_BYTES_MAX = 64 * MB;
+/** The host evicts an object after ten seconds without requests. */
+const IDLE_MS = 11_000;
+
+const number = (value, digits = 0) => value.toLocaleString('en', { maximumFractionDigits: digits });
+
+export async function measureEdge({ rounds, count, isQuick }) {
+  if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
+  for (const section of [calls, indexedBatches, wakes, billedRows, tenants]) {
+    await withWorkerd((start) => section(start, { rounds, count, isQuick }));
+  }
+}
+
+/**
+ * CPU time per call, in microseconds. Each subject has a process of its own, and so pays for its own garbage. A figure is the mean over
+ * the rounds, because a median would omit the checkpoints.
+ */
+async function compare(start, subjects, operations, { rounds, count }) {
+  const running = [];
+  for (const [name, options] of Object.entries(subjects)) {
+    const [workerd, subject] = [await start(), { name, count, ...options }];
+    await workerd.send('run', subject, 'load');
+    running.push({ workerd, subject, samples: Object.fromEntries(operations.map((operation) => [operation, []])) });
+  }
+  // V8 needs thousands of calls to optimise the code, so the first half of the rounds does not count.
+  for (let round = -rounds; round < rounds; round += 1) {
+    for (const operation of operations) {
+      for (const { workerd, subject, samples } of running) {
+        const microseconds = await workerd.cpuOf('run', subject, operation, BURST[operation]);
+        if (round >= 0) samples[operation].push(microseconds / BURST[operation]);
+      }
+    }
+    running.push(running.shift());
+  }
+  const figure = (times) => ({ ...summary(times), median: times.reduce((sum, time) => sum + time) / times.length });
+  return Object.fromEntries(
+    Object.keys(subjects).map((name) => {
+      const { samples } = running.find(({ subject }) => subject.name === name);
+      return [name, Object.fromEntries(operations.map((operation) => [operation, figure(samples[operation])]))];
+    }),
+  );
+}
+
+async function calls(start, plan) {
+  const subjects = {
+    'storage.kv': { className: 'KvOrders' },
+    'storage.sql': { className: 'SqlOrders' },
+    snowglobe: { className: 'Orders' },
+    'snowglobe, connect() per call': { className: 'Orders', connectsPerCall: true },
+    [`snowglobe, ${number(LARGE)} items`]: { className: 'Orders', count: LARGE },
+  };
+  printComparison('CPU time over RPC', await compare(start, subjects, ['get', 'put'], plan), ['get', 'put'], 'storage.kv', {
+    get: { subject: 'snowglobe', limit: 1.3 },
+    put: { subject: 'snowglobe', limit: 1.4 },
+  });
+}
+
+async function indexedBatches(start, plan) {
+  const subjects = { 'storage.sql': { className: 'IndexedSqlOrders' }, snowglobe: { className: 'IndexedOrders' } };
+  printComparison('CPU time with one index', await compare(start, subjects, [BATCH], plan), [BATCH], 'storage.sql', {
+    [BATCH]: { subject: 'snowglobe', limit: 1 },
+  });
+}
+
+/** What `work` adds to the meter of a process, for each of its `calls`. */
+async function usageOf(workerd, calls, work) {
+  const before = await workerd.send('usage');
+  await work();
+  const after = await workerd.send('usage');
+  return Object.fromEntries(Object.keys(after).map((name) => [name, (after[name] - before[name]) / calls]));
+}
+
+async function billedRows(start, { count, isQuick }) {
+  const workerd = await start({ isMetered: true });
+  const run = (...args) => workerd.send('run', ...args);
+  const longRun = async (className, operation, items = count, calls = LONG_RUN[operation]) => {
+    const subject = { className, name: `${operation}, ${items}`, count: items };
+    // The rows of SQL do not depend on earlier calls.
+    const times = className.includes('Sql') ? 20 : calls / (isQuick ? 2 : 1);
+    await run(subject, 'load');
+    // The first checkpoints have nothing to delete.
+    await run(subject, operation, times / 2);
+    return usageOf(workerd, times, () => run(subject, operation, times));
+  };
+  const cells = ({ rowsWritten, rowsRead }) => [number(rowsWritten, 2), number(rowsRead, 2)];
+  const rows = [];
+  const written = {};
+  for (const operation of Object.keys(LONG_RUN)) {
+    const [own, sql] = [await longRun('IndexedOrders', operation), await longRun('IndexedSqlOrders', operation)];
+    written[operation] = [own.rowsWritten, sql.rowsWritten];
+    rows.push([operation, ...cells(own), ...cells(sql)]);
+  }
+  const large = await longRun('IndexedOrders', BATCH, LARGE, LARGE_BATCHES);
+  rows.push([`${BATCH}, ${number(LARGE)} items`, ...cells(large), '', '']);
+  printTable('Billed rows', [['With one index', 'Written', 'Read', 'SQL: written', 'SQL: read'], ...rows]);
+  const [own, sql] = written[BATCH];
+  printTarget(own < sql, `${BATCH}: ${number(own, 2)} rows written, target fewer than SQL's ${sql}`);
+
+  // A write to a stream sets an alarm, in case the object crashes before the handler has returned.
+  const single = { className: 'StreamedOrders', name: 'single', count };
+  const untilAlarm = async (work) => {
+    await work();
+    const { alarms } = await workerd.send('usage');
+    while ((await workerd.send('usage')).alarms === alarms) await sleep(200);
+  };
+  await untilAlarm(() => run(single, 'put'));
+  const alone = await usageOf(workerd, 1, () => untilAlarm(() => run(single, 'put')));
+  const steady = await longRun('StreamedOrders', 'put');
+  printTable('Billed with a stream handler', [
+    ['put with onStream()', 'Written', 'Read', 'Alarm invocations'],
+    ['one after another', ...cells(steady), number(steady.alarms, 4)],
+    ['a single one', ...cells(alone), number(alone.alarms)],
+  ]);
+}
+
+/** The first get after an eviction, in an isolate that has run the engine before. */
+async function wakes(start) {
+  const [workerd, metered] = [await start(), await start({ isMetered: true })];
+  const cases = [
+    ['storage.kv, 1,000 items', 'KvOrders', 1_000, 0],
+    ['100 items', 'Orders', 100, 0],
+    ['100 items, after 9,000 puts', 'Orders', 100, 9_000],
+    ['1,000 items', 'Orders', 1_000, 0],
+    [`${number(LARGE)} items`, 'Orders', LARGE, 0],
+  ];
+  const rows = [];
+  for (const [name, className, count, puts] of cases) {
+    const subject = { className, name, count };
+    for (const { send } of [workerd, metered]) {
+      await send('run', subject, 'load');
+      await send('run', subject, 'put', puts);
+    }
+    const times = [];
+    for (let wake = 0; wake < 9; wake += 1) {
+      await workerd.send('evict', subject);
+      times.push(await workerd.cpuOf('run', subject, 'get'));
+    }
+    await metered.send('evict', subject);
+    const { rowsRead, rowsWritten, bytesRead } = await usageOf(metered, 1, () => metered.send('run', subject, 'get'));
+    const megabytes = className === 'Orders' ? number(bytesRead / MB, 2) : '';
+    rows.push([name, duration(summary(times).median), number(rowsRead), megabytes, number(rowsWritten)]);
+  }
+  printTable('Wake', [['Wake and get', 'CPU time', 'Rows read', 'MB read', 'Rows written'], ...rows]);
+}
+
+async function tenants(start, { isQuick }) {
+  const workerd = await start();
+  const sleeps = isQuick ? 1 : 3;
+  await workerd.send('visitTenants', TENANTS, TENANT_ITEMS, 0);
+  for (let round = 1; round <= sleeps; round += 1) {
+    await sleep(IDLE_MS);
+    await workerd.send('visitTenants', TENANTS, TENANT_ITEMS, round);
+  }
+  const [bytes, { wakes }] = [await workerd.send('memoryBytes'), await workerd.send('usage')];
+  printTable('Tenants', [
+    [`${TENANTS} tenants of ${TENANT_ITEMS} items`, ''],
+    ['Wakes after an eviction by the host', number(wakes - TENANTS)],
+    ['WebAssembly memory of the isolate', `${number(bytes / MB, 1)} MB`],
+  ]);
+  printTarget(bytes <= MEMORY_BYTES_MAX && wakes >= TENANTS * (sleeps + 1), `all wake, target ${MEMORY_BYTES_MAX / MB} MB`);
+}
