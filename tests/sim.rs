@@ -129,6 +129,14 @@ fn whatever_goes_wrong_nothing_is_lost() {
     panic!("{count} of the seeds fail.\n{}", examples.join("\n"));
 }
 
+/// In these seeds a partition is split right after a failover, and a GSI backfill is the last reader to subscribe to the new leader.
+#[test]
+fn a_split_completes_when_its_last_reader_starts_at_the_end_of_the_log() {
+    for seed in [845, 4556] {
+        check(&faulty(seed));
+    }
+}
+
 /// Each was the smallest that showed a mistake.
 const ONCE_FAILED: &[(u64, &str)] = &[
     // A leader that was cut off had the next one replaced.

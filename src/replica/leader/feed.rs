@@ -37,6 +37,8 @@ impl Leader {
             self.add_subscriber(from, after.unwrap_or(core.applied));
         }
         self.readers.came(from);
+        // The last reader of a closed log may start at its end, and then never reports progress.
+        self.tell_if_drained(core, out);
         if after.is_some() {
             self.feed(core, self.subscribers.len() - 1, out);
             // Perhaps nothing is written any more that would set the timer.
