@@ -120,11 +120,13 @@ const untilEvents = (object, name, count = 1) =>
 const untilHandled = (object, count) => until(`${count} changes`, async () => (await changes(object)).length >= count);
 const untilLogged = (object, pattern) =>
   until(pattern, async () => (await object.messages()).some((text) => pattern.test(text)));
-const untilLastAlarm = (object) =>
-  until('the last alarm', async () => {
-    const { event, next } = (await object.log()).at(-1);
-    return event === 'alarm ended' && next === null;
+/** Waits until an alarm has ended without setting another. */
+async function untilLastAlarm(object) {
+  const isOver = async () => (await object.log()).findLast(({ event }) => event !== 'constructor')?.next === null;
+  await until('the last alarm', isOver).catch(async (error) => {
+    assert.fail(`${error.message}: ${JSON.stringify((await object.log()).slice(-20))}`);
   });
+}
 
 const deploy = (object, config) => assert.rejects(object.abort(config), /reset by the test/);
 const reset = (object) => deploy(object, {});
@@ -708,13 +710,16 @@ Resources:
       assert.deepEqual([await shop.count(), (await shop.stored()).sizes.own], [2, 5]);
     });
 
-    for (const options of [{ useSQLite: false }, { compatibilityDate: '2024-04-03' }]) {
-      test(`streams, TTL and alarms work with ${JSON.stringify(options)}`, async (t) => {
+    for (const options of [{ useSQLite: true }, { useSQLite: false }, { compatibilityDate: '2024-04-03' }]) {
+      test(`streams, TTL and alarms survive a reset with ${JSON.stringify(options)}`, async (t) => {
         const shop = await tenant(t, STREAMING, await ownIsolate(t, options));
+        await shop.configure({ isHeld: true });
         await put(shop, 1, { ttl: inSeconds(2) });
-        await shop.setAlarm(Date.now() + 3_000);
-        await reset(shop);
+        await shop.setAlarm(Date.now() + 1_000);
         await untilEvents(shop, 'onAlarm');
+        // Both handlers are running.
+        await deploy(shop, { isHeld: false });
+        await untilEvents(shop, 'onAlarm', 2);
         await until('REMOVE', async () => (await changes(shop)).some(({ eventName }) => eventName === 'REMOVE'));
         await untilLastAlarm(shop);
         await shop.setAlarm(Date.now() + DAY_MS);

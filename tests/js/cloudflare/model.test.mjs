@@ -64,7 +64,7 @@ class Model {
         onStream: (event) => instance.busy(() => this.onStream(instance, event)),
         onAlarm: () => this.onAlarm(instance),
       }),
-      { hasSqlite: random.below(4) > 0 },
+      { hasSqlite: random.below(2) === 0 },
     );
     const faultAt = (operation) => {
       if (this.chance(resets)) return random.pick(['crash', 'late crash']);
@@ -77,6 +77,7 @@ class Model {
       if (fault !== undefined) this.trace(fault, 'at', operation);
       return fault;
     };
+    if (!this.object.hasSqlite) this.object.latency = () => random.pick([0, 0, 3, 50]);
     this.object.check = () => this.check();
   }
 

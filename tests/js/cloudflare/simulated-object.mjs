@@ -28,6 +28,10 @@ crypto.subtle.digest = async (_, bytes) => createHash('sha256').update(bytes).di
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const drainMicrotasks = () => new Promise((resolve) => setImmediate(resolve));
 const never = () => new Promise(() => {});
+async function afterTurns(result, turns) {
+  for (let turn = 0; turn < turns; turn += 1) await undefined;
+  return result;
+}
 const copyOf = ({ values, alarm }) => ({ values: new Map(values), alarm });
 
 /** The host evicts an object that has been idle for so long. */
@@ -53,7 +57,7 @@ class Instance {
       const fault = this.isAlive ? object.fault(name) : undefined;
       if (fault === 'error') return Promise.reject(new Error(`${name} has failed`));
       if (fault !== undefined) object.reset(fault);
-      return this.isAlive ? Promise.resolve(work(this.state)) : never();
+      return this.isAlive ? afterTurns(work(this.state), object.latency()) : never();
     };
     const storage = {
       ...(object.hasSqlite && { kv: { get: (key) => this.state.values.get(key) } }),
@@ -114,6 +118,8 @@ export class SimulatedObject {
   alarmRuns = 0;
   /** Called before each storage operation. It returns undefined, `'error'`, or an argument for {@link reset}. */
   fault = () => undefined;
+  /** The microtasks that a storage operation takes. No other event is delivered meanwhile, but work in flight continues. */
+  latency = () => 0;
   /** Called whenever the object has yielded to the event loop. */
   check = () => {};
 
