@@ -47,6 +47,9 @@ interface Instance {
 /** An object is evicted after ten idle seconds, and each wake replays the journal. */
 const JOURNAL_BYTES = 512 * 1024;
 
+/** The wait before a template is applied again that the storage or the memory had no room for. */
+const TEMPLATE_RETRY_MS = 10 * 60_000;
+
 const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
 };
@@ -66,6 +69,8 @@ export class ObjectHost {
   readonly #template: Application['template'];
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
+  /** Set while the engine of such a load is in use. */
+  #templateRetry: { time: number; readonly storage: StorageAdapter } | undefined;
   #instance: Instance | undefined;
   /** It stays `'destroyed'` until a request begins to create a new database. */
   #state: 'loading' | 'loaded' | 'destroyed' = 'loading';
@@ -121,11 +126,13 @@ export class ObjectHost {
   async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
     const settings = this.#settings;
     const template = this.#skipsTemplate ? undefined : this.#template;
+    this.#templateRetry = this.#skipsTemplate ? { time: Date.now() + TEMPLATE_RETRY_MS, storage } : undefined;
     this.#skipsTemplate = false;
     this.#state = 'loading';
     persistence.retriesOnDemand = true;
     persistence.limitJournal(JOURNAL_BYTES);
     await this.alarm.refresh();
+    this.alarm.require(this.#templateRetry?.time ?? NEVER);
     const clock = makeClock(settings.clock, engine.now());
     clock.onIdleDeadline = () => {};
     // The lease reports traps.
@@ -145,7 +152,7 @@ export class ObjectHost {
     } catch (error) {
       if (template === undefined || !isServerError(error)) throw error;
       // A full object must stay readable.
-      console.error('snowglobe: the template could not be applied, and will be retried at the next wake', error);
+      console.error('snowglobe: the template could not be applied, and will be retried', error);
       this.#skipsTemplate = true;
       return false;
     } finally {
@@ -173,7 +180,20 @@ export class ObjectHost {
     if (this.#state === 'destroyed') return NEVER;
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
-    return isKnown ? Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER) : undefined;
+    if (!isKnown) return undefined;
+    return Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER, this.#templateRetry?.time ?? NEVER);
+  }
+
+  get #isTemplateDue(): boolean {
+    return (this.#templateRetry?.time ?? NEVER) <= Date.now();
+  }
+
+  /** A busy object is not loaded again, so this upgrades its tables while it serves requests. */
+  async #retryTemplate(session: Session): Promise<void> {
+    const retry = this.#templateRetry!;
+    retry.time = Date.now() + TEMPLATE_RETRY_MS;
+    await applyTemplate(session, retry.storage, this.#settings, this.#template!);
+    retry.time = NEVER;
   }
 
   async #work(until: number): Promise<void> {
@@ -184,13 +204,14 @@ export class ObjectHost {
     let timer: ReturnType<typeof hostTimeout> | undefined;
     try {
       // An engine that was evicted from memory stays so, unless it has work.
-      if (backend.session !== undefined || !database.wasSaved || this.#maintenance.isDue) {
+      if (backend.session !== undefined || !database.wasSaved || this.#maintenance.isDue || this.#isTemplateDue) {
         await this.#whenLoaded((session) => this.#maintenance.run(session));
       }
       const timeout = new Promise((resolve) => {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
       });
       await Promise.race([this.#trigger?.run(backend), timeout]);
+      if (this.#isTemplateDue && backend.session !== undefined) await this.#retryTemplate(backend.session);
       await backend.flush();
     } catch (error) {
       // `destroy()` and `db.close()` interrupt it.

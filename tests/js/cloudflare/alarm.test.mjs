@@ -301,3 +301,23 @@ test('a batch that was rolled back does not move the position past later changes
   await object.advance(MINUTE_MS);
   assert.equal(ids.at(-1), 3);
 });
+
+for (const isBusy of [true, false]) {
+  test(`a template that could not be stored is applied on the alarm of ${isBusy ? 'a busy' : 'an idle'} object`, async () => {
+    const members = {};
+    const object = objectOf(members);
+    await put(object, { id: 1 });
+    await object.advance(MINUTE_MS);
+    members.template = [template, { ...template, TableName: 'More' }];
+    const digest = () => object.disk.values.get('snowglobe/template').join();
+    const before = digest();
+    object.fault = (operation) => (operation === 'put' ? 'error' : undefined);
+    await count(object);
+    object.fault = () => {};
+    if (isBusy) void object.call(() => sleep(HOUR_MS));
+    await object.advance(11 * MINUTE_MS);
+    assert.notEqual(digest(), before);
+    assert.equal(object.disk.alarm, undefined);
+    assert.deepEqual((await object.request(({ instance }) => instance.db.listTables())).TableNames, ['More', TableName]);
+  });
+}

@@ -140,7 +140,7 @@ class Model {
     Object.assign(alarm, { times, isAcknowledged: true });
   }
 
-  put({ instance: { doc } }, isKept = true) {
+  put({ instance: { doc } }) {
     const { below, pick } = this.random;
     const lifetime = pick([undefined, undefined, -10, 1, 40, 900]);
     const Item = {
@@ -149,7 +149,7 @@ class Model {
       ...(lifetime && { ttl: Math.floor(time.now / 1000) + lifetime }),
     };
     const put = { ...Item };
-    if (isKept) this.puts.set(Item.version, put);
+    this.puts.set(Item.version, put);
     this.trace('put', Item);
     // Large items cause checkpoints.
     const text = 'x'.repeat(pick([0, 0, 60_000]));
@@ -187,16 +187,13 @@ class Model {
     const stored = object.disk.alarm;
     if (stored === undefined) assert.deepEqual(this.owed, [], 'work remains, but no alarm is stored');
     if (object.isIdle) assert.equal(object.timers, 0, 'an idle object has a timer');
-    // After a failure of `onAlarm()` or of a run, a later retry takes its place.
     if (alarm.isAcknowledged && alarm.isOwed && time.now < alarm.times[0] && object.instance?.firing === undefined) {
+      // A run that is retried first sets the alarm a minute ahead, in case it crashes again.
       assert.ok(
-        stored.time <= Math.max(alarm.times[0], time.now) || this.hasRetried,
+        stored.time <= Math.max(alarm.times[0], object.retriedAt + 60_000),
         "the alarm is later than the application's",
       );
     }
-    this.hasRetried =
-      stored?.retries > 0 || object.instance?.firing?.retries > 0 || (this.hasRetried && stored === this.stored);
-    this.stored = stored;
   }
 
   /** Sends an event, and does not wait for it. */
@@ -234,7 +231,12 @@ class Model {
         this.indexes = Math.min(this.indexes + 1, 3);
       },
     ],
-    'roll back': [1, () => this.object.isIdle && this.send((host, instance) => instance.rollBack(() => this.put(host, false)))],
+    'roll back': [
+      1,
+      () =>
+        this.object.isIdle &&
+        this.send((host, instance) => instance.rollBack(() => this.put(host).then(({ version }) => this.puts.delete(version)))),
+    ],
   };
 
   async run() {

@@ -116,6 +116,8 @@ export class SimulatedObject {
   disk = { values: new Map(), alarm: undefined };
   instance;
   alarmRuns = 0;
+  /** When the host last retried an alarm. */
+  retriedAt = 0;
   /** Called before each storage operation. It returns undefined, `'error'`, or an argument for {@link reset}. */
   fault = () => undefined;
   /** The microtasks that a storage operation takes. No other event is delivered meanwhile, but work in flight continues. */
@@ -211,6 +213,7 @@ export class SimulatedObject {
 
   #fire(alarm) {
     if (++this.alarmRuns > 10_000) throw new Error('an endless chain of alarms');
+    if (alarm.retries > 0) this.retriedAt = time.now;
     const handle = async (host, instance) => {
       // The constructor may have moved it.
       if (instance.state.alarm !== alarm) return;
