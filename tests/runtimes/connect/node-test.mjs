@@ -16,6 +16,8 @@ export function describe(title, define) {
 }
 
 async function outcome({ body }) {
+  // Lets workerd's event loop go idle. After minutes without that, its 30 s timeout of blockConcurrencyWhile() has fired immediately.
+  await scheduler.wait(1);
   const hooks = [];
   try {
     await body({ after: (hook) => hooks.push(hook) });

@@ -266,6 +266,8 @@ test('a malformed message gets a named error, and never traps the engine', async
     }
   }
   assert.equal(await object.engineTag(), tag);
+  // As between tests: see node-test.mjs.
+  await scheduler.wait(1);
   await reset();
   assert.deepEqual(await read('precious'), { id: 'precious', n: 1 });
 });
