@@ -39,6 +39,22 @@ const STREAMING = { template: table({ ...STREAM, ...TTL }), hasHandler: true };
 const inSeconds = (seconds) => Math.floor(Date.now() / 1000) + seconds;
 const range = (length) => Array.from({ length }, (_, n) => n);
 
+/**
+ * Returns a function that runs its arguments one at a time. workerd closes a connection whose request is not read within seconds, which
+ * happens on a loaded machine if all isolates start at once, or if dozens of connections wait for one.
+ */
+function queue() {
+  let last = Promise.resolve();
+  return (work) => {
+    const result = last.then(work);
+    last = result.catch(() => {});
+    return result;
+  };
+}
+
+const startInTurn = queue();
+const start = (options) => startInTurn(() => startNow(options));
+
 let packed;
 let modules;
 let shared;
@@ -54,7 +70,13 @@ after(async () => {
 });
 
 /** Starts an isolate. `config` is that of all its objects. With the `folder` of an earlier one, it is a new deployment. */
-async function start({ folder, config = {}, className = 'Tenant', useSQLite = true, compatibilityDate = '2026-04-26' } = {}) {
+async function startNow({
+  folder,
+  config = {},
+  className = 'Tenant',
+  useSQLite = true,
+  compatibilityDate = '2026-04-26',
+} = {}) {
   folder ??= await mkdtemp(join(packed.project, 'objects-'));
   const miniflare = new Miniflare({
     modules,
@@ -66,13 +88,16 @@ async function start({ folder, config = {}, className = 'Tenant', useSQLite = tr
     // The host logs each reset.
     handleRuntimeStdio: (...streams) => streams.map((stream) => stream.resume()),
   });
+  await miniflare.ready;
+  const inTurn = queue();
+  const send = async (body) => (await miniflare.dispatchFetch('http://worker/', { method: 'POST', body })).json();
   const methods = (name, target, own = {}) =>
     new Proxy(own, {
       get(_, method) {
         if (method in own || method === 'then') return own[method];
         return async (...args) => {
           const body = JSON.stringify({ name, target, method, args });
-          const { result, error } = await (await miniflare.dispatchFetch('http://worker/', { method: 'POST', body })).json();
+          const { result, error } = await inTurn(() => send(body));
           if (error !== undefined) throw Object.assign(new Error(), error);
           return result;
         };
