@@ -262,6 +262,12 @@ const ONCE_FAILED: &[(u64, &str)] = &[
         "196 lose-coordinator; 197 network 2; 197+11 pause zone-c; 200+14 pause zone-a; 227 split; 230 kill leader; 234 restart; \
         248 cut leader; 248 wait 5000; 1-190 skip; 192 skip; 197-199 skip; 202-237 skip; 239-241 skip; 243 skip; 245-250 skip",
     ),
+    // A fault right after a recovery shortened a grant whose acknowledgement was still in flight, so two leases overlapped.
+    (
+        7641,
+        "19 slow leader 2000; 21 kill follower; 23 restart; 23 skew leader 16; 23 wait 3000; 23 cut leader; 23 skew leader -16; \
+        23 skew follower 16; 23 wait 5000; 23+10 cut ledger; 26 heal; 41 cut leader; 44 skip; 46-250 skip",
+    ),
 ];
 
 #[test]

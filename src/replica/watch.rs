@@ -27,12 +27,14 @@ impl Replica {
         }
         let timing = out.timing();
         let beat = timing.beat(out.clock());
+        // The acknowledgement of the last real heartbeat may still be in flight and extend the lease, so its grant must not be shortened.
+        let until = (beat + timing.grant()).max(self.core.heard_at + self.core.word);
         self.core.grant = Grant {
             ballot: self.core.promised,
-            until: beat + timing.grant(),
+            until,
         };
-        self.core.word = timing.grant();
-        self.core.heard_at = beat;
+        self.core.heard_at = self.core.heard_at.max(beat);
+        self.core.word = until.since(self.core.heard_at);
         if let Role::Leader(leader) = &mut self.role {
             leader.watch(beat + timing.lease(), beat);
             let next = beat + timing.heartbeat();
