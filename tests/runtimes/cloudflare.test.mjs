@@ -274,6 +274,12 @@ Resources:
       assert.equal(await shop.count(), 1);
     });
 
+    test('a misspelt field is logged', async (t) => {
+      const shop = await tenant(t, { template: table({ TimeToLiveSpecifcation: { AttributeName: 'ttl' } }) });
+      await put(shop, 1);
+      await untilLogged(shop, /check the template: Orders has the field TimeToLiveSpecifcation, which is ignored/);
+    });
+
     test('a conflict is logged, and the table stays usable', async (t) => {
       const shop = await tenant(t, { template: table(indexes(index('conflicting'))) });
       await put(shop, 1, { group: 1 });

@@ -125,6 +125,8 @@ export class ObjectConnection {
   }
 }
 
+const isFetcher = (binding: object): boolean => Reflect.has(Object.getPrototypeOf(binding) ?? {}, 'fetch');
+
 /**
  * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
  *
@@ -136,7 +138,8 @@ export function connect<Id, StubOptions>(
   name: string,
   stubOptions?: StubOptions,
 ): ObjectConnection {
-  if (typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function') {
+  // A stub or a service binding appears to have every method.
+  if (typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function' || isFetcher(namespace)) {
     throw new TypeError("connect() expects a Durable Object namespace, such as env.SHOP. Check the binding's name");
   }
   // Otherwise all callers whose tenant is missing would share one database.

@@ -37,7 +37,8 @@ export async function applyTemplate(
   const [digest, applied] = await Promise.all([digestOf(template), storage.get(key)]);
   if (applied?.join() === digest.join()) return;
 
-  const { readDefinitions, upgradeTable } = await lazyModule('template');
+  const { lintTemplate, readDefinitions, upgradeTable } = await lazyModule('template');
+  for (const mistake of lintTemplate(template)) console.warn(`snowglobe: check the template: ${mistake}`);
   const caller = jsonCaller(session);
   const target = {
     call: (operation: string, input: object): Promise<object> => caller.call(caller.operation(operation), input),

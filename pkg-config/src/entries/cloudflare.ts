@@ -12,6 +12,23 @@ import './workerd.js';
 export * from './cloudflare-client.js';
 export type { ObjectOptions };
 
+const checkedClasses = new WeakSet<object>();
+
+/** These mistakes would otherwise have no symptom but a missing table, or items that never expire. */
+function warnOfMistakes(object: SnowglobeObject, template: unknown): void {
+  const { constructor: Class } = object;
+  if (checkedClasses.has(Class)) return;
+  checkedClasses.add(Class);
+  if (template === undefined && Object.hasOwn(object, 'template')) {
+    console.warn(`snowglobe: the template of ${Class.name} is ignored, because it is not static`);
+  }
+  if (object.alarm !== SnowglobeObject.prototype.alarm) {
+    console.warn(
+      `snowglobe: ${Class.name} overrides alarm(). TTL and stream retries stop unless it calls super.alarm(): use onAlarm()`,
+    );
+  }
+}
+
 /**
  * A Durable Object with a database. Extend it, and call it through `connect()`. It has no `fetch` method, so nothing is reachable over HTTP
  * unless the application adds one.
@@ -35,6 +52,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
       await undefined;
+      warnOfMistakes(this, template);
       const { onFailure } = Object(stream) as SubscribeOptions;
       this.#started = await ObjectHost.start(state, {
         options: await this.options(),
@@ -50,7 +68,9 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   get #host(): ObjectHost {
     if (this.#started !== undefined) return this.#started;
-    throw new Error('The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile()');
+    throw new Error(
+      'The database is not open yet. options() cannot use it, and a constructor only inside ctx.blockConcurrencyWhile()',
+    );
   }
 
   /** The database. */

@@ -1,5 +1,5 @@
 // `snowglobe/live`: the client of `acceptLive()`. It reconnects, and uses nothing else of the package.
-import type { LiveErrorHandler, LiveHandler, LiveItems } from '../client/live-query.js';
+import type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from '../client/live-query.js';
 import type { Attributes } from '../types/document.js';
 import { type JsonItem, type JsonValue, type LiveMessage, type ResultShape, spliced } from './messages.js';
 
@@ -86,15 +86,15 @@ class Result {
 
 /**
  * Follows the live query that a Durable Object serves with `acceptLive()`. Calls `handler` with its result, initially and whenever it
- * changes, as `doc.live()` does. Returns a function that unsubscribes.
+ * changes, as `doc.live()` does: with `Items` and `Count` for a Query or Scan, and with `Item` for a GetItem. Returns a function that unsubscribes.
  *
  * It reconnects after network and server errors. Any other error ends the query, and is passed to `failed` or reported as uncaught.
  *
  * @throws TypeError for invalid arguments, or if the host has no `WebSocket`
  */
-export function followLive<Value = LiveItems<Attributes>>(
+export function followLive<Item = Attributes>(
   url: LiveUrl,
-  handler: LiveHandler<Value>,
+  handler: LiveHandler<LiveItems<Item> & LiveItem<Item>>,
   failed: LiveErrorHandler = report,
 ): () => void {
   if (typeof handler !== 'function' || typeof failed !== 'function')
@@ -156,7 +156,7 @@ export function followLive<Value = LiveItems<Attributes>>(
         fail(error as Error);
         return;
       }
-      handler(result.value() as Value);
+      handler(result.value() as LiveItems<Item>);
     };
     opened.onclose = ({ code, reason }) => {
       if (own !== attempt) return;

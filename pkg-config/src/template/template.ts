@@ -9,6 +9,7 @@ import { stacksOf } from './source.js';
 import { isTerraform, terraformTables } from './terraform.js';
 
 export { definitionAt } from './create.js';
+export { lintTemplate } from './lint.js';
 export { upgradeTable } from './upgrade.js';
 export { createTable };
 

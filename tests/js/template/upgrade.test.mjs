@@ -6,7 +6,7 @@ import { ALL, attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { readDefinitions, upgradeTable } = await load('template/template.js');
+const { lintTemplate, readDefinitions, upgradeTable } = await load('template/template.js');
 
 const TableName = 'Orders';
 const plain = { TableName, BillingMode: 'PAY_PER_REQUEST', AttributeDefinitions: [attribute('id')], KeySchema: [key('id')] };
@@ -114,5 +114,16 @@ test('TTL is enabled unless the definition says otherwise', async (t) => {
   ]) {
     const db = await open(t, { ...plain, TimeToLiveSpecification: { AttributeName: 'ttl', Enabled } });
     assert.equal((await db.describeTimeToLive({ TableName })).TimeToLiveDescription.TimeToLiveStatus, status);
+  }
+});
+
+test('mistakes in plain definitions are reported, and other formats are left alone', () => {
+  assert.deepEqual(lintTemplate({ Tables: [{ ...plain, StreamSpecifications: {} }, undefined, full] }), [
+    'Orders has the field StreamSpecifications, which is ignored',
+    'table 2 is undefined',
+    'Orders is defined twice',
+  ]);
+  for (const template of [full, [full], { Tables: [{ ...plain, TableStatus: 'ACTIVE' }] }, { Resources: {} }, 'Resources:\n']) {
+    assert.deepEqual(lintTemplate(template), []);
   }
 });

@@ -2,7 +2,7 @@
 import type { StreamEvent } from 'snowglobe';
 import { connect, type ObjectConnection, type ObjectOptions, type Shard, SnowglobeObject } from 'snowglobe/cloudflare';
 import { connect as connectWithoutWasm } from 'snowglobe/cloudflare/client';
-import { followLive, type LiveItem } from 'snowglobe/live';
+import { followLive } from 'snowglobe/live';
 
 interface Env {
   SHOP: DurableObjectNamespace<Shop>;
@@ -96,7 +96,7 @@ export default {
     // @ts-expect-error: a stub is not a namespace.
     connect(stub, 'shop');
 
-    const stop: () => void = followLive<LiveItem<Order>>(new URL(request.url), ({ Item }) => console.log(Item?.total));
+    const stop: () => void = followLive<Order>(new URL(request.url), ({ Item }) => console.log(Item?.total));
     followLive('wss://example.test', ({ Items, Count }) => console.log(Items[0]?.['id'], Count), stop);
     return request.method === 'POST' ? connection.fetch(request) : Response.json([total, count, status, Item?.id, shards]);
   },
