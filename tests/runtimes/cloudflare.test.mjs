@@ -301,6 +301,17 @@ Resources:
       assert.equal(await shop.count(), 1);
     });
 
+    test('it is applied again after the application has deleted each key', async (t) => {
+      const shop = await tenant(t, PLAIN);
+      for (const isSynchronous of [false, true]) {
+        await shop.fill(0, 3);
+        await shop.deleteEach(isSynchronous);
+        await put(shop, 3);
+        await reset(shop);
+        assert.equal(await shop.count(), 1);
+      }
+    });
+
     test('it is applied again after a rollback', async (t) => {
       const shop = await tenant(t, PLAIN);
       await shop.deleteAll();

@@ -2,3 +2,4 @@
 
 export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
+export { watchRemovals } from './removals.js';

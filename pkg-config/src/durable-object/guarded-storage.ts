@@ -6,7 +6,7 @@
 import { StorageError } from '../base/storage-error.js';
 import { release } from '../persistence/sharing.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
-import { type DurableObjectStorage, listWithValues, peek } from '../storage/durable-object.js';
+import { type DurableObjectStorage, hostStorageOf, listWithValues, peek, type Removals, watchedRemovals } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
 import { cipherKey, journalPrefix } from '../storage/keys.js';
 import type { Lease } from './lease.js';
@@ -43,6 +43,9 @@ export class GuardedStorage implements StorageAdapter {
   #witnesses: readonly Witness[] = [];
   /** The journal values that were listed during the load, the oldest first. */
   readonly #listed = new Map<string, Uint8Array>();
+  readonly #removals: Removals | undefined;
+  /** The {@link #epoch} in which the storage was last found intact. */
+  #intactEpoch = Number.NaN;
   #hasWritten = false;
   #hasGap = false;
   #isClosed = false;
@@ -57,6 +60,7 @@ export class GuardedStorage implements StorageAdapter {
     this.maxValueBytes = storage.maxValueBytes;
     this.maxAppendedBytes = storage.maxAppendedBytes;
     this.#idKey = `${database}/object-id`;
+    this.#removals = watchedRemovals.get(hostStorageOf(storage));
   }
 
   /** Gives the lease the stored id, if there is one. */
@@ -64,9 +68,18 @@ export class GuardedStorage implements StorageAdapter {
     this.lease.objectId = (await this.get(this.#idKey))?.join();
   }
 
+  /** Nothing is removed while it stays the same. NaN, which equals nothing, if that is not known. */
+  get #epoch(): number {
+    return this.#removals?.running === 0 ? this.#removals.ended : Number.NaN;
+  }
+
   /** True if {@link isIntact} can be confirmed synchronously, as in objects with SQLite. */
   isIntactNow(): boolean {
-    return !this.#hasGap && this.#witnesses.every((witness) => matches(witness, peek(this.storage, witness.key)));
+    if (this.#hasGap) return false;
+    if (this.#epoch === this.#intactEpoch) return true;
+    if (!this.#witnesses.every((witness) => matches(witness, peek(this.storage, witness.key)))) return false;
+    this.#intactEpoch = this.#epoch;
+    return true;
   }
 
   /** Whether everything that was read or written is still stored. */

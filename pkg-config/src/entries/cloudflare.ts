@@ -1,7 +1,7 @@
 // `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
 import { DurableObject } from 'cloudflare:workers';
 import type { DocumentClient } from '../client/document-client.js';
-import { ObjectHost, type ObjectOptions } from '../cloudflare/cloudflare.js';
+import { ObjectHost, type ObjectOptions, watchRemovals } from '../cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
@@ -48,6 +48,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   constructor(ctx: ConstructorParameters<typeof DurableObject>[0], env: Env) {
     super(ctx, env);
     const state = ctx as unknown as ObjectState;
+    watchRemovals(state.storage);
     const { template, stream = {} } = new.target as typeof SnowglobeObject;
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.

@@ -35,6 +35,15 @@ const hostStorages = new WeakMap<DurableObjectStorage, DurableObjectStorageLike>
 /** Whether an object has the synchronous API. */
 const isSynchronous = new WeakMap<DurableObjectStorageLike, boolean>();
 
+/** Counts the calls that can remove stored values. */
+export interface Removals {
+  running: number;
+  ended: number;
+}
+
+/** Only a `SnowglobeObject` sees its `ctx.storage` early enough to count them. */
+export const watchedRemovals = new WeakMap<DurableObjectStorageLike, Removals>();
+
 /** The `ctx.storage` of an adapter. */
 export const hostStorageOf = (storage: DurableObjectStorage): DurableObjectStorageLike => hostStorages.get(storage)!;
 

@@ -17,7 +17,7 @@ globalThis.setTimeout = (call, ms = 0) => {
 globalThis.clearTimeout = (timer) => timers.delete(timer);
 
 await load('entries/node.js');
-const { ObjectHost } = await load('cloudflare/host.js');
+const { ObjectHost, watchRemovals } = await load('cloudflare/cloudflare.js');
 const { lazyModule } = await load('database/lazy-modules.js');
 const { engineModule } = await load('engine/engine.js');
 // After this, nothing waits for real I/O.
@@ -36,6 +36,8 @@ const copyOf = ({ values, alarm }) => ({ values: new Map(values), alarm });
 
 /** The host evicts an object that has been idle for so long. */
 const IDLE_MS = 10_000;
+
+const ROLLBACK = Symbol('rollback');
 
 /** One instance of the object. Its writes are committed together when it yields to the event loop. */
 class Instance {
@@ -69,7 +71,8 @@ class Instance {
           const keys = [...values.keys()].filter((key) => key.startsWith(prefix) && key > startAfter).sort();
           return new Map(keys.slice(0, limit).map((key) => [key, values.get(key)]));
         }),
-      transaction: async (work) => {
+      transaction: async (work, rolledBack) => {
+        if (work === ROLLBACK) return this.#rollBack(rolledBack);
         const writes = new Map();
         await work({ put: async (key, value) => writes.set(key, value), delete: async (key) => writes.set(key, undefined) });
         await call('put', ({ values }) => {
@@ -83,6 +86,7 @@ class Instance {
       deleteAlarm: () => call('setAlarm', (state) => void Object.assign(state, { alarm: undefined })),
       sync: () => (this.isInTransaction ? Promise.resolve() : this.outputGate()),
     };
+    watchRemovals(storage);
     this.ctx = { storage, getWebSockets: () => [] };
   }
 
@@ -103,7 +107,11 @@ class Instance {
   }
 
   /** Runs `work` in a transaction that is rolled back. */
-  async rollBack(work) {
+  rollBack(work) {
+    return this.ctx.storage.transaction(ROLLBACK, work);
+  }
+
+  async #rollBack(work) {
     const before = copyOf(this.state);
     this.isInTransaction = true;
     await work().catch(() => {});

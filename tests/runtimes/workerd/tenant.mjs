@@ -164,6 +164,12 @@ export class Tenant extends SnowglobeObject {
     return this.ctx.storage.deleteAll();
   }
 
+  /** Empties the storage without `deleteAll()`. */
+  async deleteEach(isSynchronous) {
+    const { storage } = this.ctx;
+    for (const key of (await storage.list()).keys()) await (isSynchronous ? storage.kv : storage).delete(key);
+  }
+
   /** Calls a method inside a transaction that is rolled back. */
   async rollBack(method, ...args) {
     const rollback = new Error('rolled back');
