@@ -6,7 +6,14 @@
 import { StorageError } from '../base/storage-error.js';
 import { release } from '../persistence/sharing.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
-import { type DurableObjectStorage, hostStorageOf, listWithValues, peek, type Removals, watchedRemovals } from '../storage/durable-object.js';
+import {
+  type DurableObjectStorage,
+  hostStorageOf,
+  listWithValues,
+  peek,
+  type Removals,
+  watchedRemovals,
+} from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
 import { cipherKey, journalPrefix } from '../storage/keys.js';
 import type { Lease } from './lease.js';

@@ -22,10 +22,8 @@ function warnOfMistakes(object: SnowglobeObject, template: unknown): void {
   if (template === undefined && Object.hasOwn(object, 'template')) {
     console.warn(`snowglobe: the template of ${Class.name} is ignored, because it is not static`);
   }
-  if (object.alarm !== SnowglobeObject.prototype.alarm) {
-    console.warn(
-      `snowglobe: ${Class.name} overrides alarm(). TTL and stream retries stop unless it calls super.alarm(): use onAlarm()`,
-    );
+  if (object.alarm !== SnowglobeObject.prototype.alarm && !String(object.alarm).includes('super.alarm')) {
+    console.warn(`snowglobe: ${Class.name} overrides alarm(), which stops TTL and stream retries. Use onAlarm()`);
   }
 }
 
@@ -70,7 +68,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   get #host(): ObjectHost {
     if (this.#started !== undefined) return this.#started;
     throw new Error(
-      'The database is not open yet. options() cannot use it, and a constructor only inside ctx.blockConcurrencyWhile()',
+      'The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile(); options() cannot use it',
     );
   }
 
