@@ -63,9 +63,9 @@ fn sweeps_on_demand_delete_all_expired_items_and_leave_only_the_timer_that_is_ne
     door.ok(Operation::UpdateTimeToLive, ENABLE);
     let sweeps = |door: &mut Door| {
         let sweep = |_: &u32| {
-            sweep_now(door.region.cluster_mut())
-                .then(|| door.advance_ms(0))
-                .is_some()
+            let is_due = sweep_now(door.region.cluster_mut()) == Some(door.region.now());
+            door.advance_ms(0);
+            is_due
         };
         (0..10).take_while(sweep).count()
     };

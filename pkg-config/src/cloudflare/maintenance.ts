@@ -1,4 +1,4 @@
-// Runs the engine's background work (TTL sweeps, backfills, auto scaling) on the alarm instead of a timer, which would keep the object awake.
+// Runs the engine's background work (TTL sweeps, backfills) on the alarm instead of a timer, which would keep the object awake.
 import type { Engine } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
 import type { StoredEngine } from '../engine/stored-format.js';
@@ -13,11 +13,23 @@ const LOAD_STEPS_MAX = 200;
 /** The wait between slices of unfinished work. */
 const PAUSE_MS = 1_000;
 
+/**
+ * Deadlines other than TTL's count only within this time, which covers messages with simulated latency. The rest can wait for the next
+ * request. Auto scaling, for example, sets a new timer at each load, and would wake the object forever.
+ */
+const HORIZON_MS = 1_000;
+
+/** When the engine next needs a step. NaN if it can wait for a request. */
+function nextDeadline(engine: Engine): number {
+  const [sweep, any] = [engine.sweep(), engine.nextDeadline()];
+  return any - engine.now() <= HORIZON_MS ? any : sweep;
+}
+
 /** Returns false if there was nothing to do, or if the deletions were rejected or are delayed by simulated latency. */
 function step(session: Session): boolean {
   const revision = (): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
   const before = revision();
-  const hasExpired = session.use((engine) => engine.sweep());
+  const hasExpired = session.use((engine) => engine.sweep() <= engine.now());
   const isBackfilling = session.use((engine) => engine.hasPostponed());
   session.tick();
   return isBackfilling || (hasExpired && revision() !== before);
@@ -73,7 +85,7 @@ export class Maintenance {
     } finally {
       this.#isRunning = false;
     }
-    const waitMs = session.use((engine) => engine.nextDeadline()) - session.clock.now();
+    const waitMs = session.use(nextDeadline) - session.clock.now();
     const deadline = Number.isNaN(waitMs) || this.#isVirtual ? NEVER : Date.now() + waitMs;
     this.#deadline = hasMore ? Date.now() + PAUSE_MS : deadline;
     if (hasWorked) this.#notBefore = hasMore ? 0 : Date.now() + SPACING_MS;

@@ -57,8 +57,8 @@ export interface Engine {
   startSnapshot(): SnapshotWriter;
   /** Whether the next `step` has work to do, regardless of the time. */
   hasPostponed(): boolean;
-  /** Makes the next `step` delete a slice of the expired items. Returns false if there are none. */
-  sweep(): boolean;
+  /** Makes the next `step` delete a slice of the expired items. Returns the time of the next sweep: `now()` then, NaN if no item expires. */
+  sweep(): number;
   setNetwork(options: unknown): void;
   /**
    * Faults of the cluster. A target is a replica id, a zone letter, `coordinator`, or an empty string for every replica; lists are

@@ -14,6 +14,7 @@ use super::runtime::trace::EventKind;
 use super::slots::{SlotId, Slots};
 use crate::replica::{Replica, Reply};
 use crate::table::{Shard, StreamId};
+use crate::time::Time;
 use propagator::Propagator;
 use stream::ShardChain;
 use ttl::Sweeper;
@@ -52,10 +53,10 @@ impl Consumers {
         self.sweepers.push(sweeper.id(), sweeper);
     }
 
-    /// Starts a sweep in each partition that has expired items. Returns false if there is none.
-    pub fn expedite_sweeps(&mut self, out: &mut Runtime) -> bool {
+    /// Starts a sweep in each partition that has expired items. Returns the time of the next sweep.
+    pub fn expedite_sweeps(&mut self, out: &mut Runtime) -> Option<Time> {
         let sweepers = self.sweepers.iter_mut();
-        sweepers.fold(false, |is_any, sweeper| sweeper.expedite(out) | is_any)
+        sweepers.filter_map(|sweeper| sweeper.expedite(out)).min()
     }
 
     /// Ends a shard chain after the last entry that `source` has committed. Returns its stream and its final shards.

@@ -132,7 +132,8 @@ impl Sweeper {
     }
 
     /// Replaces the timer: with an immediate sweep if a row has expired, or else with one for the earliest expiry.
-    pub(super) fn expedite(&mut self, out: &mut Runtime) -> bool {
+    /// Returns its deadline.
+    pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
         let has_expired = self.queue.iter().next().is_some_and(|row| row.at.is_due(now));
         out.cancel_maintenance_timers(own);
@@ -142,7 +143,7 @@ impl Sweeper {
         } else {
             self.arm_timer(out);
         }
-        has_expired
+        self.deadline
     }
 
     /// Sends the leader deletions for the expired rows.
