@@ -323,6 +323,14 @@ Resources:
   });
 
   describe('background work', CONCURRENT, () => {
+    test('auto scaling does not keep setting the alarm', async (t) => {
+      const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 5 };
+      const shop = await tenant(t, { template: table({ BillingMode: 'PROVISIONED', ProvisionedThroughput }) });
+      await shop.autoscale();
+      await shop.setAlarm(Date.now());
+      await untilLastAlarm(shop);
+    });
+
     test('an idle object has no alarm, and is evicted', async (t) => {
       const shop = await tenant(t, { template: table({ ...STREAM, ...TTL }) });
       await shop.doc.transactWrite({ TransactItems: [{ Put: { TableName, Item: { id: 1 } } }] });
@@ -609,13 +617,21 @@ Resources:
       assert.equal(await shop.count({ TableName: 'Copies' }), 250);
     });
 
-    test('a batch that was rolled back does not hide the changes that reuse its sequence numbers', async (t) => {
-      const shop = await tenant(t, { ...STREAMING, isHeld: true });
+    test('changes that are rolled back are not delivered, and do not hide those that reuse their ids', async (t) => {
+      const shop = await tenant(t, STREAMING);
       await shop.rollBack('fill', 0, 50);
-      await shop.configure({ isHeld: false });
-      await untilEvents(shop, 'handled');
       await put(shop, 100);
-      await until('the change', async () => (await ids(shop)).includes(100));
+      await untilHandled(shop, 1);
+      assert.deepEqual(await ids(shop, 'onStream'), [100]);
+    });
+
+    test('a handler that rolls back a transaction gets each change once', async (t) => {
+      const shop = await tenant(t, { ...STREAMING, rollsBack: true });
+      await put(shop, 1);
+      await untilHandled(shop, 1);
+      await put(shop, 2);
+      await untilLastAlarm(shop);
+      assert.deepEqual(await ids(shop), [1, 2]);
     });
 
     test('invalid options are named', async (t) => {
@@ -625,6 +641,26 @@ Resources:
   });
 
   describe('destroy()', CONCURRENT, () => {
+    test('a rotated key outlives db.close(), and a new database has the key of options()', async (t) => {
+      const shop = await tenant(t, { ...PLAIN, keyBinding: 'KEY', rotates: true });
+      await put(shop, 1);
+      await shop.rotate('OTHER_KEY');
+      await shop.closeDatabase();
+      assert.equal(await shop.count(), 1);
+      await shop.destroy();
+      await shop.fill(0, 2);
+      await reset(shop);
+      assert.equal(await shop.count(), 2);
+    });
+
+    test("the application's named subscription gets a position in the new database", async (t) => {
+      const shop = await tenant(t, STREAMING);
+      await shop.subscribeByName();
+      await shop.destroy();
+      await put(shop, 1);
+      assert.deepEqual(await shop.subscriptionNames(), ['own']);
+    });
+
     test('it leaves nothing, and the next call finds a new database', async (t) => {
       const shop = await tenant(t, { ...STREAMING, failsOn: [1] });
       await put(shop, 1, { ttl: inSeconds(3_600) });
@@ -699,6 +735,10 @@ Resources:
       await deploy(shop, { keyBinding: 'OTHER_KEY' });
       assert.deepEqual(await shop.destroyAndLook(), NOTHING);
       assert.equal(await shop.count(), 0);
+    });
+
+    test('options() cannot be called over RPC', async (t) => {
+      await assert.rejects((await tenant(t, PLAIN)).options(), /does not implement the method "options"/);
     });
 
     test('options() that throw or are invalid fail requests with their cause', async (t) => {

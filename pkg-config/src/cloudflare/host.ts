@@ -29,6 +29,8 @@ export type ObjectOptions = Omit<OpenOptions, 'storage' | 'durability'>;
 /** The members of the application's class. */
 export interface Application {
   readonly options: ObjectOptions;
+  /** Calls `options()` again. */
+  readonly newOptions?: () => ObjectOptions | Promise<ObjectOptions>;
   readonly template: string | object | undefined;
   readonly onStream: StreamHandler | undefined;
   readonly stream: SubscribeOptions;
@@ -67,6 +69,7 @@ export class ObjectHost {
   readonly #maintenance: Maintenance;
   readonly #trigger: StreamTrigger | undefined;
   readonly #template: Application['template'];
+  readonly #newKey: () => Promise<Settings['encryptionKey']>;
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
   /** Set while the engine of such a load is in use. */
@@ -93,6 +96,7 @@ export class ObjectHost {
     this.#storage = new DurableObjectStorage(ctx.storage);
     this.#settings = settingsOf({ ...options, storage: this.#storage });
     this.#template = template;
+    this.#newKey = async () => settingsOf((await application.newOptions?.()) ?? options).encryptionKey;
     this.alarm = new SharedAlarm(ctx.storage, { nextTime: () => this.#nextTime(), run: (until) => this.#work(until) });
     this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
     this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
@@ -107,14 +111,18 @@ export class ObjectHost {
     if (this.#state === 'loaded') this.#state = 'loading';
     this.#trigger?.stop();
     this.#instance?.sockets.closeAll({ name: 'ServiceUnavailable', status: 503, message: 'The database is restarting' });
-    const database = this.#storing.objectDatabase(this.#storage, this.#settings, (loaded, storage) =>
-      this.#prepare(loaded, storage),
-    );
+    // `db.changeKey()` may have replaced the key.
+    const settings = this.#instance?.database.settings ?? this.#settings;
+    const database = this.#storing.objectDatabase(this.#storage, settings, (loaded, storage) => this.#prepare(loaded, storage));
+    // `options()` may depend on values that `destroy()` has deleted, such as the version of the key.
+    database.beforeLoad = async () => {
+      if (this.#state === 'destroyed') database.settings = { ...settings, encryptionKey: await this.#newKey() };
+    };
     const { backend } = database;
     const { clock } = backend;
     clock.onIdleDeadline = (deadline) => this.#state === 'loaded' && this.#maintenance.schedule(deadline - clock.now());
-    database.onLoad = (session, isUnchanged) => {
-      this.#trigger?.attach(backend, session, isUnchanged);
+    database.onLoad = (session) => {
+      this.#trigger?.attach(backend, session);
       this.#maintenance.catchUp(session);
       this.#state = 'loaded';
     };

@@ -9,6 +9,7 @@ function wrap(api: object, name: string, removals: Removals): void {
   const end = (): void => {
     removals.running -= 1;
     removals.ended += 1;
+    if (removals.running === 0) for (const resume of removals.waiters.splice(0)) resume();
   };
   const value = (...args: unknown[]): unknown => {
     removals.running += 1;
@@ -25,7 +26,7 @@ function wrap(api: object, name: string, removals: Removals): void {
 
 /** Call it before the application can keep a reference to one of the methods. */
 export function watchRemovals(storage: DurableObjectStorageLike): void {
-  const removals = { running: 0, ended: 0 };
+  const removals = { running: 0, ended: 0, waiters: [] };
   for (const name of ['delete', 'deleteAll', 'transaction', 'transactionSync']) wrap(storage, name, removals);
   const { kv } = storage;
   if (isRecord(kv)) {
@@ -34,4 +35,14 @@ export function watchRemovals(storage: DurableObjectStorageLike): void {
     Object.defineProperty(storage, 'kv', { value: kv, configurable: true, writable: true });
   }
   watchedRemovals.set(storage, removals);
+}
+
+/** Calls `work` synchronously at a moment when no transaction is open. */
+export async function outsideTransactions<Result>(
+  storage: DurableObjectStorageLike,
+  work: () => Result,
+): Promise<Awaited<Result>> {
+  const removals = watchedRemovals.get(storage);
+  while (removals !== undefined && removals.running > 0) await new Promise<void>((resume) => removals.waiters.push(resume));
+  return await work();
 }

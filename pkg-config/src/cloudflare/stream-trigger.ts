@@ -1,16 +1,17 @@
 // Calls `onStream` with the changes of all tables. It is one named subscription, so its position is stored with the data. The alarm covers
 // crashes and retries: whenever a stored record may be undelivered, an alarm is stored too.
-import { jsonCaller } from '../client/caller.js';
+import { jsonCaller, type Operation } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import type { Session } from '../engine/session.js';
 import type { Retry } from '../streams/delivery.js';
 import { type Position, Positions } from '../streams/positions.js';
 import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
-import { type Activity, StreamSubscription } from '../streams/subscription.js';
+import { type Activity, type Reach, StreamSubscription } from '../streams/subscription.js';
 import type { Feed } from '../types/feed.js';
 import type { StreamEvent } from '../types/streams.js';
 import { NEVER, type SharedAlarm } from './alarm.js';
 import type { ObjectStorage } from './platform.js';
+import { outsideTransactions } from './removals.js';
 
 /** No table has this name. */
 const SOURCE = '*';
@@ -41,6 +42,8 @@ export class StreamTrigger {
   readonly #invocations = new Set<Invocation>();
   #subscription: StreamSubscription | undefined;
   #activity: Activity | undefined;
+  /** Set when a load finds no stored position, as after `deleteAll()`. */
+  #isNewDatabase = false;
   /** Resolves when the current subscription may call the handler. */
   #gate: Promise<unknown>;
 
@@ -61,8 +64,12 @@ export class StreamTrigger {
     this.#gate = gate.then(() => storage.sync()).catch(() => {});
   }
 
+  get #name(): string {
+    return this.#options.name ?? 'onStream';
+  }
+
   #position(backend: Backend): Position {
-    return new Positions(backend).of(SOURCE, this.#options.name ?? 'onStream');
+    return new Positions(backend).of(SOURCE, this.#name);
   }
 
   /** Registers the subscription if it is new, before any request can write. */
@@ -70,14 +77,16 @@ export class StreamTrigger {
     // The session's steps may delete expired items.
     session.onRecord(() => this.#expectDelivery());
     this.#retries = ((await this.#storage.get(RETRIES_KEY)) as Map<string, Retry> | undefined) ?? new Map();
+    this.#isNewDatabase ||= !(await new Positions(session).run({ action: 'list', source: SOURCE })).includes(this.#name);
     const skipped = this.#options.startingPosition === 'TRIM_HORIZON' ? [] : tableStreams(session.feeds());
     await this.#position(session).open(new Map(skipped.flatMap(({ shards }) => shards.map(({ id, newest }) => [id, newest]))));
   }
 
-  /** Follows a new engine. If its data differs from the previous one's, delivery restarts at the stored position. */
-  attach(backend: Backend, session: Session, isUnchanged: boolean): void {
+  /** Follows a new engine. The subscription has read only committed records, so it continues unless the database was deleted. */
+  attach(backend: Backend, session: Session): void {
     session.onRecord(() => this.#expectDelivery());
-    if (!isUnchanged || this.#subscription?.isClosed !== false) this.#subscribe(backend);
+    if (this.#isNewDatabase || this.#subscription?.isClosed !== false) this.#subscribe(backend);
+    this.#isNewDatabase = false;
   }
 
   #expectDelivery(): void {
@@ -88,7 +97,7 @@ export class StreamTrigger {
     this.stop();
     // A batch of the previous subscription must not run beside the same records.
     this.#gate = Promise.allSettled([this.#gate, ...[...this.#invocations].map(({ done }) => done)]).then(() => {});
-    // The sequence numbers of records that were rolled back or deleted are reused, so a closed subscription must not advance. The
+    // A new database reuses the sequence numbers, so a closed subscription must not advance. The
     // reload that closes it may be caused by this very call.
     const advance: Position['advance'] = async (shard, sequenceNumber) => {
       if (subscription.isClosed) return;
@@ -99,7 +108,7 @@ export class StreamTrigger {
       });
     };
     const subscription = new StreamSubscription(
-      { backend, caller: jsonCaller(backend) },
+      { backend, caller: this.#committedReader(backend, () => subscription.isClosed) },
       {
         ...this.#delivery,
         delivery: {
@@ -127,6 +136,24 @@ export class StreamTrigger {
       () => this.#alarm.require(this.nextTime),
     );
     this.#subscription = subscription;
+  }
+
+  /**
+   * Reads records again if a rollback of `ctx.storage.transaction()` has removed them. Later records would reuse their ids, and a handler
+   * that deduplicates would drop those.
+   */
+  #committedReader(backend: Backend, isClosed: () => boolean): Reach['caller'] {
+    const caller = jsonCaller(backend);
+    const call = async <Output>(operation: Operation, request: unknown): Promise<Output> => {
+      for (;;) {
+        const { session } = backend;
+        const response = await caller.call<Output>(operation, request);
+        // A control method checks the storage, and runs on a new session if anything is missing.
+        const isCommitted = () => isClosed() || backend.control('database.position', [], (current) => current === session);
+        if ((await outsideTransactions(this.#storage, isCommitted)) || isClosed()) return response;
+      }
+    };
+    return { operation: (name) => caller.operation(name), call };
   }
 
   async #invoke(event: StreamEvent): Promise<HandlerAnswer> {
@@ -180,7 +207,7 @@ export class StreamTrigger {
     await undefined;
     await this.#activity?.settled();
     if (this.#retries.size === 0 || this.#subscription === undefined || this.nextTime !== NEVER) return;
-    // Their records have been trimmed or rolled back.
+    // Their records have been trimmed.
     this.#retries.clear();
     await this.#storeRetries();
   }

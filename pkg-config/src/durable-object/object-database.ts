@@ -42,14 +42,16 @@ export class ObjectDatabase implements EngineSource {
   readonly events = new StorageEvents();
   /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
   fault: string | undefined;
-  /** Called after each load, before the requests that wait for it. `isUnchanged` says that it has the data of the previous engine. */
-  onLoad: ((session: Session, isUnchanged: boolean) => void) | undefined;
+  settings: Settings;
+  /** Called before each load. It may replace {@link settings}. */
+  beforeLoad: (() => Promise<void>) | undefined;
+  /** Called after each load, before the requests that wait for it. */
+  onLoad: ((session: Session) => void) | undefined;
   /** Counts the calls of {@link discard}. */
   discards = 0;
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
-  #settings: Settings;
   #module: EngineModule | undefined;
   #onRewind: (() => void) | undefined;
   #loaded: Loaded | undefined;
@@ -64,7 +66,7 @@ export class ObjectDatabase implements EngineSource {
   /** The first request loads it. */
   constructor(storage: DurableObjectStorage, settings: Settings, reopen: Opener) {
     this.#storage = share(storage) as DurableObjectStorage;
-    this.#settings = settings;
+    this.settings = settings;
     this.#reopen = reopen;
     this.backend = new ReloadingBackend(this, settings);
     const host = hostStorageOf(storage);
@@ -81,7 +83,7 @@ export class ObjectDatabase implements EngineSource {
       await database.#end(error as Error);
       throw error;
     }
-    database.#settings = { ...settings, onProgress: undefined };
+    database.settings = { ...settings, onProgress: undefined };
     return database;
   }
 
@@ -90,7 +92,7 @@ export class ObjectDatabase implements EngineSource {
   }
 
   emptyEngine(): Engine {
-    return new this.#module!.Engine(engineOptions(this.#settings));
+    return new this.#module!.Engine(engineOptions(this.settings));
   }
 
   checkLease(): void {
@@ -140,7 +142,7 @@ export class ObjectDatabase implements EngineSource {
       const isIntact = await loaded.guard.isIntact();
       if (loaded !== this.#current) continue;
       if (!isIntact) {
-        const error = emptiedError(this.#settings.name);
+        const error = emptiedError(this.settings.name);
         if (loaded.lease.hasUnstoredWrites && !this.#isFailing) this.#tell({ state: 'failing', reason: error.reason, error });
         this.#unload(error);
         continue;
@@ -151,8 +153,9 @@ export class ObjectDatabase implements EngineSource {
 
   async #load(open: Opener): Promise<void> {
     await this.#becomeWriter();
+    if (this.beforeLoad !== undefined) await this.beforeLoad();
     const isIntact = (await this.#previous?.isIntact()) === true;
-    const settings = this.#settings;
+    const settings = this.settings;
     const loaded = await load(
       this.#storage,
       settings,
@@ -187,7 +190,7 @@ export class ObjectDatabase implements EngineSource {
     };
     if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
     if (this.#isFailing) this.#tell({ state: 'saved' });
-    if (this.backend.isOpen) this.onLoad?.(session, isUnchanged);
+    if (this.backend.isOpen) this.onLoad?.(session);
   }
 
   #tell(event: StorageEvent): void {
@@ -230,7 +233,7 @@ export class ObjectDatabase implements EngineSource {
 
   /** Waits until another opening of the same database has finished its work, and unloads it. */
   async #becomeWriter(): Promise<void> {
-    const { name } = this.#settings;
+    const { name } = this.settings;
     for (let other = this.#writers.get(name); other !== undefined && other !== this; other = this.#writers.get(name)) {
       if (other.#isBusy && (await other.#makesProgress())) continue;
       if (other.#current?.lease.hasUnstoredWrites === true && (await other.#loaded?.guard.isIntact())) {
@@ -268,7 +271,7 @@ export class ObjectDatabase implements EngineSource {
   changeKey(key: MasterKey): Promise<void> {
     const change = async (): Promise<void> => {
       await changeKeyOf(this.#loaded?.encryption, key);
-      this.#settings = { ...this.#settings, encryptionKey: key };
+      this.settings = { ...this.settings, encryptionKey: key };
     };
     return this.#hold(change());
   }
@@ -297,7 +300,7 @@ export class ObjectDatabase implements EngineSource {
     if (this.#ended !== undefined) return;
     this.#ended = reason;
     this.#unload(reason);
-    if (this.#writers.get(this.#settings.name) === this) this.#writers.delete(this.#settings.name);
+    if (this.#writers.get(this.settings.name) === this) this.#writers.delete(this.settings.name);
     await release(this.#storage);
   }
 }

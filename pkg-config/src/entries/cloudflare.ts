@@ -47,6 +47,8 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     super(ctx, env);
     const state = ctx as unknown as ObjectState;
     watchRemovals(state.storage);
+    // It returns secrets, and RPC does not expose own properties.
+    Object.defineProperty(this, 'options', { value: this.options, configurable: true, writable: true });
     const { template, stream = {} } = new.target as typeof SnowglobeObject;
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
@@ -55,6 +57,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       const { onFailure } = Object(stream) as SubscribeOptions;
       this.#started = await ObjectHost.start(state, {
         options: await this.options(),
+        newOptions: () => this.options(),
         template,
         onStream: this.onStream?.bind(this),
         stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,

@@ -39,6 +39,8 @@ const isSynchronous = new WeakMap<DurableObjectStorageLike, boolean>();
 export interface Removals {
   running: number;
   ended: number;
+  /** Called once when none is running. */
+  readonly waiters: (() => void)[];
 }
 
 /** Only a `SnowglobeObject` sees its `ctx.storage` early enough to count them. */

@@ -49,7 +49,7 @@ export interface Activity {
 /** How the package reaches the engine. */
 export interface Reach {
   readonly backend: Backend;
-  readonly caller: Caller;
+  readonly caller: Pick<Caller, 'operation'> & { call<Output>(operation: Operation, request: unknown): Promise<Output> };
 }
 
 /** Records that one request asks for, at most. */
@@ -207,6 +207,8 @@ export class StreamSubscription {
    * @internal
    */
   rewind(): void {
+    // The stored position may be gone with the rest.
+    if (this.opening === undefined) this.plan.position?.open(new Map()).catch((error) => this.fail(error));
     const feeds = this.selected();
     for (const reading of this.readings) {
       const newest = feeds.find(({ arn }) => arn === reading.feed.arn)?.shards.find(({ id }) => id === reading.shard)?.newest;

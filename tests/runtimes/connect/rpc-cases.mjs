@@ -174,6 +174,10 @@ test('a class that does not extend SnowglobeObject is named as the cause', async
   await assert.rejects(open(env.OTHER).read('a'), { name: 'TypeError', message: /must extend SnowglobeObject/ });
 });
 
+test('a stub in place of the namespace is rejected immediately', () => {
+  assert.throws(() => connect(open().stub(), 'a'), /expects a Durable Object namespace/);
+});
+
 test('stub options reach the runtime', async () => {
   const { TableNames } = await connect(env.SHOP, 'located', { locationHint: 'weur' }).listTables();
   assert.deepEqual(TableNames, [TableName]);

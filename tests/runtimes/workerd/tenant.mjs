@@ -77,7 +77,8 @@ export class Tenant extends SnowglobeObject {
   }
 
   options() {
-    const { options = {}, keyBinding, optionsAre } = this.tenant.config;
+    const { options = {}, optionsAre, rotates } = this.tenant.config;
+    const keyBinding = (rotates && this.ctx.storage.kv.get('keyBinding')) || this.tenant.config.keyBinding;
     if (optionsAre === 'throwing') throw new Error('no options today');
     const result = keyBinding === undefined ? options : { ...options, encryptionKey: new Uint8Array(this.env[keyBinding]) };
     return optionsAre === 'async' ? scheduler.wait(50).then(() => result) : result;
@@ -97,6 +98,7 @@ export class Tenant extends SnowglobeObject {
     if (failed >= 0 && !config.stream?.reportBatchItemFailures) throw new Error('the handler has failed');
     const handled = failed < 0 ? changes : changes.slice(0, failed);
     for (const { id } of config.copiesTo ? handled : []) await this.doc.put({ TableName: config.copiesTo, Item: { id } });
+    if (config.rollsBack) await this.rollBack('fill', 500, 501).then(() => this.count());
     if (config.destroysIn === 'onStream') await this.destroy();
     this.note('handled', { changes: handled });
     return { batchItemFailures: failed < 0 ? [] : [{ itemIdentifier: Records[failed].dynamodb.SequenceNumber }] };
@@ -202,6 +204,24 @@ export class Tenant extends SnowglobeObject {
     await this.destroy();
     await scheduler.wait(20);
     return this.stored();
+  }
+
+  /** Rotates the key to that of a binding, which `options()` returns until `destroy()`. */
+  async rotate(keyBinding) {
+    await this.db.changeKey(new Uint8Array(this.env[keyBinding]));
+    this.ctx.storage.kv.put('keyBinding', keyBinding);
+  }
+
+  autoscale() {
+    return this.db.autoscale({ TableName, write: { min: 1, max: 10, target: 70 } });
+  }
+
+  async subscribeByName() {
+    await this.db.streams.subscribe(TableName, () => {}, { name: 'own' }).drained();
+  }
+
+  subscriptionNames() {
+    return this.db.streams.listSubscriptions(TableName);
   }
 
   closeDatabase() {
