@@ -1,5 +1,5 @@
 // The page sends changes over HTTP, and renders only what its live queries deliver. So every window shows the same board.
-import { followLive } from 'snowglobe/live';
+import { followLive, type LiveItems } from 'snowglobe/live';
 import type { Activity, Task } from '../src/schema';
 
 if (!/^#[0-9a-f-]{36}$/.test(location.hash)) history.replaceState(null, '', `#${crypto.randomUUID()}`);
@@ -55,14 +55,14 @@ function follow<Item extends object>(query: string, render: (item: Item) => HTML
   const list = find(`#${query}`);
   // An unchanged item keeps its identity, so its row stays in place and keeps the focus.
   const rows = new WeakMap<Item, HTMLElement>();
-  const show = ({ Items }: { Items: Item[] }) => {
+  const show = ({ Items }: LiveItems<Item>) => {
     for (const item of Items) if (!rows.has(item)) rows.set(item, render(item));
     const wanted: Element[] = Items.map((item) => rows.get(item)!);
     for (const row of Array.from(list.children)) if (!wanted.includes(row)) row.remove();
     for (const [at, row] of wanted.entries()) if (list.children[at] !== row) list.insertBefore(row, list.children[at] ?? null);
     list.removeAttribute('aria-busy');
   };
-  followLive(`${api}/live?query=${query}`, show, ({ message }) => showError(message));
+  followLive<Item>(`${api}/live?query=${query}`, show, ({ message }) => showError(message));
 }
 
 follow('open', taskRow);
