@@ -58,7 +58,7 @@ async function setState(doc: DocumentClient, id: string, state: unknown, keepSec
       TableName: 'Tasks',
       Key: { id },
       UpdateExpression: state === 'done' ? 'SET #state = :state, expires = :expires' : 'SET #state = :state REMOVE expires',
-      // Otherwise the update would recreate a task that somebody has deleted.
+      // Otherwise the update would recreate a task that another client has deleted.
       ConditionExpression: 'attribute_exists(id)',
       ExpressionAttributeNames: { '#state': 'state' },
       ExpressionAttributeValues: state === 'done' ? { ':state': state, ':expires': expires } : { ':state': state },
