@@ -67,12 +67,21 @@ function start(t, runtime, kind, path) {
   return started;
 }
 
-const onKv = (t, count, path) => Array.from({ length: count }, () => start(t, 'Deno', 'kv', path));
+/** Starts processes one after another: `Deno.openKv()` fails with "database is locked" if another process is creating the file. */
+async function onKv(t, count, path) {
+  const processes = [];
+  while (processes.length < count) {
+    processes.push(start(t, 'Deno', 'kv', path));
+    await processes.at(-1).run('ready');
+  }
+  return processes;
+}
+
 const itemsOf = async (process) =>
   (await process.doc('scan', { ConsistentRead: true })).Items.sort((a, b) => (a.id < b.id ? -1 : 1));
 
 test('Deno KV: a process whose data is outdated gives an error instead of a wrong response', TIMEOUT, async (t) => {
-  const [a, b] = onKv(t, 2, './outdated.sqlite');
+  const [a, b] = await onKv(t, 2, './outdated.sqlite');
   await a.run('open');
   await a.run('createTable', TABLE);
   for (const [method, input] of [
@@ -98,10 +107,10 @@ test('Deno KV: a process whose data is outdated gives an error instead of a wron
 });
 
 test('Deno KV: three processes that reopen after taken lose no increment of a shared counter', TIMEOUT, async (t) => {
-  const [first] = onKv(t, 1, './counter.sqlite');
+  const processes = await onKv(t, 3, './counter.sqlite');
+  const [first] = processes;
   await first.run('open');
   await first.run('createTable', TABLE);
-  const processes = [first, ...onKv(t, 2, './counter.sqlite')];
   await Promise.all(processes.map((process) => process.run('open')));
   const results = await Promise.all(processes.map((process, at) => process.run('count', TableName, `p${at}`, 40)));
   const seen = results.flatMap(({ seen }) => seen);
@@ -113,12 +122,7 @@ test('Deno KV: three processes that reopen after taken lose no increment of a sh
 
 test('Deno KV: processes that create an encrypted database at the same time can all read it', TIMEOUT, async (t) => {
   const key = Array(32).fill(7);
-  const processes = [];
-  // One after another, so that only the database is created concurrently, and not the KV file.
-  for (let count = 0; count < 3; count += 1) {
-    processes.push(...onKv(t, 1, './encrypted.sqlite'));
-    await processes.at(-1).run('ready');
-  }
+  const processes = await onKv(t, 3, './encrypted.sqlite');
   await Promise.all(processes.map((process) => process.run('open', key)));
   await processes[0].run('createTable', TABLE);
   await processes[0].doc('put', { Item: { id: 'x' } });
