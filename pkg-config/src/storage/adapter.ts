@@ -27,6 +27,14 @@ export interface StorageAdapter {
   /** Releases locks and connections. */
   close?(): Promise<void>;
 
+  /** Enables `getRange`. Without it, a method of that name is assumed to be unrelated and is never called. */
+  readonly supportsGetRange?: boolean;
+  /**
+   * Returns `length` bytes of a value, starting at `offset`: fewer at the end of the value, none beyond it, and undefined for a
+   * missing key. Used only if `supportsGetRange` is true, and no subclass or proxy overrides `get` without overriding this too.
+   */
+  getRange?(key: string, offset: number, length: number): Promise<Uint8Array | undefined>;
+
   /** True if there can be no other writer while it is open. Otherwise the database checks for one after each write. */
   readonly isExclusive?: boolean;
   /**
@@ -41,6 +49,12 @@ export interface StorageAdapter {
    * the write is durable. The database's `flush()` and `close()` wait for it. Allowed only if `isExclusive` is true.
    */
   sync?(): Promise<void>;
+}
+
+/** Validates the arguments of `getRange`. */
+export function checkRange(offset: number, length: number): void {
+  if (Number.isSafeInteger(offset) && offset >= 0 && Number.isSafeInteger(length) && length >= 0) return;
+  throw new RangeError('getRange() expects an offset and a length that are non-negative integers');
 }
 
 /** Whether `value` implements `StorageAdapter`. */

@@ -10,6 +10,7 @@ export class DirectoryStorage implements StorageAdapter {
   readonly maxValueBytes = 8 * 1024 * 1024;
   readonly maxAppendedBytes = 4 * 1024 * 1024;
   readonly isExclusive = true;
+  readonly supportsGetRange: boolean = true;
   readonly #folder: Folder;
 
   private constructor(folder: Folder) {
@@ -30,6 +31,10 @@ export class DirectoryStorage implements StorageAdapter {
 
   get(key: string): Promise<Uint8Array | undefined> {
     return this.#folder.get(key);
+  }
+
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    return this.#folder.getRange(key, offset, length);
   }
 
   put(key: string, value: Uint8Array): Promise<void> {

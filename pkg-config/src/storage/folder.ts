@@ -1,9 +1,10 @@
 import type { FileHandle } from 'node:fs/promises';
 import { nodeModule } from '../base/node-modules.js';
 import { fromStore, StorageError, storageError } from '../base/storage-error.js';
-import type { StorageAdapter, StorageOperation } from './adapter.js';
+import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 import { nameOf, textOf } from './file-names.js';
 import { FolderLock } from './folder-lock.js';
+import { OpenFiles } from './open-files.js';
 
 const JOURNAL = 'JOURNAL';
 const ENTRIES = 'entries';
@@ -20,6 +21,7 @@ const WRITES_THROUGH =
   IS_CONFINED || (!('Deno' in globalThis || 'Bun' in globalThis) && globalThis.process?.platform === 'linux');
 
 type Files = typeof import('node:fs/promises');
+type SyncFiles = typeof import('node:fs');
 type Paths = typeof import('node:path');
 
 interface Journal {
@@ -36,9 +38,11 @@ export class Folder implements StorageAdapter {
   readonly maxValueBytes = 8 * 1024 * 1024;
   readonly maxAppendedBytes = 4 * 1024 * 1024;
   readonly isExclusive = true;
+  readonly supportsGetRange = true;
   /** The value that grows. Its file stays open. */
   #growing: { readonly key: string; readonly file: FileHandle } | undefined;
   readonly #files: Files;
+  readonly #openFiles: OpenFiles;
   readonly #paths: Paths;
   readonly #root: string;
   /** A batch that is written, and not carried out yet. */
@@ -47,8 +51,9 @@ export class Folder implements StorageAdapter {
   /** What has to come one after another: there is one file that grows, and one journal. */
   #turn: Promise<void> = Promise.resolve();
 
-  private constructor(files: Files, paths: Paths, root: string, lock: FolderLock) {
+  private constructor(files: Files, syncFiles: SyncFiles, paths: Paths, root: string, lock: FolderLock) {
     this.#files = files;
+    this.#openFiles = new OpenFiles(syncFiles, (key) => this.#place(key));
     this.#paths = paths;
     this.#root = root;
     this.#lock = lock;
@@ -63,14 +68,18 @@ export class Folder implements StorageAdapter {
     if (typeof directory !== 'string' || directory === '') {
       throw new TypeError('DirectoryStorage.open() expects a directory path');
     }
-    const [files, paths] = await Promise.all([nodeModule('node:fs/promises'), nodeModule('node:path')]);
+    const [files, syncFiles, paths] = await Promise.all([
+      nodeModule('node:fs/promises'),
+      nodeModule('node:fs'),
+      nodeModule('node:path'),
+    ]);
     const root = paths.resolve(directory);
     await files.mkdir(paths.join(root, ENTRIES), { recursive: true }).catch((cause: Error) => {
       const { reason } = storageError(root, cause);
       throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
     });
     const lock = await fromStore(named(root), FolderLock.take(files, paths.join(root, 'LOCK'), root));
-    const storage = new Folder(files, paths, root, lock);
+    const storage = new Folder(files, syncFiles, paths, root, lock);
     try {
       await fromStore(named(root), storage.#recover());
     } catch (error) {
@@ -82,6 +91,16 @@ export class Folder implements StorageAdapter {
 
   get(key: string): Promise<Uint8Array | undefined> {
     return fromStore(named(this.#root), this.#read(key));
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    checkRange(offset, length);
+    try {
+      return this.#openFiles.read(key, offset, length);
+    } catch (error) {
+      if (isAbsent(error)) return undefined;
+      throw storageError(named(this.#root), error);
+    }
   }
 
   put(key: string, value: Uint8Array): Promise<void> {
@@ -111,7 +130,14 @@ export class Folder implements StorageAdapter {
   }
 
   close(): Promise<void> {
-    const close = () => this.#endGrowing().finally(() => this.#lock.release());
+    const close = async () => {
+      try {
+        await this.#endGrowing();
+        this.#openFiles.close();
+      } finally {
+        await this.#lock.release();
+      }
+    };
     return fromStore(named(this.#root), this.#inTurn(close));
   }
 
@@ -140,9 +166,16 @@ export class Folder implements StorageAdapter {
     if (!WRITES_THROUGH) await file.datasync();
   }
 
-  /** Ends the growing of a value that is replaced or deleted: its file is not the one that has the name then. */
-  async #endGrowingOf(key: string): Promise<void> {
+  /** Runs `change`, which replaces or deletes the file of a key, and closes the descriptors of the old file. */
+  async #unlinking(key: string, change: () => Promise<void>): Promise<void> {
     if (this.#growing?.key === key) await this.#endGrowing();
+    // Before, because Windows cannot replace an open file; afterwards, because a concurrent read may have reopened it.
+    this.#openFiles.evict(key);
+    try {
+      await change();
+    } finally {
+      this.#openFiles.evict(key);
+    }
   }
 
   async #endGrowing(): Promise<void> {
@@ -172,16 +205,12 @@ export class Folder implements StorageAdapter {
     await this.#lock.confirm();
     if (this.#unfinished !== undefined) await this.#inTurn(() => this.#finishBatch());
     await this.#writeBeside(key, value);
-    await this.#endGrowingOf(key);
-    await this.#files.rename(this.#beside(key), this.#place(key));
+    await this.#unlinking(key, () => this.#files.rename(this.#beside(key), this.#place(key)));
     await this.#flushFolder(this.#paths.dirname(this.#place(key)));
   }
 
   async #remove(keys: readonly string[]): Promise<void> {
-    for (const key of keys) {
-      await this.#endGrowingOf(key);
-      await this.#files.rm(this.#place(key), { force: true });
-    }
+    for (const key of keys) await this.#unlinking(key, () => this.#files.rm(this.#place(key), { force: true }));
     // Once for all: to learn that a folder is not empty, some systems read the whole of it.
     for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
   }
@@ -234,9 +263,8 @@ export class Folder implements StorageAdapter {
 
   async #apply(journal: Journal): Promise<void> {
     for (const key of journal.put) {
-      await this.#endGrowingOf(key);
       // Absent when a crash came after this rename: then it is done already.
-      await this.#files.rename(this.#beside(key), this.#place(key)).catch((error: unknown) => {
+      await this.#unlinking(key, () => this.#files.rename(this.#beside(key), this.#place(key))).catch((error: unknown) => {
         if (!isAbsent(error)) throw error;
       });
     }

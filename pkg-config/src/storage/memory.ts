@@ -1,11 +1,17 @@
-import type { StorageAdapter, StorageOperation } from './adapter.js';
+import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 
 /** In-memory storage adapter, for tests and for handing a database from one instance to the next. */
 export class MemoryStorage implements StorageAdapter {
+  readonly supportsGetRange: boolean = true;
   readonly #entries = new Map<string, Uint8Array>();
 
   async get(key: string): Promise<Uint8Array | undefined> {
     return this.#entries.get(key)?.slice();
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    checkRange(offset, length);
+    return this.#entries.get(key)?.slice(offset, offset + length);
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {

@@ -34,11 +34,31 @@ export async function getWhole(storage: StorageAdapter, key: string, bytes: numb
 
 /** Reads one stored value. Third-party adapters may return null for a missing key, or another binary type. */
 export async function getValue(storage: Pick<StorageAdapter, 'get'>, key: string): Promise<Uint8Array | undefined> {
-  const value: unknown = await storage.get(key);
+  return storedBytes(await storage.get(key), 'get', key);
+}
+
+/** Reads part of a stored value, as `StorageAdapter.getRange` does. */
+export type RangeReader = (key: string, offset: number, length: number) => Promise<Uint8Array | undefined>;
+
+/**
+ * The storage's `getRange`, bound and with its result validated like that of `get`, or undefined if it must not be used.
+ *
+ * An adapter may have an unrelated method of that name, as lmdb does, so it has to opt in. A subclass or proxy of a built-in adapter
+ * inherits the opt-in. If it overrides only `get`, for example to decompress values, the inherited `getRange` would bypass it.
+ */
+export function rangeReader(storage: StorageAdapter): RangeReader | undefined {
+  if (storage.supportsGetRange !== true || typeof storage.getRange !== 'function') return undefined;
+  let owner: StorageAdapter | null = storage;
+  while (owner !== null && !Object.hasOwn(owner, 'getRange')) owner = Object.getPrototypeOf(owner);
+  if (owner?.get !== storage.get) return undefined;
+  return async (key, offset, length) => storedBytes(await storage.getRange!(key, offset, length), 'getRange', key);
+}
+
+function storedBytes(value: unknown, method: string, key: string): Uint8Array | undefined {
   if (value === undefined || value === null) return undefined;
   const bytes = typeof value === 'object' ? binaryBytes(value) : undefined;
   if (bytes === undefined)
-    throw new TypeError(`the storage's get() returned a value of type ${typeof value} for ${key}; expected bytes`);
+    throw new TypeError(`the storage's ${method}() returned a value of type ${typeof value} for ${key}; expected bytes`);
   return bytes;
 }
 

@@ -3,7 +3,7 @@
 import { joined } from '../base/bytes.js';
 import { lcg32 } from '../base/random.js';
 import type { StorageAdapter } from '../storage/adapter.js';
-import { getValue } from '../storage/values.js';
+import { getValue, rangeReader } from '../storage/values.js';
 
 /** A conformance test for a storage adapter. `run` rejects with a description of the violation. */
 export interface StorageTest {
@@ -258,6 +258,39 @@ const TESTS: Record<string, (subject: Subject) => Promise<void>> = {
     for (let at = 0; at < whole.length; at += step) await storage.append(`${prefix}long`, whole.subarray(at, at + step));
     await expectValue(storage, `${prefix}long`, whole);
   },
+
+  async 'getRange, if supported, returns part of a value'({ storage, prefix }) {
+    if (storage.supportsGetRange === true) expect(typeof storage.getRange === 'function', 'supportsGetRange requires getRange');
+    if (rangeReader(storage) === undefined) return;
+    const key = `${prefix}value`;
+    await expectRanges(storage, key, undefined);
+    for (const length of [0, 1, Math.min(storage.maxValueBytes ?? VALUE_BYTES_MAX, 600_000)]) {
+      const value = bytes(length, length);
+      await storage.put(key, value);
+      await expectRanges(storage, key, value);
+    }
+  },
+
+  async 'getRange, if supported, sees every completed write'(subject) {
+    if (rangeReader(subject.storage) === undefined) return;
+    const key = `${subject.prefix}value`;
+    const after = async (write: Promise<void>, expected: Uint8Array | undefined) => {
+      // A read during the write must not leave the old value in a cache.
+      await Promise.all([write, rangeReader(subject.storage)!(key, 0, 10)]);
+      await expectRanges(subject.storage, key, expected);
+    };
+    await after(subject.storage.put(key, bytes(100, 1)), bytes(100, 1));
+    await after(subject.storage.put(key, bytes(100, 2)), bytes(100, 2));
+    await after(subject.storage.delete(key), undefined);
+    await after(subject.storage.batch([{ key, value: bytes(50, 3) }]), bytes(50, 3));
+    await after(subject.storage.batch([{ key, value: bytes(70, 4) }]), bytes(70, 4));
+    await subject.reopen();
+    await expectRanges(subject.storage, key, bytes(70, 4));
+    await after(subject.storage.batch([{ key }]), undefined);
+    if (subject.storage.append === undefined) return;
+    await after(subject.storage.append(key, bytes(30, 5)), bytes(30, 5));
+    await after(subject.storage.append(key, bytes(30, 6)), joined([bytes(30, 5), bytes(30, 6)]));
+  },
 };
 
 function expect(condition: boolean, sentence: string): void {
@@ -265,12 +298,27 @@ function expect(condition: boolean, sentence: string): void {
 }
 
 async function expectValue(storage: StorageAdapter, key: string, expected: Uint8Array | undefined): Promise<void> {
-  const found = await getValue(storage, key);
+  expectBytes(await getValue(storage, key), expected, `get('${key}')`);
+}
+
+/** Reads ranges at the start, in the middle, across the end and beyond the end of a value. */
+async function expectRanges(storage: StorageAdapter, key: string, value: Uint8Array | undefined): Promise<void> {
+  const read = rangeReader(storage)!;
+  const size = value?.length ?? 0;
+  for (const offset of [0, size >> 1, Math.max(size - 1, 0), size, size + 10]) {
+    for (const length of [0, 1, 8_192, size, size + 1]) {
+      const call = `getRange('${key}', ${offset}, ${length})`;
+      expectBytes(await read(key, offset, length), value?.subarray(offset, offset + length), call);
+    }
+  }
+}
+
+function expectBytes(found: Uint8Array | undefined, expected: Uint8Array | undefined, call: string): void {
   let isSame = found?.length === expected?.length;
   for (let at = 0; isSame && at < (found?.length ?? 0); at += 1) isSame = found![at] === expected![at];
   const say = (value: Uint8Array | undefined) => (value === undefined ? 'no value' : `${value.length} bytes`);
   const others = found?.length === expected?.length ? 'different bytes' : say(found);
-  expect(isSame, `get('${key}') returned ${others}; expected ${say(expected)}`);
+  expect(isSame, `${call} returned ${others}; expected ${say(expected)}`);
 }
 
 async function expectKeys(storage: StorageAdapter, prefix: string, expected: readonly string[]): Promise<void> {
