@@ -8,6 +8,8 @@ import { OpenFiles } from './open-files.js';
 
 const JOURNAL = 'JOURNAL';
 const ENTRIES = 'entries';
+/** Holds the temporary files of `put`. Earlier releases wrote them among the entries, so its absence calls for a full scan. */
+const STAGING = 'entries.tmp';
 const FOLDER_ATTEMPTS = 10;
 
 /** Whether this is Node under its permission model. Newer releases let nobody flush a file there. */
@@ -48,6 +50,7 @@ export class Folder implements StorageAdapter {
   /** A batch that is written, and not carried out yet. */
   #unfinished: Journal | undefined;
   readonly #lock: FolderLock;
+  #stagedCount = 0;
   /** What has to come one after another: there is one file that grows, and one journal. */
   #turn: Promise<void> = Promise.resolve();
 
@@ -184,12 +187,21 @@ export class Folder implements StorageAdapter {
     await growing?.file.close();
   }
 
-  /** Ends what a crash has left half done. */
+  /** Completes a committed batch and removes temporary files. Only a directory from an earlier release is scanned. */
   async #recover(): Promise<void> {
-    const halves = await this.#tidy(this.#paths.join(this.#root, ENTRIES));
-    await this.#replayJournal();
-    // What no batch has made whole was being written when its process ended.
+    const [entries, staging] = [this.#paths.join(this.#root, ENTRIES), this.#paths.join(this.#root, STAGING)];
+    const [names, staged, committed, draft] = await Promise.all([
+      this.#files.readdir(entries),
+      this.#files.readdir(staging).catch(ignoreAbsent),
+      this.#files.readFile(this.#paths.join(this.#root, JOURNAL), 'utf8').catch(ignoreAbsent),
+      this.#files.readFile(this.#draft, 'utf8').catch(ignoreAbsent),
+    ]);
+    const halves = staged === undefined || names.some(isOutdated) ? await this.#tidy(entries) : [];
+    if (committed !== undefined) await this.#apply(JSON.parse(committed) as Journal);
+    if (draft !== undefined) await this.#rollBack(keysInDraft(draft));
+    for (const name of staged ?? []) if (name.endsWith('~')) halves.push(this.#paths.join(staging, name));
     for (const half of halves) await this.#files.rm(half, { force: true });
+    if (staged === undefined) await this.#files.mkdir(staging);
   }
 
   async #read(key: string): Promise<Uint8Array | undefined> {
@@ -204,9 +216,26 @@ export class Folder implements StorageAdapter {
   async #write(key: string, value: Uint8Array): Promise<void> {
     await this.#lock.confirm();
     if (this.#unfinished !== undefined) await this.#inTurn(() => this.#finishBatch());
-    await this.#writeBeside(key, value);
-    await this.#unlinking(key, () => this.#files.rename(this.#beside(key), this.#place(key)));
+    try {
+      await this.#replace(key, value, this.#paths.join(this.#root, STAGING, `${this.#stagedCount++}~`));
+    } catch (error) {
+      // The entries are on another file system, behind a mount point or a symbolic link.
+      if ((error as { code?: string }).code !== 'EXDEV') throw error;
+      await this.#replace(key, value, this.#beside(key));
+    }
     await this.#flushFolder(this.#paths.dirname(this.#place(key)));
+  }
+
+  async #replace(key: string, value: Uint8Array, temporary: string): Promise<void> {
+    const place = this.#place(key);
+    try {
+      await this.#inFolderOf(temporary, () => this.#writeWhole(temporary, value));
+      await this.#inFolderOf(place, () => this.#unlinking(key, () => this.#files.rename(temporary, place)));
+    } catch (error) {
+      // Otherwise each retry on a full disk would leave another file.
+      await this.#files.rm(temporary, { force: true }).catch(() => {});
+      throw error;
+    }
   }
 
   async #remove(keys: readonly string[]): Promise<void> {
@@ -222,25 +251,25 @@ export class Folder implements StorageAdapter {
   async #keys(prefix: string): Promise<string[]> {
     const keys: string[] = [];
     const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1);
-    await this.#collect(this.#paths.dirname(this.#place(`${folder}any`)), folder, keys);
-    return keys.filter((key) => key.startsWith(prefix)).sort();
+    await this.#collect(this.#paths.dirname(this.#place(`${folder}any`)), folder, keys, prefix.slice(folder.length));
+    return keys.sort();
   }
 
   async #writeAll(operations: readonly StorageOperation[]): Promise<void> {
     await this.#lock.confirm();
     await this.#finishBatch();
     const journal: { put: string[]; delete: string[] } = { put: [], delete: [] };
-    for (const { key, value } of operations) {
-      if (value === undefined) {
-        journal.delete.push(key);
-      } else {
-        await this.#writeBeside(key, value);
-        journal.put.push(key);
-      }
+    for (const { key, value } of operations) (value === undefined ? journal.delete : journal.put).push(key);
+    try {
+      // The draft comes first, so that recovery finds the temporary files without a scan. They are written beside their entries,
+      // where earlier releases expect them when they replay the journal.
+      await this.#writeWhole(this.#draft, new TextEncoder().encode(JSON.stringify(journal)));
+      for (const { key, value } of operations) if (value !== undefined) await this.#writeBeside(key, value);
+    } catch (error) {
+      await this.#rollBack(journal.put).catch(() => {});
+      throw error;
     }
-    const place = this.#paths.join(this.#root, JOURNAL);
-    await this.#writeWhole(`${place}.new`, new TextEncoder().encode(JSON.stringify(journal)));
-    await this.#files.rename(`${place}.new`, place);
+    await this.#files.rename(this.#draft, this.#paths.join(this.#root, JOURNAL));
     await this.#flushFolder(this.#root);
     this.#unfinished = journal;
     await this.#finishBatch();
@@ -253,12 +282,16 @@ export class Folder implements StorageAdapter {
     this.#unfinished = undefined;
   }
 
-  async #replayJournal(): Promise<void> {
-    const text = await this.#files.readFile(this.#paths.join(this.#root, JOURNAL), 'utf8').catch((error: unknown) => {
-      if (isAbsent(error)) return undefined;
-      throw error;
-    });
-    if (text !== undefined) await this.#apply(JSON.parse(text) as Journal);
+  /** Removes the temporary files of an uncommitted batch that puts `keys`. A key may be one that no file can have. */
+  async #rollBack(keys: readonly string[]): Promise<void> {
+    for (const key of keys) await this.#files.unlink(this.#beside(key)).catch(() => {});
+    for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
+    await this.#files.rm(this.#draft, { force: true });
+  }
+
+  /** The journal of a batch, until a rename commits it. */
+  get #draft(): string {
+    return this.#paths.join(this.#root, `${JOURNAL}.new`);
   }
 
   async #apply(journal: Journal): Promise<void> {
@@ -318,7 +351,8 @@ export class Folder implements StorageAdapter {
     }
   }
 
-  async #collect(folder: string, prefix: string, keys: string[]): Promise<void> {
+  /** Adds the keys in and below `folder`. Only its entries whose names begin with `start` are visited. */
+  async #collect(folder: string, prefix: string, keys: string[], start = ''): Promise<void> {
     const entries = await this.#files.readdir(folder, { withFileTypes: true }).catch((error: unknown) => {
       if (isAbsent(error)) return [];
       throw error;
@@ -326,7 +360,7 @@ export class Folder implements StorageAdapter {
     for (const entry of entries) {
       // Nothing for a file that is being written: its name ends in `~`.
       const text = textOf(entry.name);
-      if (text === undefined) continue;
+      if (text === undefined || !text.startsWith(start)) continue;
       if (entry.isDirectory()) await this.#collect(this.#paths.join(folder, entry.name), `${prefix}${text}/`, keys);
       else keys.push(prefix + text);
     }
@@ -380,6 +414,26 @@ async function writeTo(file: FileHandle, bytes: Uint8Array): Promise<void> {
   // Once at least: what is no bytes is refused then.
   do at += (await file.write(bytes, at)).bytesWritten;
   while (at < bytes.length);
+}
+
+/** Whether a file has the name that an earlier release gave it. */
+function isOutdated(name: string): boolean {
+  const text = textOf(name);
+  return text !== undefined && nameOf(text) !== name;
+}
+
+/** The keys that a draft puts. A torn draft has no temporary files yet. */
+function keysInDraft(text: string): readonly string[] {
+  try {
+    return [...(JSON.parse(text) as Journal).put];
+  } catch {
+    return [];
+  }
+}
+
+function ignoreAbsent(error: unknown): undefined {
+  if (isAbsent(error)) return undefined;
+  throw error;
 }
 
 /** Whether there is nothing in a place, or a file where a folder was looked for. */
