@@ -2,6 +2,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { nodeModule } from '../base/node-modules.js';
 import { fromStore, StorageError, storageError } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
+import { AppendFile, writeTo } from './append-file.js';
 import { nameOf, textOf } from './file-names.js';
 import { FolderLock } from './folder-lock.js';
 import { OpenFiles } from './open-files.js';
@@ -42,8 +43,9 @@ export class Folder implements StorageAdapter {
   readonly isExclusive = true;
   readonly supportsGetRange = true;
   /** The value that grows. Its file stays open. */
-  #growing: { readonly key: string; readonly file: FileHandle } | undefined;
+  #growing: { readonly key: string; readonly file: AppendFile } | undefined;
   readonly #files: Files;
+  readonly #syncFiles: SyncFiles;
   readonly #openFiles: OpenFiles;
   readonly #paths: Paths;
   readonly #root: string;
@@ -56,6 +58,7 @@ export class Folder implements StorageAdapter {
 
   private constructor(files: Files, syncFiles: SyncFiles, paths: Paths, root: string, lock: FolderLock) {
     this.#files = files;
+    this.#syncFiles = syncFiles;
     this.#openFiles = new OpenFiles(syncFiles, (key) => this.#place(key));
     this.#paths = paths;
     this.#root = root;
@@ -111,10 +114,8 @@ export class Folder implements StorageAdapter {
   }
 
   append(key: string, bytes: Uint8Array): Promise<void> {
-    return fromStore(
-      named(this.#root),
-      this.#inTurn(() => this.#grow(key, bytes)),
-    );
+    // Every commit takes this path, so `#grow` wraps its own errors instead of adding a promise for that.
+    return this.#inTurn(() => this.#grow(key, bytes));
   }
 
   delete(key: string): Promise<void> {
@@ -150,23 +151,29 @@ export class Folder implements StorageAdapter {
   }
 
   async #grow(key: string, bytes: Uint8Array): Promise<void> {
-    const confirmed = this.#lock.confirm();
-    if (confirmed !== undefined) await confirmed;
-    if (this.#growing?.key !== key) {
-      await this.#endGrowing();
-      const place = this.#place(key);
-      const open = () => this.#files.open(place, WRITES_THROUGH ? 'as' : 'a');
-      this.#growing = { key, file: await this.#inFolderOf(place, open) };
-      await this.#writeOn(this.#growing.file, bytes);
-      await this.#flushFolder(this.#paths.dirname(place));
-      return;
+    try {
+      const confirmed = this.#lock.confirm();
+      if (confirmed !== undefined) await confirmed;
+      await (this.#growing?.key === key ? this.#growing.file.append(bytes) : this.#beginGrowing(key, bytes));
+    } catch (error) {
+      throw storageError(named(this.#root), error);
     }
-    await this.#writeOn(this.#growing.file, bytes);
   }
 
-  async #writeOn(file: FileHandle, bytes: Uint8Array): Promise<void> {
-    await writeTo(file, bytes);
-    if (!WRITES_THROUGH) await file.datasync();
+  async #beginGrowing(key: string, bytes: Uint8Array): Promise<void> {
+    await this.#endGrowing();
+    const place = this.#place(key);
+    const open = () => this.#files.open(place, WRITES_THROUGH ? 'as' : 'a');
+    const file = new AppendFile(this.#syncFiles, await this.#inFolderOf(place, open), WRITES_THROUGH);
+    this.#growing = { key, file };
+    try {
+      await file.append(bytes);
+      await this.#flushFolder(this.#paths.dirname(place));
+    } catch (error) {
+      // The file's name is not durable yet, so the next append must come here again.
+      await this.#endGrowing().catch(() => {});
+      throw error;
+    }
   }
 
   /** Runs `change`, which replaces or deletes the file of a key, and closes the descriptors of the old file. */
@@ -408,13 +415,6 @@ export class Folder implements StorageAdapter {
 
 /** A folder as errors name it. */
 const named = (root: string): string => `the database directory ${root}`;
-
-async function writeTo(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  let at = 0;
-  // Once at least: what is no bytes is refused then.
-  do at += (await file.write(bytes, at)).bytesWritten;
-  while (at < bytes.length);
-}
 
 /** Whether a file has the name that an earlier release gave it. */
 function isOutdated(name: string): boolean {

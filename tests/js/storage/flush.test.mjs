@@ -1,7 +1,9 @@
 // A folder whose disk fails once to flush. Nobody knows then how the file ends, so nothing may be added to it again.
 
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { mkdtemp, open, readdir, rm, stat } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock, test } from 'node:test';
@@ -30,6 +32,31 @@ async function fileMethods(directory) {
   return Object.getPrototypeOf(file);
 }
 
+const ioError = () => Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
+
+/** Each makes the next call do its work and then report an error. */
+const failOnce = {
+  write() {
+    const original = fs.write;
+    fs.write = (...given) => {
+      fs.write = original;
+      syncBuiltinESMExports();
+      const callback = given.pop();
+      original(...given, () => callback(ioError()));
+    };
+    syncBuiltinESMExports();
+  },
+  async datasync(directory) {
+    const methods = await fileMethods(directory);
+    const original = methods.datasync;
+    const failing = mock.method(methods, 'datasync', async function () {
+      failing.mock.restore();
+      await original.call(this);
+      throw ioError();
+    });
+  },
+};
+
 for (const [platform, method] of Object.entries({ linux: 'write', darwin: 'datasync' })) {
   test(`a file is not added to after ${method}() has failed`, async (t) => {
     const log = mock.method(console, 'error', () => {});
@@ -51,13 +78,7 @@ for (const [platform, method] of Object.entries({ linux: 'write', darwin: 'datas
     await put(1);
     assert.equal((await sizes()).length, 1);
 
-    const methods = await fileMethods(directory);
-    const original = methods[method];
-    const failing = mock.method(methods, method, async function (...given) {
-      failing.mock.restore();
-      await original.apply(this, given);
-      throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
-    });
+    await failOnce[method](directory);
     await assert.rejects(put(2), ({ cause }) => cause.reason === 'failed' && /EIO/.test(cause.message));
     const [failed] = await sizes();
     await db.flush();
@@ -72,3 +93,20 @@ for (const [platform, method] of Object.entries({ linux: 'write', darwin: 'datas
     await again.close();
   });
 }
+
+test('an append continues after a short write', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'snowglobe-flush-'));
+  const storage = await (await storageOn('linux')).open(directory);
+  const original = fs.write;
+  t.after(async () => {
+    fs.write = original;
+    syncBuiltinESMExports();
+    await storage.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+  fs.write = mock.fn((fd, bytes, at, length, ...rest) => original(fd, bytes, at, Math.min(length, 2), ...rest));
+  syncBuiltinESMExports();
+  await storage.append('a', Uint8Array.of(1, 2, 3, 4, 5));
+  assert.equal(fs.write.mock.callCount(), 3);
+  assert.deepEqual(await storage.get('a'), Uint8Array.of(1, 2, 3, 4, 5));
+});
