@@ -51,9 +51,13 @@ export async function betterSqlite3(count, folder) {
 export async function sqliteWasm(count) {
   const { default: open } = await import('@sqlite.org/sqlite-wasm');
   const sqlite = await open({ print() {}, printErr() {} });
-  const database = new sqlite.oo1.DB(':memory:');
+  return sqliteWasmSubject('sqlite-wasm (JSON column)', new sqlite.oo1.DB(':memory:'), count);
+}
+
+/** Loads an open sqlite-wasm database. */
+export function sqliteWasmSubject(name, database, count) {
   database.exec(SQLITE.create);
-  const [insert, select, page, update] = ['insert', 'select', 'page', 'update'].map((name) => database.prepare(SQLITE[name]));
+  const [insert, select, page, update] = ['insert', 'select', 'page', 'update'].map((kind) => database.prepare(SQLITE[kind]));
   const run = (statement, values) => statement.bind(values).stepReset();
   const rows = (statement, values) => {
     const found = [];
@@ -66,7 +70,7 @@ export async function sqliteWasm(count) {
   putMany(Array.from({ length: count }, (_, n) => item(n)));
   const next = workload(count);
   return {
-    name: 'sqlite-wasm (JSON column)',
+    name,
     operations: {
       put: () => {
         put(next.item());

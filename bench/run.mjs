@@ -1,5 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,live,memory,cold,first,vectors,tables,edge` selects sections;
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,capacity,live,memory,cold,first,vectors,tables,edge`
+// selects sections; `--scale` sets the data size of large, ycsb and capacity as a share of the full size; `--full` is `--scale 1`, and adds capacity;
 // `--write` updates the tables of docs/performance.md.
 
 import { spawnSync } from 'node:child_process';
@@ -12,6 +13,7 @@ import { measureEdge } from './edge.mjs';
 import { measureFirst } from './first.mjs';
 import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
+import { measureCapacity, measureLarge } from './large.mjs';
 import { measureLive } from './live.mjs';
 import { openPeers } from './peers.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
@@ -20,6 +22,7 @@ import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.m
 import { measureStored } from './stored.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
+import { measureYcsb } from './ycsb.mjs';
 
 const OPERATIONS = ['put', 'get', 'query 20', 'batch write 25', 'update'];
 const BURST = { put: 400, get: 400, 'query 20': 40, 'batch write 25': 40, update: 400 };
@@ -45,16 +48,23 @@ const CONSOLE_FRAME_MS_MAX = 32;
 const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
+const SECTIONS = 'in-process,chromium,console,stored,large,ycsb,live,memory,vectors,tables,cold,first,edge,http';
+const SCALE = 0.1;
+const SCALE_QUICK = 0.02;
 
 const { values: options } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
-    only: { type: 'string', default: 'in-process,chromium,console,stored,live,memory,vectors,tables,cold,first,edge,http' },
+    only: { type: 'string' },
+    full: { type: 'boolean', default: false },
+    scale: { type: 'string' },
     write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
   },
 });
-const sections = new Set(options.only.split(','));
+const sections = new Set((options.only ?? (options.full ? `${SECTIONS},capacity` : SECTIONS)).split(','));
+const scale = Number(options.scale ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE));
+if (!(scale > 0 && Number.isFinite(scale))) throw new RangeError(`--scale expects a positive number, got ${options.scale}`);
 if (options.write) writeTablesToPage();
 const rounds = options.quick ? 8 : 40;
 const count = Number(options.items);
@@ -66,6 +76,9 @@ if (sections.has('in-process')) await inProcess();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
+if (sections.has('large')) await measureLarge({ scale, rounds });
+if (sections.has('ycsb')) await measureYcsb({ scale, rounds });
+if (sections.has('capacity')) await measureCapacity({ scale });
 if (sections.has('live')) await measureLive({ rounds });
 if (sections.has('memory')) await memory();
 if (sections.has('vectors')) await searches();

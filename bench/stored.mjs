@@ -6,8 +6,9 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DirectoryStorage, Snowglobe } from 'snowglobe';
+import { Snowglobe } from 'snowglobe';
 import { runInChromium } from './chromium.mjs';
+import { countingStorage } from './counting-storage.mjs';
 import { COLLECTION_SIZE, item } from './documents.mjs';
 import { openPeers } from './peers.mjs';
 import { duration, printComparison, printTable } from './report.mjs';
@@ -72,47 +73,15 @@ async function fileSubject(path, recordBytes) {
   };
 }
 
-/** A storage that counts the bytes it is given. `atRoots` has the count at the end of each checkpoint. */
-async function countingStorage(directory) {
-  const storage = await DirectoryStorage.open(directory);
-  const counted = { bytes: 0, atRoots: [] };
-  const count = (key, value) => {
-    counted.bytes += value?.length ?? 0;
-    if (key.includes('/manifest/') && value !== undefined) counted.atRoots.push(counted.bytes);
-  };
-  return {
-    counted,
-    isExclusive: storage.isExclusive,
-    maxValueBytes: storage.maxValueBytes,
-    maxAppendedBytes: storage.maxAppendedBytes,
-    get: (key) => storage.get(key),
-    list: (prefix) => storage.list(prefix),
-    delete: (key) => storage.delete(key),
-    close: () => storage.close(),
-    put(key, value) {
-      count(key, value);
-      return storage.put(key, value);
-    },
-    append(key, bytes) {
-      count(key, bytes);
-      return storage.append(key, bytes);
-    },
-    batch(operations) {
-      for (const { key, value } of operations) count(key, value);
-      return storage.batch(operations);
-    },
-  };
-}
-
 /** How many bytes the storage gets for one put, at the median. */
 async function bytesOfPut(directory, count) {
   const storage = await countingStorage(directory);
   const subject = await snowglobeSubject(Snowglobe, count, { storage });
   const lengths = [];
   for (let n = 0; n < 99; n += 1) {
-    const before = storage.counted.bytes;
+    const before = storage.counted.written;
     await subject.operations.put();
-    lengths.push(storage.counted.bytes - before);
+    lengths.push(storage.counted.written - before);
   }
   await subject.close();
   return summary(lengths).median;

@@ -1,0 +1,106 @@
+// One step of large.mjs, in a process of its own: `node large-process.mjs STEP PLAN`. Prints the result as JSON.
+
+import assert from 'node:assert/strict';
+import { writeSync } from 'node:fs';
+import { Snowglobe } from 'snowglobe';
+import { runClients } from './clients.mjs';
+import { countingStorage } from './counting-storage.mjs';
+import { COLLECTION_SIZE, item, key } from './documents.mjs';
+import { SNOWGLOBE_OPTIONS } from './sizes.mjs';
+import { TABLE_DEFINITION, TABLE as TableName } from './snowglobe-subject.mjs';
+
+const BATCH = 25;
+const BATCHES_IN_FLIGHT = 8;
+const INDEXES = {
+  byAge: { keys: { age: 'N', price: 'N' }, projection: 'ALL' },
+  byName: { keys: { name: 'S' }, projection: 'KEYS_ONLY' },
+};
+
+const { directory, items, indexes, memoryLimitBytes, isKilled } = JSON.parse(process.argv[3]);
+const open = (storage = { directory }) => Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage, memoryLimitBytes });
+
+function definition() {
+  const attributes = indexes.flatMap((name) => Object.entries(INDEXES[name].keys));
+  return {
+    ...TABLE_DEFINITION,
+    AttributeDefinitions: [
+      ...TABLE_DEFINITION.AttributeDefinitions,
+      ...attributes.map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
+    ],
+    GlobalSecondaryIndexes: indexes.map((IndexName) => ({
+      IndexName,
+      KeySchema: Object.keys(INDEXES[IndexName].keys).map((AttributeName, at) => ({
+        AttributeName,
+        KeyType: at ? 'RANGE' : 'HASH',
+      })),
+      Projection: { ProjectionType: INDEXES[IndexName].projection },
+    })),
+  };
+}
+
+/** Counts the loaded items that a scan returns intact. */
+async function countIntact(doc, IndexName) {
+  const isSeen = new Uint8Array(items);
+  let ExclusiveStartKey;
+  do {
+    const page = await doc.scan({ TableName, IndexName, ExclusiveStartKey });
+    for (const found of page.Items) {
+      const n = Number(found.pk.split('#')[1]) * COLLECTION_SIZE + Number(found.sk.split('#')[1]);
+      assert.deepEqual(found, item(n));
+      isSeen[n] = 1;
+    }
+    ExclusiveStartKey = page.LastEvaluatedKey;
+  } while (ExclusiveStartKey !== undefined);
+  return isSeen.reduce((sum, seen) => sum + seen, 0);
+}
+
+/** Each returns its open database, and its figures. */
+const STEPS = {
+  async load() {
+    const db = await open();
+    await db.createTable(definition());
+    const doc = db.documentClient();
+    await runClients(items / BATCH, BATCHES_IN_FLIGHT, async (batch) => {
+      const requests = Array.from({ length: BATCH }, (_, at) => ({ PutRequest: { Item: item(batch * BATCH + at) } }));
+      const { UnprocessedItems } = await doc.batchWrite({ RequestItems: { [TableName]: requests } });
+      assert.deepEqual(UnprocessedItems, {});
+    });
+    return { db, bytes: (await db.describeTable({ TableName })).Table.TableSizeBytes };
+  },
+
+  async write() {
+    const db = await open();
+    await db.documentClient().put({ TableName, Item: { ...item(0), revision: 1 } });
+    return { db };
+  },
+
+  async read() {
+    const began = performance.now();
+    const storage = await countingStorage(directory);
+    const db = await open(storage);
+    const doc = db.documentClient();
+    const { Item } = await doc.get({ TableName, Key: key(items / 2) });
+    const { Count } = await doc.query({
+      TableName,
+      IndexName: 'byAge',
+      KeyConditionExpression: 'age = :age',
+      ExpressionAttributeValues: { ':age': 30 },
+      Limit: 20,
+    });
+    const ms = performance.now() - began;
+    assert.deepEqual([Item, Count], [item(items / 2), 20]);
+    return { db, ms, bytesRead: storage.counted.read };
+  },
+
+  async verify() {
+    const db = await open();
+    const doc = db.documentClient();
+    return { db, inTable: await countIntact(doc), inIndex: await countIntact(doc, 'byAge') };
+  },
+};
+
+const began = performance.now();
+const { db, ...figures } = await STEPS[process.argv[2]]().catch(({ name, message }) => ({ error: `${name}: ${message}` }));
+writeSync(1, JSON.stringify({ ms: performance.now() - began, peakBytes: process.resourceUsage().maxRSS * 1024, ...figures }));
+if (isKilled || db === undefined) process.kill(process.pid, 'SIGKILL');
+else await db.close();
