@@ -117,11 +117,7 @@ async function inBrowser(count, rounds) {
   console.log(`\nIn Chromium: ${counted(count)}`);
   for (const [storage, name] of Object.entries({ indexeddb: 'IndexedDB', opfs: 'OPFS' })) {
     const plan = { storage, count, rounds, operations, burst: BROWSER.burst };
-    const results = await runInChromium('large-page.mjs', plan).catch((error) => {
-      if (!error.message.includes(`storage is '${storage}'`)) throw error;
-      console.log(`skipped: this build does not support ${name}`);
-    });
-    if (results === undefined) return;
+    const results = await runInChromium('large-page.mjs', plan);
     const peer = Object.keys(results).find((subject) => subject !== 'snowglobe');
     printComparison(`A large table in ${name}`, results, operations, peer, targets);
   }

@@ -31,6 +31,7 @@
 //! | `region` | composes the executor and the features; fork and restore |
 //! | `transfer` | the data of exports, imports and bulk puts |
 //! | `persistence` | the write-ahead log, checkpoints and recovery |
+//! | `opfs` | a key-value store in a single file, for the browser's origin private file system |
 //! | `http` | JSON 1.0 exchanges |
 //! | `js` | the engine as JavaScript holds it; in wasm only |
 //! | `sim` | workloads, a model and checkers that drive the cluster; nothing depends on it |
@@ -50,6 +51,7 @@ pub mod lab;
 pub mod limits;
 pub mod live;
 pub mod metrics;
+pub mod opfs;
 pub mod ordered;
 pub mod partiql;
 pub mod persistence;

@@ -8,6 +8,7 @@ mod faults;
 pub mod journal;
 mod memory;
 mod metrics;
+pub mod opfs;
 mod options;
 mod policy;
 mod regions;

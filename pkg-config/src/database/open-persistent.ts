@@ -7,6 +7,7 @@ import { EvictedError, loadOnce } from '../durable-object/load.js';
 import { ObjectDatabase, type Opener } from '../durable-object/object-database.js';
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import { instantiate } from '../engine/wasm.js';
 import { engineOptions, type Settings, type StorageOption } from '../options/options.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
@@ -19,6 +20,7 @@ import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypte
 import { Folder } from '../storage/folder.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { refusalOf } from '../storage/indexeddb-connection.js';
+import { OpfsStorage } from '../storage/opfs.js';
 import type { HeldLock } from '../storage/web-lock.js';
 import { sharedOptions } from '../tabs/options.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
@@ -327,6 +329,7 @@ async function storageOf({ storage, name }: Settings): Promise<StorageAdapter | 
   await abandonedStores();
   if (isStorageAdapter(storage)) return storage;
   if (typeof storage === 'object') return Folder.open(storage.directory);
+  if (storage === 'opfs') return OpfsStorage.open(name, instantiate);
   if ('indexedDB' in globalThis) return IndexedDbStorage.open(name);
   if (storage === 'auto') return undefined;
   throw new StorageError('failed', 'IndexedDB is not available on this host');

@@ -60,8 +60,8 @@ export interface KeySecret {
 /** Secrets by access key id. */
 export type Credentials = Record<string, string | KeySecret>;
 
-/** Where a database is stored: IndexedDB, memory, a directory or a {@link StorageAdapter}. */
-export type StorageOption = 'auto' | 'memory' | 'indexeddb' | { directory: string } | StorageAdapter;
+/** Where a database is stored: IndexedDB, OPFS (in a dedicated worker), memory, a directory or a {@link StorageAdapter}. */
+export type StorageOption = 'auto' | 'memory' | 'indexeddb' | 'opfs' | { directory: string } | StorageAdapter;
 
 /** Progress of loading a persistent database, in bytes. */
 export interface Progress {
@@ -241,13 +241,13 @@ function expandSecrets(credentials: Credentials): Credentials {
 }
 
 function storageOf(storage: StorageOption = 'auto'): StorageOption {
-  const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb';
+  const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb' || storage === 'opfs';
   const isStore = isName || isFolder(storage) || isStorageAdapter(storage);
   expect(
     isStore,
     'storage',
     storage,
-    "'auto', 'memory', 'indexeddb', { directory }, or an object with get, put, delete, list and batch",
+    "'auto', 'memory', 'indexeddb', 'opfs', { directory }, or an object with get, put, delete, list and batch",
   );
   return storage;
 }

@@ -6,7 +6,7 @@ export interface StorageOperation {
 
 /**
  * A key-value store for a database, with string keys and binary values. Any object with these methods works. The package provides
- * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage` and `DenoKvStorage`; for IndexedDB, pass `storage: 'indexeddb'`.
+ * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage` and `DenoKvStorage`; in browsers, pass `'indexeddb'` or `'opfs'`.
  *
  * A write must be durable when its promise resolves. Errors reach the caller of `flush()`, `close()` or `open()` unchanged, and
  * previously stored data stays valid. The built-in adapters throw `StorageError`.

@@ -39,6 +39,12 @@ test('options that make no sense are refused by name', async () => {
   ];
   for (const [options, message] of refused) await assert.rejects(Snowglobe.open(options), { name: 'TypeError', message });
   await assert.rejects(Snowglobe.open({ storage: 'indexeddb' }), /IndexedDB is not available/);
+  const outsideWorker = {
+    name: 'StorageError',
+    reason: 'failed',
+    message: /'opfs' works only in a browser's dedicated worker/,
+  };
+  await assert.rejects(Snowglobe.open({ storage: 'opfs' }), outsideWorker);
   assert.throws(() => new Snowglobe(), { name: 'TypeError', message: /Open a database with `await Snowglobe.open\(\)`/ });
   const { db } = await open();
   for (const [network, message] of [

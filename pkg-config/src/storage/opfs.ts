@@ -1,0 +1,186 @@
+// A storage in the browser's origin private file system (OPFS). The file format and all I/O are in Rust (src/opfs, src/js/opfs.rs).
+// This file acquires the access handle, which is also the lock, and schedules background work.
+
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../base/host-timers.js';
+import { StorageError, type StorageErrorReason, storageError } from '../base/storage-error.js';
+import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
+import { nameOf } from './file-names.js';
+
+/** The module's `OpfsStore`. */
+interface Store {
+  read(key: string, offset: number, length: number): Uint8Array | undefined;
+  list(prefix: string): string[];
+  batch(keys: string[], values: (Uint8Array | undefined)[]): void;
+  append(key: string, bytes: Uint8Array): void;
+  reclaim(): boolean;
+  seal(): void;
+}
+
+/** A `FileSystemSyncAccessHandle`, which only the types for workers declare. */
+interface AccessHandle {
+  close(): void;
+}
+
+/** Creates an instance of the wasm module, which belongs to a higher layer. */
+type Instantiate = () => Promise<{ readonly glue: { readonly OpfsStore: new (handle: AccessHandle) => Store } }>;
+
+const DIRECTORY = 'snowglobe';
+/** After a reload, the previous page's worker may still hold the file. Chromium gives a busy worker two seconds to stop. */
+const LOCK_TIMEOUT_MS = 5_000;
+const LOCK_POLL_MS = 25;
+/** Deletes come in bursts, and new values often fill the space that they free. */
+const MAINTENANCE_DELAY_MS = 1_000;
+const UINT32_MAX = 2 ** 32 - 1;
+
+/** One file per database. Reads and writes complete their I/O before they return. */
+export class OpfsStorage implements StorageAdapter {
+  readonly maxValueBytes = 8 * 1024 * 1024;
+  readonly isExclusive = true;
+  readonly supportsGetRange = true;
+  readonly #name: string;
+  readonly #file: FileSystemFileHandle;
+  readonly #handle: AccessHandle;
+  readonly #store: Store;
+  #state: 'open' | 'deleted' | 'closed' = 'open';
+  #timer: ReturnType<typeof hostTimeout> | undefined;
+
+  private constructor(name: string, file: FileSystemFileHandle, handle: AccessHandle, store: Store) {
+    this.#name = name;
+    this.#file = file;
+    this.#handle = handle;
+    this.#store = store;
+    this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
+  }
+
+  /** @throws StorageError if this host has no synchronous OPFS, another worker has the database open, or the file is invalid */
+  static async open(name: string, instantiate: Instantiate): Promise<OpfsStorage> {
+    checkHost();
+    // An instance of its own keeps the I/O buffers out of the engines' memory, which has a limit and never shrinks.
+    const { OpfsStore } = (await instantiate()).glue;
+    let handle: AccessHandle | undefined;
+    try {
+      const root = await navigator.storage.getDirectory();
+      const directory = await root.getDirectoryHandle(DIRECTORY, { create: true });
+      const file = await directory.getFileHandle(nameOf(name), { create: true });
+      handle = await acquire(name, file);
+      return new OpfsStorage(name, file, handle, new OpfsStore(handle));
+    } catch (cause) {
+      handle?.close();
+      throw failure(name, cause);
+    }
+  }
+
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.getRange(key, 0, UINT32_MAX);
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    checkRange(offset, length);
+    return this.#use((store) => store.read(key, Math.min(offset, UINT32_MAX), Math.min(length, UINT32_MAX)));
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    return this.#use((store) => store.list(prefix));
+  }
+
+  put(key: string, value: Uint8Array): Promise<void> {
+    return this.batch([{ key, value }]);
+  }
+
+  delete(key: string): Promise<void> {
+    return this.batch([{ key }]);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    const keys = operations.map(({ key }) => key);
+    const values = operations.map(({ value }) => value);
+    this.#use((store) => store.batch(keys, values));
+    this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
+  }
+
+  async append(key: string, bytes: Uint8Array): Promise<void> {
+    this.#use((store) => store.append(key, bytes));
+    this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
+  }
+
+  async close(): Promise<void> {
+    await this.#detectDeletion();
+    clearHostTimeout(this.#timer);
+    // In Chromium, closing the handle of a deleted file blocks the worker indefinitely.
+    if (this.#state !== 'open') return;
+    this.#state = 'closed';
+    try {
+      this.#store.seal();
+    } catch {
+      // Every write is already durable, and the next open seals the log.
+    }
+    this.#handle.close();
+  }
+
+  #use<Result>(operation: (store: Store) => Result): Result {
+    if (this.#state === 'deleted') throw new StorageError('emptied', `${describe(this.#name)} was deleted while it was open`);
+    try {
+      return operation(this.#store);
+    } catch (cause) {
+      throw failure(this.#name, cause);
+    }
+  }
+
+  /** When the site's data is cleared, Chromium deletes the file but lets writes to it succeed. */
+  async #detectDeletion(): Promise<void> {
+    await this.#file.getFile().catch(({ name }: Error) => {
+      if (name === 'NotFoundError') this.#state = 'deleted';
+    });
+  }
+
+  /** Shrinks the file by one value per task, so that requests run in between. An idle storage has no timer. */
+  #scheduleMaintenance(delayMs: number): void {
+    this.#timer ??= hostTimeout(async () => {
+      this.#timer = undefined;
+      await this.#detectDeletion();
+      try {
+        if (this.#state === 'open' && this.#store.reclaim()) this.#scheduleMaintenance(0);
+      } catch {
+        // The data is unchanged. If the fault persists, the next write reports it.
+      }
+    }, delayMs);
+  }
+}
+
+function checkHost(): void {
+  if (!('DedicatedWorkerGlobalScope' in globalThis)) {
+    throw new StorageError(
+      'failed',
+      "storage: 'opfs' works only in a browser's dedicated worker: open the database there, and use db.serve() and Snowglobe.connect()",
+    );
+  }
+  if (!('FileSystemSyncAccessHandle' in globalThis) || navigator.storage?.getDirectory === undefined) {
+    throw new StorageError(
+      'failed',
+      'OPFS is not available: it needs a secure context (HTTPS or localhost) and browser support',
+    );
+  }
+}
+
+/** Browsers grant one access handle per file, and do not queue requests for it. */
+async function acquire(name: string, file: FileSystemFileHandle): Promise<AccessHandle> {
+  for (const deadline = elapsedMs() + LOCK_TIMEOUT_MS; ; ) {
+    try {
+      return await (file as unknown as { createSyncAccessHandle(): Promise<AccessHandle> }).createSyncAccessHandle();
+    } catch (cause) {
+      // WebKit uses the second name.
+      if (!['NoModificationAllowedError', 'InvalidStateError'].includes((cause as Error).name)) throw cause;
+      if (elapsedMs() >= deadline) throw new StorageError('busy', `${describe(name)} is already open on this site`, { cause });
+    }
+    await new Promise((resolve) => hostTimeout(resolve, LOCK_POLL_MS));
+  }
+}
+
+const describe = (name: string): string => `the OPFS database "${name}"`;
+
+/** Errors of the module have a `reason`; those of the browser do not. */
+function failure(name: string, cause: unknown): StorageError {
+  const { reason, message } = cause as Error & { reason?: StorageErrorReason };
+  if (reason === undefined || cause instanceof StorageError) return storageError(describe(name), cause);
+  return new StorageError(reason, `${describe(name)} cannot be used: ${message}`, { cause });
+}

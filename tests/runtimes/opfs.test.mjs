@@ -1,0 +1,276 @@
+// `storage: 'opfs'` through the life cycle of pages and workers. WebKitGTK has no OPFS, so it tests only the error.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { compiled } from '../../scripts/lib/paths.mjs';
+import { Tab } from '../support/browsers/tab.mjs';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { launchChromium } from '../support/chromium.mjs';
+import { attribute, key } from '../support/definitions.mjs';
+
+const NOTES = {
+  TableName: 'Notes',
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [attribute('id')],
+  KeySchema: [key('id')],
+};
+
+/** Runs in a worker, and executes the functions that it receives. */
+function workerMain(notes) {
+  // The lock timeout reads this clock, so a worker waits for a file until the test advances it.
+  globalThis.now = 0;
+  performance.now = () => now;
+  Object.assign(globalThis, {
+    async open(options) {
+      const { Snowglobe } = await import('/dist/entries/browser.js');
+      globalThis.db = await Snowglobe.open({ storage: 'opfs', ...options });
+      if ((await db.listTables()).TableNames.length === 0) await db.createTable(notes);
+    },
+    put: (id, bytes = 0) => db.documentClient().put({ TableName: 'Notes', Item: { id, text: 'x'.repeat(bytes) } }),
+    ids: async () => (await db.documentClient().scan({ TableName: 'Notes' })).Items.map(({ id }) => id).sort(),
+    directory: async () => (await navigator.storage.getDirectory()).getDirectoryHandle('snowglobe'),
+    file: async (name = 'snowglobe') => (await directory()).getFileHandle(name),
+    pause: () => new Promise((resolve) => setTimeout(resolve, 20)),
+  });
+  addEventListener('message', async ({ data: { source, args }, ports: [port] }) => {
+    if (source === undefined) return;
+    globalThis.reply = (value) => port.postMessage({ value });
+    try {
+      // biome-ignore lint/security/noGlobalEval: the test sends the code
+      port.postMessage({ value: await eval(`(${source})`)(...args) });
+    } catch ({ name, message, reason }) {
+      port.postMessage({ error: { name, message, reason } });
+    }
+  });
+}
+
+/** Runs in a page. It starts the worker if there is none. */
+async function callWorker(source, args) {
+  globalThis.worker ??= new Worker('/worker.js', { type: 'module' });
+  const { port1, port2 } = new MessageChannel();
+  worker.postMessage({ source, args }, [port2]);
+  const { data } = await new Promise((resolve) => {
+    port1.onmessage = resolve;
+  });
+  if (data.error !== undefined) throw data.error;
+  return data.value;
+}
+
+const inWorker = (tab, run, ...args) => tab.evaluate(callWorker, String(run), args);
+const open = (tab, options = {}) => inWorker(tab, (options) => open(options), options);
+const put = (tab, id) => inWorker(tab, (id) => put(id).then(() => {}), id);
+const ids = (tab) => inWorker(tab, () => ids());
+const close = (tab) => inWorker(tab, () => db.close());
+
+const terminate = (tab) =>
+  tab.evaluate(() => {
+    worker.terminate();
+    globalThis.worker = undefined;
+  });
+
+async function siteOf(t, root) {
+  const worker = { body: `(${workerMain})(${JSON.stringify(NOTES)})`, headers: { 'content-type': 'text/javascript' } };
+  return (await serveSite(t, { '/worker.js': worker }, root)).address;
+}
+
+inEachBrowser('OPFS', (browser) => {
+  browser.test('a page is told to use a worker', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    const opening = tab.evaluate(async () => (await import('snowglobe')).Snowglobe.open({ storage: 'opfs' }));
+    await assert.rejects(opening, { name: 'StorageError', reason: 'failed', message: /only in a browser's dedicated worker/ });
+  });
+
+  browser.test('a worker without OPFS is told so', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    await inWorker(tab, () => delete WorkerNavigator.prototype.storage);
+    await assert.rejects(open(tab), { name: 'StorageError', reason: 'failed', message: /^OPFS is not available/ });
+  });
+
+  if (browser.name === 'WebKit') return;
+
+  browser.test('the adapter passes the conformance suite, and shrinks its file in the background', async (t) => {
+    const tab = await browser.open(await siteOf(t, compiled));
+    const passed = await inWorker(tab, async () => {
+      const { provideModule } = await import('/engine/module-source.js');
+      const { instantiate } = await import('/engine/wasm.js');
+      const { OpfsStorage } = await import('/storage/opfs.js');
+      const { storageTests } = await import('/testing/storage-tests.js');
+      provideModule(() => '/snowglobe_wasm_bg.wasm');
+      const tests = storageTests(() => OpfsStorage.open('own', instantiate));
+      for (const { run } of tests) await run();
+
+      const storage = await OpfsStorage.open('shrinking', instantiate);
+      await storage.put('large', new Uint8Array(4_000_000));
+      await storage.put('last', Uint8Array.of(1, 2, 3));
+      await storage.delete('large');
+      while ((await (await file('shrinking')).getFile()).size > 200_000) await pause();
+      return { count: tests.length, last: [...(await storage.getRange('last', 1, 2 ** 40))] };
+    });
+    assert.ok(passed.count >= 15);
+    assert.deepEqual(passed.last, [2, 3]);
+  });
+
+  browser.test('a worker serves a page, and a reload keeps every acknowledged write', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    const expected = [];
+    for (const id of ['a', 'b', 'c']) {
+      await open(tab);
+      await inWorker(tab, () => void db.serve(globalThis));
+      const found = await tab.evaluate(async (id) => {
+        const doc = (await (await import('snowglobe')).Snowglobe.connect(worker)).documentClient();
+        await doc.put({ TableName: 'Notes', Item: { id } });
+        return (await doc.scan({ TableName: 'Notes' })).Items.map(({ id }) => id).sort();
+      }, id);
+      expected.push(id);
+      assert.deepEqual(found, expected);
+      await tab.reload();
+    }
+  });
+
+  browser.test('a worker that is terminated in the middle of a commit loses only that commit', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    const expected = [];
+    // A commit writes its data, and then its record.
+    for (const tornWrite of [1, 2]) {
+      await open(tab);
+      assert.deepEqual(await ids(tab), expected);
+      expected.push(`acknowledged ${tornWrite}`);
+      await put(tab, expected.at(-1));
+      const tear = async (remaining) => {
+        const { write } = FileSystemSyncAccessHandle.prototype;
+        FileSystemSyncAccessHandle.prototype.write = function (bytes, options) {
+          remaining -= 1;
+          if (remaining > 0) return write.call(this, bytes, options);
+          write.call(this, bytes.subarray(0, bytes.length >> 1), options);
+          reply('torn');
+          for (;;);
+        };
+        await put('interrupted');
+      };
+      assert.equal(await inWorker(tab, tear, tornWrite), 'torn');
+      await terminate(tab);
+    }
+    await open(tab);
+    assert.deepEqual(await ids(tab), expected);
+  });
+
+  browser.test('a second opener waits for the first, and is busy after the timeout', async (t) => {
+    const site = await siteOf(t);
+    const [first, second] = [await browser.open(site), await browser.open(site)];
+    await open(first);
+    await put(first, 'first');
+    const startOpening = async () => {
+      const { createSyncAccessHandle } = FileSystemFileHandle.prototype;
+      await new Promise((refused) => {
+        FileSystemFileHandle.prototype.createSyncAccessHandle = function () {
+          const handle = createSyncAccessHandle.call(this);
+          handle.catch(refused);
+          return handle;
+        };
+        globalThis.opening = open();
+      });
+    };
+    await inWorker(second, startOpening);
+    const timedOut = inWorker(second, () => {
+      now += 5_000;
+      return opening;
+    });
+    await assert.rejects(timedOut, { name: 'StorageError', reason: 'busy', message: /"snowglobe" is already open/ });
+
+    await inWorker(second, startOpening);
+    await first.close();
+    assert.deepEqual(await inWorker(second, () => opening.then(ids)), ['first']);
+  });
+
+  browser.test('an encrypted database has no plaintext in its file, and needs its key', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    const openWith = (byte) => inWorker(tab, (byte) => open({ encryptionKey: new Uint8Array(32).fill(byte) }), byte);
+    await openWith(1);
+    await put(tab, 'a secret');
+    await inWorker(tab, () => db.changeKey(new Uint8Array(32).fill(2)));
+    await close(tab);
+    const text = await inWorker(tab, async () => (await (await (await file()).getFile()).text()).replace(/[^ -~]/g, ''));
+    assert.ok(text.startsWith('SNOWOPFS') && !text.includes('a secret'));
+    await assert.rejects(openWith(1), { reason: 'key' });
+    await openWith(2);
+    assert.deepEqual(await ids(tab), ['a secret']);
+  });
+
+  browser.test('databases have a file each, which can be restored into, damaged and deleted', async (t) => {
+    const tab = await browser.open(await siteOf(t));
+    await open(tab);
+    await put(tab, 'a');
+    const names = await inWorker(tab, async () => {
+      await (await db.constructor.restore(await db.snapshot(), { name: 'My/copy', storage: 'opfs' })).close();
+      await (await db.constructor.openRegions(['eu-west-1', 'us-east-1'], { name: 'r', storage: 'opfs' })).close();
+      await db.close();
+      return (await Array.fromAsync((await directory()).keys())).sort();
+    });
+    assert.deepEqual(names, ['%4Dy%2Fcopy', 'r%40eu-west-1', 'r%40us-east-1', 'snowglobe']);
+
+    await inWorker(tab, async () => {
+      const handle = await (await file()).createSyncAccessHandle();
+      handle.truncate(10_000);
+      handle.close();
+    });
+    await assert.rejects(open(tab), { name: 'StorageError', reason: 'damaged', message: /the file is truncated/ });
+    await inWorker(tab, async () => (await directory()).removeEntry('snowglobe'));
+    await open(tab);
+    assert.deepEqual(await ids(tab), []);
+    await open(tab, { name: 'My/copy' });
+    assert.deepEqual(await ids(tab), ['a']);
+  });
+});
+
+/** Only Chromium lets a test set the quota and clear a site's data. */
+async function controlledTab(t) {
+  const origin = await siteOf(t);
+  const browser = await launchChromium();
+  t.after(() => browser.close());
+  const page = await browser.context.newPage();
+  const session = await browser.context.newCDPSession(page);
+  await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 2_000_000 });
+  await page.goto(origin);
+  const tab = new Tab({ run: (expression) => page.evaluate(expression) });
+  return { tab, clear: () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' }) };
+}
+
+/** Runs in a worker: writes until a write fails. */
+async function writeUntilFailure(bytes) {
+  db.on('storage', () => {});
+  const acknowledged = [];
+  for (let id = 1_000; ; id += 1) {
+    const error = await put(String(id), bytes).then(pause, (error) => error);
+    if (error !== undefined) return { acknowledged, reason: error.cause?.reason };
+    acknowledged.push(String(id));
+  }
+}
+
+test('OPFS: an exceeded quota is reported as full, and the data stays valid', { timeout: 300_000 }, async (t) => {
+  const { tab } = await controlledTab(t);
+  await open(tab);
+  const { acknowledged, reason } = await inWorker(tab, writeUntilFailure, 300_000);
+  assert.equal(reason, 'full');
+  assert.ok(acknowledged.length > 0);
+  await terminate(tab);
+  await open(tab);
+  const stored = await inWorker(
+    tab,
+    async (ids) => {
+      const get = (id) => db.documentClient().get({ TableName: 'Notes', Key: { id } });
+      return (await Promise.all(ids.map(get))).map(({ Item }) => Item.id);
+    },
+    acknowledged,
+  );
+  assert.deepEqual(stored, acknowledged);
+});
+
+test("OPFS: clearing the site's data is reported as emptied, and closing does not block", { timeout: 300_000 }, async (t) => {
+  const { tab, clear } = await controlledTab(t);
+  await open(tab);
+  await clear();
+  assert.equal((await inWorker(tab, writeUntilFailure, 0)).reason, 'emptied');
+  await assert.rejects(close(tab), { reason: 'emptied' });
+  await open(tab);
+  assert.deepEqual(await ids(tab), []);
+});
