@@ -32,7 +32,7 @@ const SPECIAL = {
     prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
   },
   'docs/storage.md: Deno KV': { stops: /Deno is not defined/ },
-  'docs/storage.md: Custom storage adapters': { prints: /^true$[\s\S]*^. pass 13\n. fail 0$/m },
+  'docs/storage.md: Custom storage adapters': { prints: /^true$[\s\S]*^. pass 15\n. fail 0$/m },
   'docs/storage.md: Storage errors': {
     prints: ['failing disk full', 'InternalServerError', 'saved undefined'],
   },
