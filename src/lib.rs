@@ -9,17 +9,19 @@
 //! | `bytes` | comparing bytes |
 //! | `ordered` | small maps and sets as sorted vectors |
 //! | `sort` | the one sort |
+//! | `fields` | tagged fields, the extensible encoding of stored data |
 //! | `checksum` | CRC-32 and CRC-32C |
 //! | `time` | virtual time, told by whoever calls |
 //! | `value` | attribute values as flat bytes, exact numbers, ordered keys, sizes, vectors |
 //! | `btree` | the copy-on-write tree that rows stand in |
+//! | `runs` | sorted runs in the storage, their merges, and the block cache |
 //! | `expression` | conditions, filters, projections and updates: parsed, bound, evaluated |
 //! | `partiql` | statements, lowered to expressions and values |
 //! | `error` | every exception of the API and every sentence that a caller reads |
 //! | `table` | tables as data: schemas, indexes, streams, settings, and what may change about them |
 //! | `request` | bytes to typed input, checks, plans for the cluster, and answers |
 //! | `sigv4` | who signed an HTTP request |
-//! | `rows` | rows, and snapshots of a table's committed rows |
+//! | `rows` | rows in memory over stored runs, and snapshots of a table's committed rows |
 //! | `replica` | one copy of a partition: its log and the rows that follow from it |
 //! | `store` | snapshots as checked frames, chunks and a manifest |
 //! | `metrics` | what CloudWatch tells about a region, by minutes |
@@ -43,6 +45,7 @@ pub mod cluster;
 pub mod error;
 pub mod executor;
 pub mod expression;
+pub mod fields;
 pub mod global;
 pub mod http;
 #[cfg(target_arch = "wasm32")]
@@ -59,6 +62,7 @@ pub mod region;
 pub mod replica;
 pub mod request;
 pub mod rows;
+pub mod runs;
 pub mod sigv4;
 pub mod sim;
 pub mod sort;

@@ -28,7 +28,7 @@ fn an_engine_answers_bad_calls_and_goes_on() {
     assert!(restored(b"not a snapshot").is_err());
     let mut snapshot = engine.start_snapshot().unwrap();
     let whole = snapshot.next_piece().unwrap().unwrap();
-    assert!(snapshot.next_piece().unwrap().is_none());
+    assert_eq!(snapshot.next_piece().unwrap(), Some(Vec::new()));
     assert!(restored(&whole).is_ok());
 }
 

@@ -7,6 +7,7 @@
 )]
 
 use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_regions};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 #[path = "support/quiet.rs"]
@@ -24,6 +25,7 @@ fn scenario(seed: u64) -> Scenario {
     Scenario {
         seed,
         steps: Steps::first(STEPS),
+        cache_bytes: None,
         print: None,
     }
 }
@@ -53,6 +55,7 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
         let scenario = Scenario {
             seed,
             steps: variable("SIM_STEPS").unwrap_or(Steps::first(STEPS)),
+            cache_bytes: None,
             print: variable::<String>("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
         };
         if let Err((check, _)) = attempt(simulator, &scenario) {
@@ -98,9 +101,12 @@ fn one_region_matches_the_model() {
         "PITR restore",
         "auto scaling configured",
         "backup restored after a restart",
+        "checkpoint during a backfill",
+        "checkpoint during a stall",
         "checkpoint during writes",
         "child shards after a restart",
         "clock set back",
+        "commit by checkpoint",
         "crash during a checkpoint",
         "expiry in a stream",
         "failed storage write",
@@ -153,6 +159,34 @@ fn a_seed_repeats_its_run() {
     for seed in 0..4 {
         for simulator in [run, run_regions] {
             assert_eq!(simulator(&scenario(seed)), simulator(&scenario(seed)));
+        }
+    }
+}
+
+thread_local! {
+    static LOG: RefCell<Vec<String>> = RefCell::default();
+}
+
+/// The requests, responses and faults of a run with this cache.
+fn log_of(seed: u64, cache_bytes: usize) -> Vec<String> {
+    let scenario = Scenario {
+        cache_bytes: Some(cache_bytes),
+        print: Some(|line| LOG.with_borrow_mut(|log| log.push(line.to_owned()))),
+        ..scenario(seed)
+    };
+    assert_eq!(run(&scenario).err(), None, "seed {seed}, cache {cache_bytes}");
+    LOG.take()
+}
+
+#[test]
+fn a_seed_gives_the_same_responses_at_every_cache_size() {
+    for seed in 0..variable("SIM_SEEDS").unwrap_or(20) {
+        let resident = log_of(seed, usize::MAX);
+        for cache_bytes in [0, 4_000] {
+            let log = log_of(seed, cache_bytes);
+            let difference = resident.iter().zip(&log).find(|(expected, found)| expected != found);
+            assert_eq!(difference, None, "seed {seed}, cache {cache_bytes}");
+            assert_eq!(log.len(), resident.len());
         }
     }
 }

@@ -18,10 +18,12 @@ const LAYERS: &[&str] = &[
     "bytes",
     "ordered",
     "sort",
+    "fields",
     "checksum",
     "time",
     "value",
     "btree",
+    "runs",
     "expression",
     "partiql",
     "error",
@@ -66,6 +68,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "snapshot",
     "restore",
     "backup",
+    "paging",
     "deliver",
 ];
 

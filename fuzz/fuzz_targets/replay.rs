@@ -3,12 +3,15 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use snowglobe::persistence::Replay;
+use snowglobe::persistence::{Batch, Replay};
 use snowglobe::region::RegionOptions;
+use snowglobe::store::value::Encoding;
 
 fuzz_target!(|group: &[u8]| {
-    let mut replay = Replay::new(RegionOptions::default());
-    if replay.batch(group).is_ok() {
-        let _ = replay.finish();
+    for encoding in [Encoding::Positional, Encoding::Tagged] {
+        let (mut replay, content) = (Replay::new(RegionOptions::default()), group.to_vec());
+        if replay.batch(&Batch { content, encoding }).is_ok() {
+            let _ = replay.finish();
+        }
     }
 });

@@ -4,16 +4,22 @@
 use libfuzzer_sys::fuzz_target;
 use snowglobe::store::page::PagePlace;
 use snowglobe::store::root::Root;
-use snowglobe::store::value::HEADER_BYTES;
+use snowglobe::store::value::{Encoding, HEADER_BYTES};
 use snowglobe::store::{group, records};
 
 fuzz_target!(|data: &[u8]| {
     let _ = group::groups(1, 1, data);
     let _ = Root::decode(1 << 20, data);
-    let _ = records::read(data, &mut |_| Ok(()));
-    if let Ok(place) = PagePlace::of(1, 1, data) {
-        let _ = place.open(data);
+    for encoding in [Encoding::Positional, Encoding::Tagged] {
+        let _ = records::read(data, encoding, &mut |_| Ok(()));
     }
+    let place = PagePlace {
+        term: 1,
+        number: 1,
+        bytes: data.len() as u32,
+        crc32c: snowglobe::checksum::crc32c(&[data]),
+    };
+    let _ = place.open(data);
 
     let mut value = Vec::new();
     let written = group::append(1, 1, data, &mut value);

@@ -54,6 +54,7 @@ export type {
 export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
 export { NumberValue, type NumberValueInput } from './codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
+export type { StorageProblem, StorageStats } from './database/maintenance.js';
 export { Regions } from './database/regions.js';
 export { type ConnectedSnowglobe, type CreateFromOptions, Snowglobe } from './database/snowglobe.js';
 export { type ModuleAddresses, provideFiles } from './engine/module-files.js';

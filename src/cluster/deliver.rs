@@ -6,7 +6,7 @@ use super::message::{ActorId, ControlMessage, Envelope, Message, ReplicaId, Tran
 use super::runtime::trace::DownReason;
 use super::topology::SplitReason;
 use super::{Cluster, backup};
-use crate::replica::{self, Election, Replica, Reply, RoleName, ToAdmin, split_hash};
+use crate::replica::{self, Election, Replica, Reply, RoleName, ToAdmin};
 
 impl Cluster {
     pub(super) fn deliver(&mut self, envelope: Envelope) {
@@ -87,7 +87,7 @@ impl Cluster {
     pub(super) fn on_leader_applied(&mut self, leader: ReplicaId) {
         self.changes += 1;
         let replica = self.replicas.get(leader);
-        if replica.is_some_and(|replica| replica.rows().weight() > self.split_bytes) {
+        if replica.is_some_and(|replica| replica.rows().size_bytes() > self.split_bytes) {
             self.split_oversized(leader);
         }
     }
@@ -98,7 +98,7 @@ impl Cluster {
             return;
         };
         let partition = replica.partition();
-        if let Some(at) = split_hash(replica.rows()) {
+        if let Some(at) = replica.rows().split_hash(false) {
             self.with_admin(|admin, out| admin.split(partition, at, SplitReason::Size, out));
         }
     }

@@ -5,6 +5,7 @@ use super::topology::{Layout, PartitionSplit, Route, SplitReason, TableOrIndex};
 use crate::error::{Error, Invalid, Missing};
 use crate::replica;
 use crate::request::plan::{Control, Get, Outcome, ShardRead, ShardTold, TransactWrite};
+use crate::rows::TableSnapshot;
 use crate::table::{Catalog, FedIndex, IndexId, Shard, StreamId, Table, TableId, TableStatistics};
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
@@ -162,6 +163,8 @@ pub enum Step {
     RaiseToMinimum(TableId),
     /// Retry a statistics query for one partition.
     MeasureAgain(u32, PartitionId),
+    /// Advance the backfills of a table's stored rows.
+    Build(TableId),
 }
 
 /// Messages about streams and TTL.
@@ -194,6 +197,8 @@ pub struct PropagatorConfig {
     pub index: FedIndex,
     /// The index's partitions, in hash order.
     pub targets: Vec<IndexPartition>,
+    /// The table rows whose entries the index starts with: its base. The backfill is the difference from them.
+    pub indexed: TableSnapshot,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -30,6 +30,7 @@
 //! | `snapshot` | snapshots of committed state |
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
+//! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
 //! | `deliver` | message dispatch; starting and stopping actors |
 
 mod admin;
@@ -44,6 +45,7 @@ mod fast_path;
 mod faults;
 mod inspect;
 mod message;
+pub mod paging;
 mod restore;
 mod router;
 mod runtime;
@@ -56,7 +58,7 @@ pub use admin::{AdminOptions, REPLICAS};
 pub(crate) use admission::{Claim, End, Kind, end, throttled};
 pub use admission::{MinuteDemand, Replayed, Trial, replay};
 pub use consumers::propagator::Propagator;
-pub use consumers::stream::{RETENTION, ShardChain};
+pub use consumers::stream::{RETENTION, ShardChain, retained_from};
 pub use consumers::ttl::SWEEP_STEP;
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
 pub use counters::Counters;
@@ -84,6 +86,7 @@ use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{Replica, ToLeader};
 use crate::request::plan::Work;
+use crate::runs::Pager;
 use crate::table::Catalog;
 use crate::time::{CallersClock, Span, Time};
 use admin::Admin;
@@ -183,6 +186,13 @@ impl Cluster {
         }
     }
 
+    /// A cluster without tables, whose tables will lie on stored runs.
+    pub fn paged(options: ClusterOptions, pager: Rc<Pager>) -> Self {
+        let mut cluster = Cluster::new(options);
+        cluster.runtime.set_pager(pager);
+        cluster
+    }
+
     /// Sets the callers' clock relative to the cluster's.
     pub fn set_callers_clock(&mut self, clock: CallersClock) {
         self.runtime.set_callers_clock(clock);
@@ -257,20 +267,33 @@ impl Cluster {
     }
 
     fn advance(&mut self, now: Time, kind: CallKind) {
+        if self.is_stalled() {
+            return;
+        }
         self.runtime.begin(kind);
         self.drain(now);
-        self.runtime.advance(now);
+        if !self.is_stalled() {
+            self.runtime.advance(now);
+        }
     }
 
     fn drain(&mut self, until: Time) {
         if self.is_stepped {
             return;
         }
+        if self.runtime.paging.is_some() {
+            return paging::drain(self, until);
+        }
         while let Some(envelope) = self.runtime.next(until) {
             self.deliver(envelope);
         }
     }
 
+    /// Whether it is waiting for stored rows: see [`paging::resume`].
+    #[inline]
+    pub fn is_stalled(&self) -> bool {
+        self.runtime.is_stalled()
+    }
     /// The current virtual time.
     pub fn now(&self) -> Time {
         self.runtime.now()
@@ -279,9 +302,9 @@ impl Cluster {
     pub fn next_deadline(&self) -> Option<Time> {
         self.runtime.next_arrival()
     }
-    /// Whether a backfill is waiting for the next call.
+    /// Whether a backfill is waiting for the next call, and not for blocks.
     pub fn has_postponed(&self) -> bool {
-        self.runtime.has_postponed()
+        self.runtime.has_postponed() && !self.is_stalled()
     }
 
     /// Stops automatic delivery. The simulator calls [`Cluster::deliver_next`], and checks invariants in between.

@@ -9,7 +9,7 @@ use crate::store::token::StoredToken;
 use crate::table::{ChangeStream, History, Table, TableSpec};
 use crate::time::Time;
 use crate::value::Item;
-use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
+use crate::value::key::PartitionHash;
 
 /// A table that is being loaded. It is invisible until it is added to a cluster.
 #[derive(Debug)]
@@ -31,17 +31,8 @@ pub enum RestoreError {
 impl TableBuilder {
     /// A table with these rows, which stay shared. Only LSI entries are derived one by one.
     pub fn with_rows(table: Table, rows: TableSnapshot) -> Self {
-        let partitions = rows.into_partitions().map(|(first, rows)| {
-            let mut state = State::new(table.local_indexes.len());
-            if table.local_indexes.is_empty() {
-                state.rows = rows;
-            } else {
-                rows.iter().for_each(|row| state.load(&table, row.clone()));
-            }
-            (first, state)
-        });
         TableBuilder {
-            partitions: partitions.collect(),
+            partitions: State::of_partitions(&table, rows),
             table,
         }
     }
@@ -77,35 +68,32 @@ impl TableBuilder {
         if boundaries.first() != Some(&PartitionHash(0)) || !boundaries.is_sorted_by(|a, b| a < b) {
             return Err(RestoreError::InvalidItem);
         }
-        let empty = State::new(self.table.local_indexes.len());
-        let partitions = boundaries.iter().map(|first| (*first, empty.clone())).collect();
-        let former = std::mem::replace(&mut self.partitions, partitions);
-        for row in former.iter().flat_map(|(_, state)| state.rows.iter()) {
-            let hash = hash_of(row.key()).ok_or(RestoreError::InvalidItem)?;
-            owner(&mut self.partitions, hash)?.load(&self.table, row.clone());
-        }
+        self.partitions = State::of_partitions(&self.table, self.rows().partitioned(boundaries.iter().copied()));
         Ok(())
     }
 
-    /// Puts an item, in any order, and returns its row key.
+    /// Puts an item, in any order.
     ///
     /// # Errors
     /// [`RestoreError::InvalidItem`]
-    pub fn add(&mut self, item: Item) -> Result<OrderedBytes, RestoreError> {
-        let key = self.table.row_key(item.attributes()).ok_or(RestoreError::InvalidItem)?;
-        let row = Row::stored(&self.table, key.bytes.as_bytes(), item);
-        owner(&mut self.partitions, key.hash)?.load(&self.table, row);
-        Ok(key.bytes)
+    pub fn add(&mut self, item: Item) -> Result<(), RestoreError> {
+        self.load(item, true, None)
     }
 
-    /// Deletes an item, if it exists, and returns its row key.
+    /// Puts an item, or deletes the one with its key. `stored` is the item that the table's base has for that key, with its size.
     ///
     /// # Errors
     /// [`RestoreError::InvalidItem`]
-    pub fn remove(&mut self, key: &Item) -> Result<OrderedBytes, RestoreError> {
-        let key = self.table.row_key(key.attributes()).ok_or(RestoreError::InvalidItem)?;
-        owner(&mut self.partitions, key.hash)?.unload(&self.table, key.bytes.as_bytes());
-        Ok(key.bytes)
+    pub fn load(&mut self, item: Item, is_put: bool, stored: Option<(Item, usize)>) -> Result<(), RestoreError> {
+        let key = self.table.row_key(item.attributes()).ok_or(RestoreError::InvalidItem)?;
+        let bytes = key.bytes.as_bytes();
+        if (stored.as_ref()).is_some_and(|(item, _)| self.table.row_key(item.attributes()).as_ref() != Some(&key)) {
+            return Err(RestoreError::InvalidItem);
+        }
+        let stored = stored.map(|(item, size)| Row::of_size(bytes, item, size));
+        let row = is_put.then(|| Row::stored(&self.table, bytes, item));
+        owner(&mut self.partitions, key.hash)?.load(&self.table, bytes, stored, row);
+        Ok(())
     }
 }
 
@@ -120,7 +108,7 @@ impl Cluster {
     /// Creates the coordinator's ledger from stored idempotency tokens, oldest first, before any request is served.
     pub fn restore_tokens(&mut self, tokens: Vec<StoredToken>) {
         let state = ledger_state(tokens, self.now());
-        if !state.rows.is_empty() {
+        if state.rows.has_overlay() {
             self.with_admin(|admin, out| admin.create_ledger(&state, out));
         }
     }
@@ -134,9 +122,7 @@ impl Cluster {
 
     /// An empty table with this cluster's initial partitions, for [`Cluster::restore`].
     pub fn begin_restore(&self, table: Table) -> TableBuilder {
-        let empty = State::new(table.local_indexes.len());
-        let boundaries = self.admin.shares().into_iter();
-        let partitions = boundaries.map(|first| (first, empty.clone())).collect();
+        let partitions = self.admin.empty_states(&table, &self.runtime);
         TableBuilder { table, partitions }
     }
 
@@ -151,14 +137,14 @@ impl Cluster {
         }
         drop(existing);
         self.with_admin(|admin, out| admin.restore(&table, &partitions, out));
-        self.drain(self.now());
+        drain_restore(self);
         Ok(())
     }
 
     /// Adds a stream, after its table. Its shards stay open where the table has the same partitions as before.
     pub fn restore_stream(&mut self, stream: ChangeStream, histories: Vec<History>) {
         self.with_admin(|admin, out| admin.restore_stream(stream, histories, out));
-        self.drain(self.now());
+        drain_restore(self);
     }
 
     /// An empty table with new ids, for [`Cluster::make_filled`].
@@ -172,4 +158,14 @@ impl Cluster {
         self.with_admin(|admin, out| admin.make_filled(table, &partitions, out));
         self.drain(self.now());
     }
+}
+
+/// Delivers the due messages. Splitting stored rows reads blocks, so it is left until the cluster is complete: a restore must not stall.
+fn drain_restore(cluster: &mut Cluster) {
+    let split_bytes = cluster.split_bytes;
+    if cluster.runtime.paging.is_some() {
+        cluster.split_bytes = u64::MAX;
+    }
+    cluster.drain(cluster.now());
+    cluster.split_bytes = split_bytes;
 }

@@ -1,10 +1,10 @@
 //! Snapshots of a cluster's committed state: the input of persistence, snapshot files, backups and live queries.
 //!
 //! A snapshot has what the leaders have committed, with each transaction whole or not at all, and costs a pointer per partition. It has no
-//! indexes: a restore derives LSIs from the rows and backfills GSIs.
+//! indexes: they are derived from the rows.
 
 use super::Cluster;
-use super::consumers::stream::ShardChain;
+use super::consumers::stream::{ShardChain, retained_from};
 use super::topology::{Partition, TableOrIndex};
 use super::transaction::ledger::{Progress, Record};
 use crate::ordered::OrderedMap;
@@ -12,10 +12,8 @@ use crate::replica::{Ballot, Change, Entry, Prepared, Replica};
 use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
 use crate::sort;
-use crate::store::snapshot::{RegionImage, RegionRecord, RowSource, StreamImage, TableImage};
-use crate::table::{ChangeStream, History, StreamId, StreamRecord, Table, TableStatus};
-use crate::value::Item;
-use crate::value::key::OrderedBytes;
+use crate::store::snapshot::{RegionImage, RegionRecord, StreamImage, TableImage};
+use crate::table::{ChangeStream, History, RecordNumber, StreamId, StreamRecord, Table, TableStatus};
 use std::rc::Rc;
 
 /// The committed state of a cluster at one point in time.
@@ -41,6 +39,8 @@ pub struct ShardChainSnapshot {
     /// Records of committed transactions that the partition has not applied yet. Their sequence numbers are provisional: other changes
     /// may be applied first.
     pub provisional: Vec<StreamRecord>,
+    /// The number of the first record that the shard chain itself has yet to make.
+    pub recorded: RecordNumber,
 }
 
 /// Identifies a committed state. Snapshots with equal versions differ only in their time.
@@ -98,13 +98,14 @@ impl Cluster {
     /// The committed state, as the content of a snapshot file.
     pub fn image(&self, seed: u64) -> RegionImage {
         let committed = self.committed(seed);
-        let tables = committed.tables.into_iter().map(|(table, rows)| TableImage {
-            table,
-            rows: Box::new(rows),
-        });
+        let tables = committed
+            .tables
+            .into_iter()
+            .map(|(table, rows)| TableImage { table, rows });
         let history = |ShardChainSnapshot {
                            mut history,
                            provisional,
+                           ..
                        }| {
             for record in provisional {
                 history.next = record.number.next();
@@ -121,6 +122,7 @@ impl Cluster {
             region: committed.region,
             tables: tables.collect(),
             streams: streams.collect(),
+            retained_from: retained_from(self.now()),
         }
     }
 
@@ -140,10 +142,7 @@ impl Cluster {
             };
             if source == Source::Table {
                 for change in decided(leader, self).flat_map(|prepared| &prepared.changes) {
-                    match &change.after {
-                        Some(row) => rows.insert(row.clone()),
-                        None => rows.remove(change.key()),
-                    };
+                    rows.apply(change.key(), change.before.as_ref(), change.after.clone(), None);
                 }
             }
             Some((partition.first, rows))
@@ -156,7 +155,7 @@ impl Cluster {
 /// messages, when other partitions may have applied them already, so it includes them.
 fn decided<'a>(leader: &'a Replica, cluster: &'a Cluster) -> impl Iterator<Item = &'a Rc<Prepared>> {
     leader.prepared().iter().filter(|prepared| {
-        let row = (cluster.ledger_leader()).and_then(|ledger| ledger.rows().get(prepared.record.as_bytes()));
+        let row = (cluster.ledger_leader()).and_then(|ledger| ledger.rows().added().get(prepared.record.as_bytes()));
         row.and_then(|row| Record::read(row.item())).is_some_and(|record| {
             record.transaction == prepared.transaction
                 && matches!(record.progress, Progress::Committing | Progress::Finished(_))
@@ -187,21 +186,10 @@ impl ShardChainSnapshot {
             [] => Vec::new(),
             commits => chain.records_after(&history, commits, cluster.now()),
         };
-        ShardChainSnapshot { history, provisional }
-    }
-}
-
-impl RowSource for TableSnapshot {
-    fn read(&self, position: &mut Option<OrderedBytes>, budget_bytes: usize, row: &mut dyn FnMut(&Item)) -> bool {
-        let mut bytes = 0;
-        for next in self.after(position.clone().as_ref()) {
-            if bytes > budget_bytes {
-                return true;
-            }
-            row(next.item());
-            bytes += next.item().bytes().len();
-            *position = Some(OrderedBytes::new(next.key()));
+        ShardChainSnapshot {
+            history,
+            provisional,
+            recorded: chain.history().next,
         }
-        false
     }
 }

@@ -71,6 +71,8 @@ pub enum Error {
     ThrottlingException { reasons: Vec<ThrottlingReason> },
     InternalServerError,
     InternalFailure,
+    // An InternalServerError for stored rows that cannot be read.
+    Unreadable { table: String },
     ServiceUnavailable(Unavailable),
     // Transactions and PartiQL. The item that an INSERT has met is weighed, never shown.
     TransactionCanceledException { reasons: Vec<CancellationReason> },
@@ -114,6 +116,12 @@ impl Error {
         Error::LimitExceededException(Box::new(cause))
     }
 
+    /// The error for stored rows of a table that are damaged, or that the storage has failed to read.
+    pub fn unreadable(table: &impl fmt::Display) -> Self {
+        let table = table.to_string();
+        Error::Unreadable { table }
+    }
+
     /// AWS's name of the exception: what follows `#` in `__type`, and the `name` of the JS error.
     pub fn name(&self) -> &'static str {
         match self {
@@ -133,7 +141,7 @@ impl Error {
             Error::ProvisionedThroughputExceededException { .. } => "ProvisionedThroughputExceededException",
             Error::RequestLimitExceeded { .. } => "RequestLimitExceeded",
             Error::ThrottlingException { .. } | Error::ChangedTooSoon(_) => "ThrottlingException",
-            Error::InternalServerError => "InternalServerError",
+            Error::InternalServerError | Error::Unreadable { .. } => "InternalServerError",
             Error::InternalFailure => "InternalFailure",
             Error::ServiceUnavailable(_) => "ServiceUnavailable",
             Error::TransactionCanceledException { .. } => "TransactionCanceledException",
@@ -185,6 +193,7 @@ impl Error {
             Error::RequestLimitExceeded { .. } => throttling::account_sentence().into(),
             Error::ThrottlingException { reasons } => throttling::throttling_sentence(reasons).into(),
             Error::InternalServerError => "Internal server error".into(),
+            Error::Unreadable { table } => format!("Stored data of table {table} cannot be read").into(),
             Error::ServiceUnavailable(cause) => cause.to_string().into(),
             Error::TransactionCanceledException { reasons } => cancellation::cancelled(reasons).into(),
             Error::TransactionConflictException => TRANSACTION_ONGOING.into(),
@@ -221,7 +230,10 @@ impl Error {
 
     /// 500 where the fault is the service's, 503 where it cannot write, 413 for a body that is too long, 400 everywhere else.
     pub fn http_status(&self) -> u16 {
-        if matches!(self, Error::InternalServerError | Error::InternalFailure) {
+        if matches!(
+            self,
+            Error::InternalServerError | Error::InternalFailure | Error::Unreadable { .. }
+        ) {
             500
         } else if matches!(self, Error::ServiceUnavailable(_)) {
             503
@@ -255,6 +267,7 @@ impl Error {
             | Error::RequestLimitExceeded { .. }
             | Error::ThrottlingException { .. }
             | Error::InternalServerError
+            | Error::Unreadable { .. }
             | Error::TransactionCanceledException { .. }
             | Error::TransactionConflictException
             | Error::TransactionInProgressException

@@ -3,7 +3,7 @@
 //! A failed allocation aborts the process. So the growth is estimated from the plan and checked against the host's free memory. The
 //! estimate need not be exact, because the host also keeps a reserve.
 
-use crate::cluster::{Cluster, TableOrIndex};
+use crate::cluster::{Cluster, TableOrIndex, backup};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Action, Control, RecoveryChange, Restore, RestoreSource, TableAsk, Work, Write};
 use crate::table::{IndexChange, Projection, Table, VectorDefinition};
@@ -126,7 +126,7 @@ fn of_control(control: &Control, cluster: &Cluster) -> MemoryEstimate {
         Control::DeleteBackup(_) => return MemoryEstimate::Delete,
         Control::CancelTransfer(_) => return MemoryEstimate::Delete,
         Control::Import(_) => return MemoryEstimate::Grow(TABLE_BYTES),
-        Control::Restore(restore) => return MemoryEstimate::Grow(restored(restore)),
+        Control::Restore(restore) => return MemoryEstimate::Grow(restored(restore, cluster)),
         Control::Of(table, ask) => (table, ask),
         Control::Shared(shared) => (&shared.table, &shared.ask),
     };
@@ -157,9 +157,15 @@ fn of_control(control: &Control, cluster: &Cluster) -> MemoryEstimate {
 }
 
 /// A restored table shares its rows with its source, but needs its own index entries.
-fn restored(restore: &Restore) -> usize {
-    let rows = match &restore.source {
-        RestoreSource::Backup(backup) => usize::try_from(backup.counts.items).unwrap_or(usize::MAX),
+fn restored(restore: &Restore, cluster: &Cluster) -> usize {
+    let rows: usize = match &restore.source {
+        RestoreSource::Backup(backup) => {
+            let rows = backup::list(cluster).find(|(known, _)| known.rows == backup.rows);
+            rows.into_iter()
+                .flat_map(|(_, rows)| rows.partitions())
+                .map(|rows| rows.added().len())
+                .sum()
+        }
         // The row count at a point in time is unknown until the restore has run, so it is not limited.
         RestoreSource::Table(..) => 0,
     };
@@ -193,11 +199,11 @@ fn entries(table: &Table, cluster: &Cluster) -> usize {
     rows(table, cluster).0.saturating_mul(ENTRY_BYTES)
 }
 
-/// A table's row count and size in bytes.
+/// The number and size of a table's rows in memory. Stored rows are backfilled in bounded memory.
 fn rows(table: &Table, cluster: &Cluster) -> (usize, usize) {
     let partitions = cluster.layout().get(TableOrIndex::table(table.id));
     let leaders = partitions.iter().flat_map(|partitions| partitions.all());
-    let trees = leaders.filter_map(|partition| cluster.most_advanced(partition).map(|leader| leader.rows()));
+    let trees = leaders.filter_map(|partition| cluster.most_advanced(partition).map(|leader| leader.rows().added()));
     trees.fold((0, 0), |(count, bytes), tree| {
         let weight = usize::try_from(tree.weight()).unwrap_or(usize::MAX);
         (count + tree.len(), bytes.saturating_add(weight))

@@ -18,10 +18,10 @@ pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use pending::{Override, Pending};
 pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
-pub use snapshot_query::SnapshotQuery;
+pub use snapshot_query::{QueryProgress, SnapshotQuery};
 
 use crate::cluster::backup::jobs;
-use crate::cluster::{Cluster, Committed, Completion, Ticket};
+use crate::cluster::{Cluster, Committed, Completion, Ticket, paging};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Plan, Work};
 use crate::request::respond::respond;
@@ -70,6 +70,7 @@ impl Executor {
     pub fn fork(&self) -> Executor {
         let mut cluster = self.cluster.healed_copy();
         // The host runs transfers and replication for the original only.
+        paging::mark_fork(&mut cluster);
         jobs::abort_all(&mut cluster);
         cluster.forget_regions();
         Executor {

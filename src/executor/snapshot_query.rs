@@ -5,9 +5,10 @@ use crate::replica::shown_item;
 use crate::request::plan::{Plan, Walk, Work};
 use crate::request::respond::LiveView;
 use crate::rows::{Row, TableSnapshot};
+use crate::runs::Unread;
 use crate::value::key::KeyRange;
 use std::cmp::Ordering;
-use std::ops::Bound;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 /// A planned read, without pagination.
@@ -19,6 +20,15 @@ pub struct SnapshotQuery {
     pub range: KeyRange,
     /// The projection.
     pub view: LiveView,
+}
+
+/// The state of one run of a [`SnapshotQuery`].
+#[derive(Debug)]
+pub struct QueryProgress {
+    rest: KeyRange,
+    evaluated: usize,
+    /// The result so far.
+    pub rows: Vec<Row>,
 }
 
 impl SnapshotQuery {
@@ -53,22 +63,30 @@ impl SnapshotQuery {
         filter.is_none_or(|filter| filter.holds(Some(shown_item(&self.walk, row).attributes())))
     }
 
-    /// The result. As in DynamoDB, the limit applies before the filter.
-    pub fn run(&self, snapshot: &TableSnapshot) -> Vec<Row> {
-        if self.range.is_empty() {
-            return Vec::new();
+    /// A run that has not read any row.
+    pub fn start(&self) -> QueryProgress {
+        QueryProgress {
+            rest: self.range.clone(),
+            evaluated: 0,
+            rows: Vec::new(),
         }
-        let upper = (self.range.to.as_ref()).map_or(Bound::Unbounded, |to| Bound::Excluded(to.as_bytes()));
-        let mut range = snapshot.range(Bound::Included(self.range.from.as_bytes()), upper);
-        let rows = std::iter::from_fn(|| {
-            if self.walk.forward {
-                range.next()
-            } else {
-                range.next_back()
+    }
+
+    /// Completes a run. As in DynamoDB, the limit applies before the filter.
+    ///
+    /// # Errors
+    /// [`Unread`]. The call can be repeated.
+    pub fn run(&self, snapshot: &TableSnapshot, progress: &mut QueryProgress) -> Result<(), Unread> {
+        let QueryProgress { rest, evaluated, rows } = progress;
+        let scanned = snapshot.scan(rest, self.walk.forward, &mut |row| {
+            rows.extend(self.passes_filter(row).then(|| row.clone()));
+            *evaluated += 1;
+            match self.walk.limit.is_some_and(|limit| *evaluated >= limit) {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
             }
         });
-        let evaluated = rows.take(self.walk.limit.unwrap_or(usize::MAX));
-        evaluated.filter(|row| self.passes_filter(row)).cloned().collect()
+        scanned.map(drop)
     }
 
     /// The order of two keys in the result.

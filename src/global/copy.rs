@@ -6,6 +6,8 @@ use crate::table::{
     Encryption, GlobalIndexSpec, GlobalTable, Membership, OnDemandThroughput, RegionReplica, RegionReplicaStatus,
     ReplicaOverrides, ReplicaSource, ReplicaSync, Table, TableSpec, Throughput, WarmChange, settled,
 };
+use crate::value::key::KeyRange;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 /// Creates the replica of `source`'s table in `target`, with its rows and their versions.
@@ -19,10 +21,13 @@ pub fn create_replica(source: &Site<'_>, table: &Table, target: &mut Site<'_>) {
         .executor
         .cluster
         .begin_filled(spec_of(table, &overrides.unwrap_or_default()));
-    for row in source.executor.cluster.snapshot(table, Source::Table).iter() {
+    let rows = source.executor.cluster.snapshot(table, Source::Table);
+    let copied = rows.scan(&mut KeyRange::all(), true, &mut |row| {
         let added = restored.add(row.item().clone());
         debug_assert!(added.is_ok(), "a replica has the keys of its source");
-    }
+        ControlFlow::Continue(())
+    });
+    assert!(copied.is_ok(), "a database with global tables is resident");
     let others = known.replicas.into_iter();
     let others: Vec<RegionReplica> = others
         .filter(|replica| replica.region != own && replica.status != RegionReplicaStatus::Deleting)

@@ -84,7 +84,7 @@ pub(super) fn check(peers: &Peers, executor: &Executor, table: &Table, ask: &Tab
     match ask {
         TableAsk::Replicas(change) if matches!(**change, ReplicaChange::Unite(..)) => {
             let rows = executor.cluster.snapshot(table, Source::Table);
-            match rows.count() == 0 {
+            match rows.counts().items == 0 {
                 true => Ok(()),
                 false => Err(Error::invalid(ReplicaFault::StrongWithItems)),
             }

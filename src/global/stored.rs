@@ -111,7 +111,7 @@ impl RecoveredVersions {
                 };
                 clock.observe(version.at, version.count, version.epoch);
                 let row = VersionedRow {
-                    item: item_of(&rows, bytes.as_bytes()).cloned(),
+                    item: item_of(&rows, bytes.as_bytes()),
                     bytes,
                     key,
                     version,

@@ -5,7 +5,7 @@ use super::batch::SentRow;
 use super::outbox::Outbox;
 use crate::btree::{self, Tree};
 use crate::ordered::OrderedMap;
-use crate::rows::TableSnapshot;
+use crate::rows::{Rebase, TableSnapshot};
 use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table, TableName};
 use crate::time::Time;
 use crate::value::Item;
@@ -86,9 +86,12 @@ fn recipients(table: &Table) -> Vec<Rc<str>> {
     active.map(|(region, _)| Rc::clone(region)).collect()
 }
 
-/// The item of a key among the rows of a table.
-pub fn item_of<'r>(rows: &'r TableSnapshot, key: &[u8]) -> Option<&'r Item> {
-    rows.get(key).map(|row| row.item())
+/// The item of a key among the rows of a global table.
+pub fn item_of(rows: &TableSnapshot, key: &[u8]) -> Option<Item> {
+    let Ok(row) = rows.get(key) else {
+        unreachable!("a database with global tables is resident");
+    };
+    row.map(|row| row.item().clone())
 }
 
 /// One region's replication state for a global table.
@@ -135,6 +138,11 @@ impl TrackedTable {
             unrecorded: Some(0),
             ..TrackedTable::new(rows, since)
         }
+    }
+
+    /// Moves its rows to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        rebase.snapshot(&mut self.rows);
     }
 
     /// Adds a stored version. Whether it has reached a quorum is not stored.
@@ -208,7 +216,7 @@ impl TrackedTable {
         for (key, at, outcome) in std::mem::take(&mut self.finished) {
             let item = item_of(&rows, key.as_bytes());
             if let Some(undone) = self.arrivals.finish(&key, at, outcome) {
-                self.write_locally(undone, item.cloned(), version, verdict(key.as_bytes()));
+                self.write_locally(undone, item, version, verdict(key.as_bytes()));
             }
             self.complete(key.as_bytes());
         }
@@ -418,8 +426,8 @@ impl TrackedTable {
         for key in self.arrivals.take_due(now) {
             self.complete(key.as_bytes());
             let item = item_of(&self.rows, key.as_bytes());
-            if let Some(target) = self.arrivals.begin(key.as_bytes(), item) {
-                writes.push((target, item.cloned()));
+            if let Some(target) = self.arrivals.begin(key.as_bytes(), item.as_ref()) {
+                writes.push((target, item));
             }
         }
         writes
@@ -427,7 +435,7 @@ impl TrackedTable {
 
     /// Ends an arrival if its row has the item.
     fn complete(&mut self, row: &[u8]) {
-        if let Some((target, oldest)) = self.arrivals.complete(row, item_of(&self.rows, row)) {
+        if let Some((target, oldest)) = self.arrivals.complete(row, item_of(&self.rows, row).as_ref()) {
             self.set_version(target, oldest);
         }
     }

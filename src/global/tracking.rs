@@ -4,6 +4,7 @@ use super::table::{TrackedTable, Verdict};
 use super::{GlobalTables, StorageMark, global_tables, region_name};
 use crate::executor::Executor;
 use crate::request::plan::Source;
+use crate::rows::Rebase;
 use crate::table::{Catalog, RowVersion, Table, TableId};
 use std::rc::Rc;
 
@@ -16,6 +17,11 @@ impl GlobalTables {
         for (_, tickets) in self.before_quorum.iter_mut() {
             tickets.retain(|ticket| executor.pending.is_in_flight(*ticket));
         }
+    }
+
+    /// Moves the tracked rows to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        self.tables.iter_mut().for_each(|(_, table)| table.rebase(rebase));
     }
 
     fn compare_tables(&mut self, executor: &mut Executor) {

@@ -8,13 +8,13 @@
 use super::memory::{self, Memory};
 use super::options::EngineOptions;
 use super::{policy, to_js};
-use crate::cluster::{ImageVersion, Purpose, Random, Ticket};
+use crate::cluster::{ImageVersion, Purpose, Random, Ticket, paging};
 use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
 use crate::http::{Edge, Exchange, Now, Routed};
 use crate::live::{LiveId, list_streams};
 use crate::ordered::OrderedMap;
-use crate::persistence::{Fallback, Journal};
+use crate::persistence::{Checkpoint, Fallback, Journal, Preload};
 use crate::region::Region;
 use crate::request::Operation;
 use crate::store::answer::Outcome;
@@ -39,6 +39,7 @@ enum Register {
     Address = 1,
     Length = 2,
     Ticket = 3,
+    /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is.
     Timed = 4,
     Recorded = 5,
     Noted = 6,
@@ -70,6 +71,10 @@ pub struct Engine {
     pub(super) region: Region,
     /// What of the region is stored.
     pub(super) journal: Journal,
+    /// The checkpoint being written.
+    pub(super) checkpoint: Option<Box<Checkpoint>>,
+    /// The stored rows that a fork holds in memory.
+    pub(super) pins: Option<Preload>,
     /// What readers see while the storage fails.
     pub(super) fallback: Fallback,
     /// Whether the last response came from the region itself although the fallback is active: it was pending, or is repeated.
@@ -113,6 +118,8 @@ impl Engine {
         Engine {
             region,
             journal: Journal::new(),
+            checkpoint: None,
+            pins: None,
             fallback: Fallback::default(),
             is_response_late: false,
             is_write: false,
@@ -240,11 +247,13 @@ impl Engine {
     /// Loads the registers with the next completed request; 0 when there is none.
     #[wasm_bindgen(js_name = nextCompletion)]
     pub fn next_completion(&mut self) -> u32 {
+        let own = self.region.executor.pending.completed.pop_front();
+        let is_late = own.is_some();
         let Some(Completed {
             ticket,
             result,
             is_write,
-        }) = self.region.executor.pending.completed.pop_front()
+        }) = own.or_else(|| self.fallback.next_completion())
         else {
             return 0;
         };
@@ -254,7 +263,7 @@ impl Engine {
             (Some(exchange), Err(error)) => self.load_response(exchange.fail(&error)),
             (None, result) => self.load(result.into()),
         };
-        self.is_response_late = true;
+        self.is_response_late = is_late;
         self.set(Register::Ticket, ticket.0);
         self.finish(status);
         1
@@ -422,6 +431,7 @@ impl Engine {
     #[wasm_bindgen(js_name = nextLive)]
     pub fn next_live(&mut self) -> u32 {
         let Some((id, news)) = self.fallback.next_live(&mut self.region) else {
+            self.set_flags();
             return 0;
         };
         let status = match news {
@@ -495,17 +505,24 @@ impl Engine {
         self.set(Register::Status, status as u32);
         self.set(Register::Address, self.response.as_ptr().addr() as u32);
         self.set(Register::Length, self.response.len() as u32);
-        let is_timed = u32::from(self.region.next_deadline().is_some());
-        // The second bit says that a job waits for the host.
-        self.set(
-            Register::Timed,
-            is_timed | u32::from(self.region.cluster().latest_catalog().waiting_transfer().is_some()) << 1,
-        );
+        self.set_flags();
         let recorded = self.region.cluster().recorded().wrapping_add(self.fallback.switches());
         self.set(Register::Recorded, recorded);
         self.set(Register::Noted, self.region.trace().total() as u32);
         self.set(Register::IsWrite, u32::from(self.is_write));
         status as u32
+    }
+
+    #[inline]
+    fn set_flags(&mut self) {
+        let is_timed = u32::from(self.region.next_deadline().is_some());
+        let cluster = self.region.cluster();
+        let has_transfer = cluster.latest_catalog().waiting_transfer().is_some();
+        let paged = paging::pager(cluster).map_or(0, |pager| {
+            let needs_blocks = cluster.is_stalled() || pager.has_requests() || self.fallback.has_pending();
+            u32::from(needs_blocks) | u32::from(Journal::has_backlog(&self.region)) << 1
+        });
+        self.set(Register::Timed, is_timed | u32::from(has_transfer) << 1 | paged << 2);
     }
 
     fn set(&mut self, register: Register, word: u32) {

@@ -4,13 +4,19 @@
 use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
+use super::paging::{self, ReadRound, is_done};
 use super::snapshot::{check_room, corrupt};
-use crate::persistence::{BatchSequencer, Checkpoint, Fallback, Replay};
+use crate::persistence::{
+    Batch, BatchSequencer, CheckpointOptions, CheckpointStep, Fallback, Loss, Mode, Preload, Replay,
+};
+use crate::request::wire;
+use crate::runs::{Location, SegmentName};
 use crate::store::answer::{KeptAnswer, Sender};
 use crate::store::page::PagePlace;
-use crate::store::records::RecordWriter;
-use crate::store::root::Root;
+use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, group, value};
+use js_sys::{Array, Float64Array, Uint8Array};
+use serde_json::json;
 use std::collections::VecDeque;
 use std::rc::Rc;
 use wasm_bindgen::prelude::*;
@@ -33,7 +39,9 @@ impl Engine {
         opened: Option<f64>,
         is_required: bool,
     ) -> Result<Option<Vec<u8>>, JsValue> {
-        let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
+        let mut records = self
+            .journal
+            .writer(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
         if let Some(after) = opened {
             records.opened(after as u64);
         }
@@ -50,8 +58,12 @@ impl Engine {
     }
 
     /// Says that what changes from now on will be taken in groups, and whether reads fall back to the stored state while the storage fails.
+    /// `is_latest` says that no newer root than the one that was opened exists, or can still arrive.
     #[wasm_bindgen(js_name = beginJournal)]
-    pub fn begin_journal(&mut self, has_fallback: bool) {
+    pub fn begin_journal(&mut self, has_fallback: bool, is_latest: bool) {
+        if !is_latest {
+            self.journal.expect_checkpoint();
+        }
         self.region.executor.mark_persisted();
         if has_fallback {
             let revision = self.revision();
@@ -78,22 +90,151 @@ impl Engine {
         self.fallback.mark_stored(revision);
     }
 
-    /// Begins a checkpoint, right after a group was taken or everything adopted. Its pages are numbered from `next_page` on.
+    /// Whether the next commit has to be a checkpoint instead of a group.
+    #[wasm_bindgen(js_name = needsCheckpoint)]
+    pub fn needs_checkpoint(&self) -> bool {
+        self.journal.needs_checkpoint(&self.region)
+    }
+
+    /// The length of the last catalogue.
+    #[wasm_bindgen(js_name = catalogueBytes)]
+    pub fn catalogue_bytes(&self) -> usize {
+        self.journal.catalogue_bytes
+    }
+
+    /// Begins a checkpoint, right after a group was taken or everything adopted. `mode` is `routine`, `compact` or `salvage`.
     ///
     /// # Errors
     /// None that data can cause.
     #[wasm_bindgen(js_name = startCheckpoint)]
-    pub fn start_checkpoint(&self, term: f64, next_page: f64) -> Result<CheckpointJob, JsValue> {
+    pub fn start_checkpoint(
+        &mut self,
+        term: f64,
+        part_bytes: u32,
+        is_encrypted: bool,
+        mode: &str,
+    ) -> Result<(), JsValue> {
+        let options = CheckpointOptions {
+            epoch: term as u64,
+            part_bytes,
+            is_encrypted,
+            mode: match mode {
+                "compact" => Mode::Compact,
+                "salvage" => Mode::Salvage,
+                _ => Mode::Routine,
+            },
+        };
         let checkpoint = self
             .journal
-            .begin_checkpoint(&self.region, term as u64, next_page as u64);
-        checkpoint.map(CheckpointJob).map_err(corrupt)
+            .begin_checkpoint(&mut self.region, options)
+            .map_err(corrupt)?;
+        self.checkpoint = Some(Box::new(checkpoint));
+        Ok(())
     }
 
-    /// Takes note of a checkpoint whose root is stored.
+    /// Continues the checkpoint. Returns the location and the bytes of the next value, `null` once the root is next, and `undefined` after
+    /// a miss.
+    ///
+    /// # Errors
+    /// A JS `Error` if a segment that has to be copied is damaged.
+    #[wasm_bindgen(js_name = stepCheckpoint)]
+    pub fn step_checkpoint(&mut self) -> Result<JsValue, JsValue> {
+        let checkpoint = self.checkpoint.as_mut().ok_or_else(|| corrupt(Corrupt::Undecodable))?;
+        Ok(match checkpoint.step(&mut self.journal.inventory).map_err(corrupt)? {
+            CheckpointStep::Write(location, bytes) => Array::of2(
+                &Float64Array::from(&paging::figures(location)[..]),
+                &Uint8Array::from(&bytes[..]),
+            )
+            .into(),
+            CheckpointStep::Commit => JsValue::NULL,
+            CheckpointStep::Load => JsValue::UNDEFINED,
+        })
+    }
+
+    /// The value of the checkpoint's root. `group` was the last one when it began.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    #[wasm_bindgen(js_name = checkpointRoot)]
+    pub fn checkpoint_root(&mut self, generation: f64, group: f64) -> Result<Vec<u8>, JsValue> {
+        let checkpoint = self.checkpoint.as_ref().ok_or_else(|| corrupt(Corrupt::Undecodable))?;
+        (checkpoint.root(generation as u64, group as u64, &mut self.journal.inventory)).map_err(corrupt)
+    }
+
+    /// What the checkpoint could not salvage, as JSON.
+    #[wasm_bindgen(js_name = checkpointLosses)]
+    pub fn checkpoint_losses(&self) -> String {
+        let losses = self
+            .checkpoint
+            .iter()
+            .flat_map(|checkpoint| &checkpoint.losses)
+            .map(|loss| match loss {
+                Loss::Items {
+                    table,
+                    missing,
+                    unreadable,
+                } => json!({"kind": "items", "table": table, "missing": missing, "unreadable": unreadable}),
+                Loss::Outdated(table, item) => {
+                    let mut key = Vec::new();
+                    let _ = wire::write_body(item.bytes(), &mut key);
+                    json!({"kind": "outdated", "table": table, "key": String::from_utf8_lossy(&key)})
+                }
+                Loss::History(table, second) => json!({"kind": "history", "table": table, "second": second}),
+                Loss::Records(table, second) => json!({"kind": "records", "table": table, "second": second}),
+            });
+        losses.collect::<serde_json::Value>().to_string()
+    }
+
+    /// Continues from the checkpoint, whose root is stored. Returns whether it has left work for another one.
     #[wasm_bindgen(js_name = finishCheckpoint)]
-    pub fn finish_checkpoint(&mut self, job: CheckpointJob) {
-        self.journal.finish_checkpoint(job.0);
+    pub fn finish_checkpoint(&mut self, keeps_previous: bool) -> bool {
+        let Some(checkpoint) = self.checkpoint.take() else {
+            return false;
+        };
+        let is_unfinished = checkpoint.is_unfinished();
+        (self.journal).finish_checkpoint(*checkpoint, keeps_previous, &mut self.region, &mut self.fallback);
+        is_unfinished
+    }
+
+    /// Drops the checkpoint.
+    #[wasm_bindgen(js_name = abandonCheckpoint)]
+    pub fn abandon_checkpoint(&mut self) {
+        self.checkpoint = None;
+    }
+
+    /// The number under which the next checkpoint writes its segments.
+    #[wasm_bindgen(js_name = nextCheckpoint)]
+    pub fn next_checkpoint(&self) -> f64 {
+        self.journal.inventory.next_checkpoint() as f64
+    }
+
+    /// Adds a segment that an interrupted checkpoint has left, with its number of parts. Unless it `is_abandoned`, its owner may still
+    /// store a root that lists it.
+    #[wasm_bindgen(js_name = addLeftover)]
+    pub fn add_leftover(&mut self, name: &[f64], parts: u32, is_abandoned: bool) {
+        if let Some(name) = name.first_chunk().map(segment_name) {
+            let location = Location {
+                name,
+                bytes: parts,
+                part_bytes: 1,
+                is_encrypted: false,
+            };
+            self.journal.inventory.add(location, None, !is_abandoned);
+        }
+    }
+
+    /// The locations of the segments to delete, one after another.
+    pub fn garbage(&self) -> Vec<f64> {
+        self.journal.inventory.garbage().flat_map(paging::figures).collect()
+    }
+
+    /// Forgets what [`Engine::garbage`] has returned, because it is deleted.
+    #[wasm_bindgen(js_name = forgetGarbage)]
+    pub fn forget_garbage(&mut self, locations: &[f64]) {
+        let names = locations
+            .chunks(5)
+            .filter_map(|location| location.first_chunk().map(segment_name));
+        self.journal.inventory.forget(&mut names.collect::<Vec<_>>());
     }
 
     /// Keeps the answer that the registers have, for the case that its sender asks again. The sender has the answers of all its calls up to
@@ -153,36 +294,6 @@ pub fn format_version(stored: &[u8]) -> Option<u16> {
     value::version_of(stored)
 }
 
-/// A checkpoint being written. It holds the database as it was when the job began.
-#[wasm_bindgen]
-pub struct CheckpointJob(Checkpoint);
-
-#[wasm_bindgen]
-impl CheckpointJob {
-    /// The value of the next page, whose number follows on that of the page before; `undefined` after the last.
-    ///
-    /// # Errors
-    /// None that data can cause.
-    #[wasm_bindgen(js_name = nextPage)]
-    pub fn next_page(&mut self) -> Result<Option<Vec<u8>>, JsValue> {
-        let page = self.0.next_page().map_err(corrupt)?;
-        Ok(page.map(|(_, value)| value))
-    }
-
-    /// The value of the root, after the last page. `group` was the last one when the job began.
-    ///
-    /// # Errors
-    /// None that data can cause.
-    pub fn root(&self, generation: f64, group: f64) -> Result<Vec<u8>, JsValue> {
-        self.0.root(generation as u64, group as u64).map_err(corrupt)
-    }
-
-    /// All pages that the checkpoint needs: the term, the number and the length of each, one after another.
-    pub fn pages(&self) -> Vec<f64> {
-        figures(self.0.pages())
-    }
-}
-
 /// A database being read from pages and a journal.
 #[wasm_bindgen]
 pub struct ReplayJob {
@@ -190,7 +301,8 @@ pub struct ReplayJob {
     root: Option<Root>,
     groups: BatchSequencer,
     /// The groups in their order, once it is known, and the number of the last.
-    ordered: Option<(VecDeque<Vec<u8>>, u64)>,
+    ordered: Option<(VecDeque<Batch>, u64)>,
+    preload: Option<Preload>,
     options: EngineOptions,
     memory: Rc<Memory>,
 }
@@ -214,6 +326,7 @@ impl ReplayJob {
                 .map_err(corrupt)?,
             groups: BatchSequencer::default(),
             ordered: None,
+            preload: None,
             options,
             memory,
         })
@@ -225,13 +338,17 @@ impl ReplayJob {
         self.root.map_or(0.0, |root| root.group as f64)
     }
 
-    /// Where the catalogue is: the term, the number and the length of its page; empty without a checkpoint.
-    #[wasm_bindgen(getter, js_name = cataloguePage)]
-    pub fn catalogue_page(&self) -> Vec<f64> {
-        figures(self.root.map(|root| root.catalogue))
+    /// Where the catalogue is: its location, or in formats 3 to 9 the term, the number and the length of its page.
+    #[wasm_bindgen(getter, js_name = cataloguePlace)]
+    pub fn catalogue_place(&self) -> Vec<f64> {
+        match self.root.map(|root| root.catalogue) {
+            Some(CataloguePlace::Segment(location, _)) => paging::figures(location).to_vec(),
+            Some(CataloguePlace::Page(page)) => figures([page]),
+            None => Vec::new(),
+        }
     }
 
-    /// Takes in the catalogue's page; returns the pages that are to follow, as [`CheckpointJob::pages`] does.
+    /// Takes in the catalogue's page; returns the term, the number and the length of each page that is to follow.
     ///
     /// # Errors
     /// A JS `Error` if it is not what was stored there, or if memory is full.
@@ -275,15 +392,33 @@ impl ReplayJob {
         };
         let mut bytes = 0;
         while bytes < REPLAYED_BYTES
-            && let Some(content) = contents.pop_front()
+            && let Some(batch) = contents.pop_front()
         {
-            check_room(&self.memory, content.len())?;
-            self.replay.batch(&content).map_err(corrupt)?;
-            bytes += content.len();
+            check_room(&self.memory, batch.content.len())?;
+            self.replay.batch(&batch).map_err(corrupt)?;
+            bytes += batch.content.len();
         }
-        let is_done = contents.is_empty();
+        let is_last = contents.is_empty();
         self.ordered = Some((contents, last));
-        Ok(is_done.then_some(last as f64))
+        Ok(is_last.then_some(last as f64))
+    }
+
+    /// After the replay: continues loading the segments of a resident database. Returns the bytes that are left.
+    ///
+    /// # Errors
+    /// A JS `Error` if a segment is damaged, or if memory is full.
+    pub fn preload(&mut self) -> Result<f64, JsValue> {
+        let preload = self.preload.get_or_insert_with(|| self.replay.preload());
+        if !is_done(preload.run())? {
+            check_room(&self.memory, REPLAYED_BYTES)?;
+        }
+        Ok(preload.pending_bytes() as f64)
+    }
+
+    /// Starts a round with the reads of [`ReplayJob::preload`].
+    #[wasm_bindgen(js_name = beginRound)]
+    pub fn begin_round(&self) -> ReadRound {
+        ReadRound::begin(Some(self.replay.pager()))
     }
 
     /// The recovered database.
@@ -304,4 +439,12 @@ fn figures(pages: impl IntoIterator<Item = PagePlace>) -> Vec<f64> {
         .into_iter()
         .flat_map(|page| [page.term as f64, page.number as f64, f64::from(page.bytes)])
         .collect()
+}
+
+fn segment_name([checkpoint, epoch, number]: &[f64; 3]) -> SegmentName {
+    SegmentName {
+        checkpoint: *checkpoint as u64,
+        epoch: *epoch as u64,
+        number: *number as u64,
+    }
 }

@@ -13,6 +13,7 @@
 //! there is room. Then every database of the process looks before it grows.
 
 use super::budget::Budget;
+use super::paging::shrink_caches;
 use crate::executor::{HostMemory, MemoryEstimate};
 use core::arch::wasm32::memory_size;
 use std::cell::Cell;
@@ -137,15 +138,14 @@ impl Memory {
         left.min(self.reserve_bytes)
     }
 
-    /// Whether what is needed can be had, if necessary from other databases. `bytes` is all that the request takes.
+    /// Whether what is needed can be had, if necessary from other databases or the block caches. `bytes` is all that the request takes.
     #[cold]
     fn finds(&self, need: MemoryEstimate, bytes: usize) -> bool {
-        let Some(budget) = &self.budget else {
-            return self.fits(need);
-        };
-        budget.reclaim(bytes, bytes_of(self.near_pages));
+        if let Some(budget) = &self.budget {
+            budget.reclaim(bytes, bytes_of(self.near_pages));
+        }
         while !self.fits(need) {
-            if !budget.evict() {
+            if !self.budget.as_ref().is_some_and(Budget::evict) && !shrink_caches() {
                 return false;
             }
         }

@@ -10,6 +10,7 @@ mod memory;
 mod metrics;
 pub mod opfs;
 mod options;
+mod paging;
 mod policy;
 mod regions;
 pub mod snapshot;

@@ -30,6 +30,8 @@ pub struct EngineOptions {
     history: Option<u32>,
     /// How large wasm memory may become.
     memory_limit_bytes: Option<f64>,
+    /// The size of the block cache, for a database that is stored.
+    cache_bytes: Option<f64>,
     /// Set if the host can free other databases.
     budget: Option<Budget>,
     clock: ClockOptions,
@@ -157,6 +159,8 @@ impl EngineOptions {
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
             memory: Rc::clone(memory) as Rc<dyn HostMemory>,
+            // The databases of an isolate share one cache.
+            cache: (self.cache_bytes).map(|bytes| super::paging::cache(bytes as usize, self.budget.is_some())),
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),
                 goes_on: self.clock.goes_on.unwrap_or(true),

@@ -3,6 +3,7 @@
 use super::engine::Engine;
 use super::memory::Memory;
 use super::options::EngineOptions;
+use super::paging::is_done;
 use crate::executor::{HostMemory, MemoryEstimate};
 use crate::region::{Region, Restore};
 use crate::store::Corrupt;
@@ -35,15 +36,22 @@ pub struct SnapshotJob(SnapshotWriter);
 
 #[wasm_bindgen]
 impl SnapshotJob {
-    /// The next piece of the bytes; `undefined` after the last.
+    /// The next piece of the bytes: empty after the last, and `undefined` after a miss.
     ///
     /// # Errors
-    /// None that data can cause.
+    /// A JS `Error` if a block is damaged.
     #[wasm_bindgen(js_name = nextPiece)]
     pub fn next_piece(&mut self) -> Result<Option<Vec<u8>>, JsValue> {
         let mut piece = Vec::new();
-        while piece.len() < PIECE_BYTES && self.0.write_next(&mut piece).map_err(corrupt)? {}
-        Ok((!piece.is_empty()).then_some(piece))
+        while piece.len() < PIECE_BYTES {
+            if !is_done(self.0.prepare())? {
+                return Ok((!piece.is_empty()).then_some(piece));
+            }
+            if !self.0.write_next(&mut piece).map_err(corrupt)? {
+                break;
+            }
+        }
+        Ok(Some(piece))
     }
 }
 

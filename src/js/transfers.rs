@@ -103,11 +103,16 @@ pub struct ExportJob(ExportWriter);
 
 #[wasm_bindgen]
 impl ExportJob {
-    /// The next lines; `undefined` after the last.
+    /// The next lines: empty after the last, and `undefined` after a miss.
+    ///
+    /// # Errors
+    /// A JS `Error` if a block is damaged.
     #[wasm_bindgen(js_name = nextPiece)]
-    pub fn next_piece(&mut self) -> Option<Vec<u8>> {
-        let lines = self.0.next_chunk(PIECE_BYTES);
-        (!lines.is_empty()).then_some(lines)
+    pub fn next_piece(&mut self) -> Result<Option<Vec<u8>>, JsValue> {
+        match self.0.next_chunk(PIECE_BYTES) {
+            Ok(lines) => Ok(Some(lines)),
+            Err(cause) => super::paging::is_done(Err(cause)).map(|_| None),
+        }
     }
 
     /// The key of the object that says what was written.

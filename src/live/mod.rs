@@ -11,9 +11,9 @@ pub use streams::{ShardInfo, StreamInfo, list_streams};
 
 use crate::cluster::ImageVersion;
 use crate::error::Error;
-use crate::executor::{Executor, MemoryEstimate, OwnedRequest, Request, SnapshotQuery};
+use crate::executor::{Executor, OwnedRequest, Request, SnapshotQuery};
 use crate::request::plan::{Source, Walk};
-use crate::rows::{ChangedRow, TableSnapshot};
+use crate::rows::{ChangedRow, Rebase, TableSnapshot};
 use crate::table::Table;
 use query::LiveQuery;
 use std::collections::VecDeque;
@@ -45,6 +45,8 @@ struct WatchedSource {
     source: Source,
     /// The rows that the queries' results reflect.
     rows: TableSnapshot,
+    /// Whether the source has changed while one of its queries was waiting for stored rows.
+    is_behind: bool,
     queries: Vec<LiveQuery>,
 }
 
@@ -103,50 +105,74 @@ impl LiveQueries {
         self.version = ImageVersion::default();
     }
 
-    /// Queues a query's whole result, and watches its source unless that failed.
-    fn start(&mut self, executor: &Executor, mut query: LiveQuery) {
-        let walk = Rc::clone(&query.plan.walk);
-        let watched = self.sources.iter_mut().find(|watched| watched.is_read_by(&walk));
-        let rows = match &watched {
-            Some(watched) => watched.rows.clone(),
-            None => executor.cluster.snapshot(&walk.table, walk.source),
-        };
-        let bytes = query.run(&rows);
-        let result = (executor.memory().check(MemoryEstimate::Grow(bytes))).and_then(|()| query.whole_result());
-        let has_failed = result.is_err();
-        self.updates.push_back((query.id, result));
-        match watched {
-            _ if has_failed => {}
-            Some(watched) => watched.queries.push(query),
-            None => self.sources.push(WatchedSource {
+    /// Watches the source of a new query, and queues its whole result once that is read.
+    fn start(&mut self, executor: &Executor, query: LiveQuery) {
+        let walk = &query.plan.walk;
+        let shared = (self.sources.iter()).position(|watched| watched.is_read_by(walk) && !watched.is_behind);
+        let at = shared.unwrap_or_else(|| {
+            self.sources.push(WatchedSource {
                 table: Rc::clone(&walk.table),
                 source: walk.source,
-                rows,
-                queries: vec![query],
-            }),
+                rows: executor.cluster.snapshot(&walk.table, walk.source),
+                is_behind: false,
+                queries: Vec::new(),
+            });
+            self.sources.len() - 1
+        });
+        if let Some(watched) = self.sources.get_mut(at) {
+            watched.queries.push(query);
         }
+        self.resume(executor);
+    }
+
+    /// Continues the queries that are waiting for stored rows.
+    pub fn resume(&mut self, executor: &Executor) {
+        for WatchedSource { rows, queries, .. } in &mut self.sources {
+            queries.retain_mut(|query| {
+                let update = query.resume(rows, executor.memory());
+                let has_failed = matches!(update, Some(Err(_)));
+                self.updates.extend(update.map(|update| (query.id, update)));
+                !has_failed
+            });
+        }
+        self.sources.retain(|watched| !watched.queries.is_empty());
+    }
+
+    /// Moves the snapshots to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        self.sources
+            .iter_mut()
+            .for_each(|watched| rebase.snapshot(&mut watched.rows));
     }
 
     /// Queues the updates for everything that was committed since the last call.
     fn refresh(&mut self, executor: &mut Executor) {
         let version = executor.cluster.image_version();
-        if std::mem::replace(&mut self.version, version) == version {
+        if std::mem::replace(&mut self.version, version) == version
+            && !self.sources.iter().any(|watched| watched.is_behind)
+        {
             return;
         }
         let catalog = executor.catalog().version();
         if std::mem::replace(&mut self.catalog, catalog) != catalog {
+            self.sources.iter_mut().for_each(|watched| watched.is_behind = true);
             self.replan(executor);
         }
         for watched in &mut self.sources {
+            watched.is_behind = watched.queries.iter().any(LiveQuery::is_running);
+            if watched.is_behind {
+                continue;
+            }
             let current = executor.cluster.snapshot(&watched.table, watched.source);
             let older = std::mem::replace(&mut watched.rows, current);
             let changes = watched.rows.changes_since(&older);
             let changes: Vec<ChangedRow<'_>> = changes.iter().collect();
             for query in &mut watched.queries {
-                let update = query.update(&changes, &watched.rows);
-                self.updates.extend(update.map(|update| (query.id, update)));
+                self.updates
+                    .extend(query.update(&changes).map(|update| (query.id, update)));
             }
         }
+        self.resume(executor);
     }
 
     /// Plans every query again: its table or index may have been deleted or recreated.
@@ -164,7 +190,7 @@ impl LiveQueries {
                     watched.table = Rc::clone(&query.plan.walk.table);
                     watched.queries.push(query);
                 } else {
-                    self.start(executor, query);
+                    self.start(executor, LiveQuery::new(query.id, query.request, query.plan));
                 }
             }
             if !watched.queries.is_empty() {

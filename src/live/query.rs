@@ -2,11 +2,13 @@
 
 use super::LiveId;
 use crate::error::Error;
-use crate::executor::{OwnedRequest, SnapshotQuery};
+use crate::executor::{HostMemory, MemoryEstimate, OwnedRequest, QueryProgress, SnapshotQuery};
 use crate::replica::shown_item;
 use crate::request::respond::LiveChange;
 use crate::rows::{ChangedRow, Row, TableSnapshot};
+use crate::runs::Unread;
 use std::cmp::Ordering;
+use std::rc::Rc;
 
 #[derive(Debug)]
 pub(super) struct LiveQuery {
@@ -14,29 +16,89 @@ pub(super) struct LiveQuery {
     /// Kept to plan the query again when the catalogue changes.
     pub request: OwnedRequest,
     pub plan: SnapshotQuery,
-    /// The current result, in the query's order.
-    rows: Vec<Row>,
+    /// The current result, in the query's order; `None` before the first.
+    rows: Option<Vec<Row>>,
+    run: Option<QueryProgress>,
 }
 
 impl LiveQuery {
     pub fn new(id: LiveId, request: OwnedRequest, plan: SnapshotQuery) -> Self {
-        let rows = Vec::new();
         LiveQuery {
             id,
             request,
+            run: Some(plan.start()),
             plan,
-            rows,
+            rows: None,
         }
     }
 
-    /// Computes the result from scratch. Returns its size in bytes.
-    pub fn run(&mut self, snapshot: &TableSnapshot) -> usize {
-        self.rows = self.plan.run(snapshot);
-        self.rows.iter().map(|row| row.item().bytes().len()).sum()
+    /// Whether it is reading the snapshot of its source, which must not advance meanwhile.
+    pub fn is_running(&self) -> bool {
+        self.run.is_some()
     }
 
+    /// Continues reading `snapshot`. Returns the update once that is done, unless the visible result is unchanged.
+    pub fn resume(&mut self, snapshot: &TableSnapshot, memory: &Rc<dyn HostMemory>) -> Option<Result<Vec<u8>, Error>> {
+        let run = self.run.as_mut()?;
+        let read = self.plan.run(snapshot, run);
+        if self.rows.is_none() {
+            let bytes = run.rows.iter().map(|row| row.item().bytes().len()).sum();
+            if let Err(error) = memory.check(MemoryEstimate::Grow(bytes)) {
+                return Some(Err(error));
+            }
+        }
+        match read {
+            Ok(()) => {}
+            Err(Unread::Miss) => return None,
+            Err(Unread::Failed) => return Some(Err(Error::unreadable(&self.plan.walk.table.name))),
+        }
+        let rows = self.run.take()?.rows;
+        let Some(current) = &mut self.rows else {
+            let result = ResultSet {
+                plan: &self.plan,
+                rows: self.rows.insert(rows),
+            };
+            return Some(result.whole_result());
+        };
+        let mut result = ResultSet {
+            plan: &self.plan,
+            rows: current,
+        };
+        let splices = result.replace(rows);
+        result.update(&splices)
+    }
+
+    /// Applies changes of its source. Returns the update, unless the visible result is unchanged or [`LiveQuery::resume`] has to compute it.
+    pub fn update(&mut self, changes: &[ChangedRow<'_>]) -> Option<Result<Vec<u8>, Error>> {
+        let plan = &self.plan;
+        let mut result = ResultSet {
+            plan,
+            rows: self.rows.as_mut()?,
+        };
+        let mut splices = Vec::new();
+        for change in changes.iter().filter(|change| plan.range.contains(change.row.key())) {
+            if plan.walk.limit.is_some() {
+                self.run = Some(plan.start());
+                return None;
+            }
+            let position = result
+                .rows
+                .binary_search_by(|row| plan.compare(row.key(), change.row.key()));
+            splices.extend(result.splice(position, change.after.filter(|row| plan.passes_filter(row))));
+        }
+        result.update(&splices)
+    }
+}
+
+/// The rows of a query, while they are changed.
+struct ResultSet<'a> {
+    plan: &'a SnapshotQuery,
+    rows: &'a mut Vec<Row>,
+}
+
+impl ResultSet<'_> {
     /// The update that replaces the subscriber's result.
-    pub fn whole_result(&self) -> Result<Vec<u8>, Error> {
+    fn whole_result(&self) -> Result<Vec<u8>, Error> {
         let all = LiveChange {
             at: 0,
             removed: 0,
@@ -45,22 +107,8 @@ impl LiveQuery {
         self.plan.view.tell(true, self.rows.len(), &[all])
     }
 
-    /// Applies the `changes` that led to `snapshot`. Returns the update, unless the visible result is unchanged.
-    pub fn update(&mut self, changes: &[ChangedRow<'_>], snapshot: &TableSnapshot) -> Option<Result<Vec<u8>, Error>> {
-        let mut splices = Vec::new();
-        for change in changes {
-            let key = change.row.key();
-            if !self.plan.range.contains(key) {
-                continue;
-            }
-            if self.plan.walk.limit.is_some() {
-                splices = self.replace(self.plan.run(snapshot));
-                break;
-            }
-            let position = self.rows.binary_search_by(|row| self.plan.compare(row.key(), key));
-            splices.extend(self.splice(position, change.after.filter(|row| self.plan.passes_filter(row))));
-        }
-        (!splices.is_empty()).then(|| self.plan.view.tell(false, self.rows.len(), &splices))
+    fn update(&self, splices: &[LiveChange]) -> Option<Result<Vec<u8>, Error>> {
+        (!splices.is_empty()).then(|| self.plan.view.tell(false, self.rows.len(), splices))
     }
 
     /// Inserts, replaces or removes one row. `position` is the result of a binary search for its key.
@@ -95,7 +143,11 @@ impl LiveQuery {
             while order(self) == Some(Ordering::Less) {
                 splices.extend(self.splice(Ok(at), None));
             }
-            if self.rows.get(at).is_none_or(|current| !current.is(row)) {
+            if self
+                .rows
+                .get(at)
+                .is_none_or(|current| !current.is(row) && current != row)
+            {
                 let position = if order(self) == Some(Ordering::Equal) {
                     Ok(at)
                 } else {

@@ -5,12 +5,15 @@
 
 use super::Journal;
 use super::stored_state::StoredState;
+use crate::cluster::Ticket;
 use crate::error::{Error, Unavailable};
-use crate::executor::{CallResult, Request, RequestMeter, Response};
+use crate::executor::{CallResult, Completed, Request, RequestMeter, Response};
 use crate::global;
 use crate::live::{LiveId, LiveUpdate};
+use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Work;
+use crate::rows::Rebase;
 use crate::time::Time;
 use std::collections::VecDeque;
 
@@ -23,12 +26,22 @@ pub struct Fallback {
     outage: Option<Box<Outage>>,
     /// Counts the beginnings and ends of outages.
     switches: u32,
+    /// The views of past outages that still have requests.
+    former: Vec<View>,
+}
+
+/// The read-only region.
+#[derive(Debug)]
+struct View {
+    region: Region,
+    /// The requests that are waiting for stored rows: the caller's ticket, by this region's.
+    tickets: OrderedMap<Ticket, Ticket>,
 }
 
 #[derive(Debug)]
 enum Outage {
     /// The storage fails.
-    Failing { reason: String, view: Option<Box<Region>> },
+    Failing { reason: String, view: Option<Box<View>> },
     /// Another process owns the database.
     Fenced { reason: String },
 }
@@ -75,7 +88,10 @@ impl Fallback {
         if let Some(view) = self.built_view() {
             region.live.absorb(std::mem::take(&mut view.live));
         }
-        self.outage = outage.map(Box::new);
+        let former = std::mem::replace(&mut self.outage, outage.map(Box::new));
+        if let Some(Outage::Failing { view: Some(view), .. }) = former.map(|outage| *outage) {
+            self.former.extend(Some(*view).filter(|view| !view.tickets.is_empty()));
+        }
         self.switches = self.switches.wrapping_add(1);
     }
 
@@ -101,12 +117,13 @@ impl Fallback {
                 Err(Error::ServiceUnavailable(Unavailable::Stale { reason: reason.clone() }))
             }
             (Some(Outage::Failing { reason, view }), Some((_, stored))) => match view {
-                Some(view) => Ok(view),
+                Some(view) => Ok(&mut view.region),
                 None => {
                     let mut built = stored.region(region)?;
                     built.executor.reject_writes(Some(reason.clone()));
                     built.live = region.live.sibling();
-                    Ok(view.insert(Box::new(built)))
+                    let tickets = OrderedMap::new();
+                    Ok(&mut view.insert(Box::new(View { region: built, tickets })).region)
                 }
             },
             (Some(Outage::Failing { .. }), None) | (None, _) => Ok(region),
@@ -114,13 +131,52 @@ impl Fallback {
     }
 
     fn built_view(&mut self) -> Option<&mut Region> {
+        Some(&mut self.view()?.region)
+    }
+
+    /// Moves the stored states to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        self.states.iter_mut().for_each(|(_, state)| state.rebase(rebase));
+        self.built_view().into_iter().for_each(|view| view.live.rebase(rebase));
+    }
+
+    /// Continues the reads that were waiting for stored rows.
+    pub fn resume(&mut self) {
+        self.former.iter_mut().for_each(|view| view.region.resume());
+        self.built_view().into_iter().for_each(Region::resume);
+    }
+
+    /// Whether any read is waiting for stored rows.
+    pub fn has_pending(&self) -> bool {
+        let current = match self.outage.as_deref() {
+            Some(Outage::Failing { view, .. }) => view.as_deref(),
+            Some(Outage::Fenced { .. }) | None => None,
+        };
+        self.former
+            .iter()
+            .chain(current)
+            .any(|view| view.region.cluster().is_stalled())
+    }
+
+    /// The next response to a read that was pending.
+    pub fn next_completion(&mut self) -> Option<Completed> {
+        let take = |view: &mut View| {
+            let completed = view.region.executor.pending.completed.pop_front()?;
+            let ticket = view.tickets.remove(&completed.ticket)?;
+            Some(Completed { ticket, ..completed })
+        };
+        self.former.retain(|view| !view.tickets.is_empty());
+        self.former.iter_mut().find_map(take).or_else(|| take(self.view()?))
+    }
+
+    fn view(&mut self) -> Option<&mut View> {
         match self.outage.as_deref_mut()? {
             Outage::Failing { view, .. } => view.as_deref_mut(),
             Outage::Fenced { .. } => None,
         }
     }
 
-    /// Runs a request during an outage. It changes nothing, and is never pending.
+    /// Runs a request during an outage. It changes nothing, and is pending only while it waits for stored rows.
     #[cold]
     #[inline(never)]
     pub fn call(&mut self, region: &mut Region, now: Time, request: Request<'_>) -> CallResult {
@@ -148,9 +204,16 @@ impl Fallback {
         if let (Response::Failed(error @ Error::ServiceUnavailable(_)), Some(meter)) = (&response, meter) {
             meter.fail(&mut region.executor.cluster.counters(), now, error);
         }
+        let response = match (response, self.view()) {
+            (Response::Pending(own), Some(view)) => {
+                let ticket = region.executor.new_ticket(now);
+                view.tickets.insert(own, ticket);
+                Response::Pending(ticket)
+            }
+            (response, _) => response,
+        };
         CallResult {
-            // The view has no latency and no faults, and no caller would collect its ticket.
-            response: response.finished().unwrap_or(Err(Error::InternalServerError)).into(),
+            response,
             is_write: false,
             may_be_stale,
         }

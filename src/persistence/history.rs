@@ -6,7 +6,6 @@
 use super::journal::StoredTable;
 use crate::cluster::backup::PitrHistory;
 use crate::rows::TableSnapshot;
-use crate::store::page::PageEntry;
 use crate::store::records::RecordWriter;
 use crate::table::Recovery;
 use crate::time::Time;
@@ -14,9 +13,6 @@ use crate::time::Time;
 /// How much of a table's history is stored.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoredHistory {
-    pub pages: Vec<PageEntry>,
-    /// The number of undo batches that are in the pages.
-    pub paged_batches: usize,
     /// [`PitrHistory::epoch`] of the history.
     pub epoch: u64,
     /// The second that was open at the last commit batch.
@@ -24,12 +20,11 @@ pub(super) struct StoredHistory {
 }
 
 impl StoredHistory {
-    /// A history that is persisted up to now, but in no page.
+    /// A history that is persisted up to now.
     pub fn of(history: &PitrHistory) -> Self {
         StoredHistory {
             epoch: history.epoch(),
             second: history.current_second(),
-            ..StoredHistory::default()
         }
     }
 }
@@ -53,15 +48,15 @@ impl StoredTable {
             self.write_rows(rows, out);
             return;
         };
-        let aligned = |state: TableSnapshot| state.partitioned_like(&rows);
+        let aligned = |state: TableSnapshot| state.partitioned(rows.boundaries());
         let earliest = recovery.earliest(now.whole_ms());
         if self.recovery.is_none() {
-            self.write_rows(aligned(history.at(earliest, &self.table)), out);
+            self.write_rows(aligned(history.at(earliest)), out);
         }
         if self.recovery.replace(recovery) != Some(recovery) {
             out.recovery(id, Some(&recovery));
         }
-        for (second, state) in history.snapshots_from(self.history.second.max(earliest), &self.table) {
+        for (second, state) in history.snapshots_from(self.history.second.max(earliest)) {
             if self.write_rows(aligned(state), out) {
                 out.second(id, second);
             }

@@ -5,30 +5,36 @@
 //! snapshot includes every transaction that has a commit decision.
 
 use super::history::StoredHistory;
-use super::pages::Pages;
-use super::{DedupCache, Subscriptions};
-use crate::cluster::{Cluster, Committed, ShardChainSnapshot, backup, even_shares, token_of};
+use super::{DedupCache, Inventory, Subscriptions};
+use crate::cluster::{Cluster, Committed, ShardChainSnapshot, backup, even_shares, paging, token_of};
 use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
 use crate::region::Region;
+use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
+use crate::runs::Log;
 use crate::store::Corrupt;
-use crate::store::page::PageEntry;
-use crate::store::records::RecordWriter;
+use crate::store::records::{Extensions, RecordWriter};
 use crate::store::snapshot::RegionRecord;
 use crate::table::{
-    Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, Transfer,
+    Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, TableStatus,
+    Transfer,
 };
 use crate::time::Time;
 use std::rc::Rc;
 
-/// The persisted state of a region, and the pages that hold it.
+/// The persisted state of a region.
 #[derive(Debug, Default)]
 pub struct Journal {
     /// Responses to the writes of remote clients.
     pub dedup: DedupCache,
     /// The positions of named stream subscriptions.
     pub subscriptions: Subscriptions,
+    /// The segments in the storage.
+    pub inventory: Inventory,
+    /// The length of the last catalogue.
+    pub catalogue_bytes: usize,
+    pub(super) extensions: Rc<Extensions>,
     pub(super) region: Option<RegionRecord>,
     /// The catalogue version of the last batch.
     catalog: Option<u64>,
@@ -52,7 +58,8 @@ pub(super) struct StoredTable {
     pub backup: Option<Rc<Backup>>,
     /// Has no partitions until the table's definition is written.
     pub rows: TableSnapshot,
-    pub pages: Pages,
+    /// Whether recovery may start from a later checkpoint than the base of `rows`.
+    pub may_be_checkpointed: bool,
     /// The PITR setting.
     pub recovery: Option<Recovery>,
     pub history: StoredHistory,
@@ -66,9 +73,6 @@ pub(super) struct StoredStream {
     pub histories: Vec<History>,
     /// See [`ShardChainSnapshot::provisional`].
     pub provisional: Vec<StreamRecord>,
-    pub pages: Vec<PageEntry>,
-    /// By shard chain, the first sequence number that is in no page.
-    pub paged: OrderedMap<u32, RecordNumber>,
 }
 
 impl Journal {
@@ -77,7 +81,43 @@ impl Journal {
         Journal::default()
     }
 
-    /// Writes the next commit batch. Returns false if nothing has changed.
+    /// A writer for a commit batch or a catalogue: see [`RecordWriter::behind`].
+    pub fn writer(&self, room: usize, capacity: usize) -> RecordWriter {
+        RecordWriter::behind(room, capacity, Rc::clone(&self.extensions))
+    }
+
+    /// Says that the storage may get a newer root than the one that the rows lie on, from this owner or from an earlier one.
+    pub fn expect_checkpoint(&mut self) {
+        self.tables
+            .iter_mut()
+            .for_each(|(_, stored)| stored.may_be_checkpointed = true);
+    }
+
+    /// Whether a commit batch cannot express the changes, because a new table or backup has stored rows. A checkpoint must commit them.
+    pub fn needs_checkpoint(&self, region: &Region) -> bool {
+        let (cluster, catalog) = (region.cluster(), region.cluster().latest_catalog());
+        if self.catalog == Some(catalog.version()) {
+            return false;
+        }
+        let has_runs = |rows: &TableSnapshot| rows.base().is_some_and(|base| !base.is_empty());
+        let is_new = |id: TableId| !self.tables.contains_key(&id);
+        let mut tables = catalog
+            .after(None)
+            .filter(|table| is_new(table.id) && table.status != TableStatus::Deleting);
+        tables.any(|table| has_runs(&cluster.snapshot(table, Source::Table)))
+            || backup::list(cluster)
+                .any(|(backup, rows)| is_new(backup.rows) && is_new(backup.table.id) && has_runs(rows))
+    }
+
+    /// Whether backfills have produced enough for a checkpoint of its own.
+    pub fn has_backlog(region: &Region) -> bool {
+        paging::pager(region.cluster()).is_some_and(|pager| {
+            let share = if paging::is_building(region.cluster()) { 1 } else { 8 };
+            pager.backlog.get() >= pager.cache.sizes.segment_bytes / share
+        })
+    }
+
+    /// Writes the next commit batch. Returns false if nothing has changed. [`Journal::needs_checkpoint`] must be false.
     ///
     /// # Errors
     /// None that data can cause.
@@ -196,7 +236,9 @@ impl Journal {
             out.backup(backup, origin.map(|origin| origin.table.id))?;
             let mut stored = StoredTable::of_backup(backup, TableSnapshot::default());
             match origin {
-                Some(origin) => (stored.rows, stored.pages) = (origin.rows.clone(), origin.pages.clone()),
+                Some(origin) => {
+                    (stored.rows, stored.may_be_checkpointed) = (origin.rows.clone(), origin.may_be_checkpointed)
+                }
                 None => stored.begin_rows(rows, out),
             }
             stored.write_rows(rows.clone(), out);
@@ -297,7 +339,7 @@ impl StoredTable {
             table,
             backup: None,
             rows: TableSnapshot::default(),
-            pages: Pages::default(),
+            may_be_checkpointed: false,
             recovery: None,
             history: StoredHistory::default(),
         }
@@ -314,7 +356,7 @@ impl StoredTable {
     /// Starts as an empty table with the partitions of `rows`.
     fn begin_rows(&mut self, rows: &TableSnapshot, out: &mut RecordWriter) {
         write_shares(self.table.id, rows, out);
-        self.rows = TableSnapshot::default().partitioned_like(rows);
+        self.rows = TableSnapshot::on(rows.base(), rows.boundaries());
     }
 
     /// Writes the difference from the persisted rows. Returns whether there is any.
@@ -325,7 +367,12 @@ impl StoredTable {
         }
         let written = out.len();
         for change in rows.changes_since(&self.rows).iter() {
-            self.pages.mark_dirty(change.row.key());
+            // Replay reads no blocks, so it is given each stored row that is replaced.
+            let is_in_overlay =
+                |key| !self.may_be_checkpointed && self.rows.owner(key).is_some_and(|rows| rows.has_changed(key));
+            if let Some(before) = change.before.filter(|row| !is_in_overlay(row.key())) {
+                out.stored(id, before);
+            }
             match change.after {
                 Some(row) => out.put(id, row.item()),
                 None => out.delete(id, &self.table.key_of(change.row.item().attributes())),
@@ -342,8 +389,6 @@ impl StoredStream {
             stream,
             histories: Vec::new(),
             provisional: Vec::new(),
-            pages: Vec::new(),
-            paged: OrderedMap::new(),
         }
     }
 
@@ -358,6 +403,7 @@ impl StoredStream {
 
 pub(super) fn without_records(history: History) -> History {
     History {
+        stored: Log::default(),
         records: Rc::default(),
         ..history
     }

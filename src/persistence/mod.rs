@@ -5,8 +5,10 @@
 //! | Type | Responsibility |
 //! |---|---|
 //! | [`Journal`] | tracks the persisted state, and writes each commit batch as the difference from it |
-//! | [`Checkpoint`] | rewrites dirty pages, then the catalogue and the root |
+//! | [`Checkpoint`] | turns the overlays into runs and merges runs, then writes the catalogue and the root |
+//! | [`Inventory`] | garbage collection |
 //! | [`BatchSequencer`], [`Replay`] | recovery: orders the stored batches, and applies them to the last checkpoint |
+//! | [`Preload`], [`Verification`] | read all stored data |
 //! | [`Fallback`] | serves reads from the last persisted state while the storage fails |
 //! | [`DedupCache`], [`Subscriptions`] | host state that must be stored atomically with the data |
 //!
@@ -16,17 +18,21 @@ mod checkpoint;
 mod dedup;
 mod fallback;
 mod history;
+mod inventory;
 mod journal;
-mod pages;
 mod recovery;
 mod sequencer;
 mod stored_state;
 mod subscriptions;
+mod survey;
+mod trees;
 
-pub use checkpoint::Checkpoint;
+pub use checkpoint::{Checkpoint, CheckpointOptions, CheckpointStep, Loss, Mode};
 pub use dedup::DedupCache;
 pub use fallback::Fallback;
+pub use inventory::Inventory;
 pub use journal::Journal;
 pub use recovery::Replay;
-pub use sequencer::BatchSequencer;
+pub use sequencer::{Batch, BatchSequencer};
 pub use subscriptions::{SubscriptionKey, Subscriptions};
+pub use survey::{Preload, Problem, StoredPart, Verification, distinct_segments, stored_parts};

@@ -1,24 +1,30 @@
-//! Recovery: rebuilds a region from a checkpoint and the commit batches after it. All rows are loaded before any actor runs.
+//! Recovery: rebuilds a region from a checkpoint and the commit batches after it. It reads the catalogue and the journal, and no segment.
+//!
+//! A checkpoint of formats 3 to 9 has pages instead. They are all loaded, as an overlay without runs, which the next checkpoint migrates.
 
 use super::history::StoredHistory;
 use super::journal::{Journal, StoredStream, StoredTable, without_records};
-use super::pages::{Pages, RowPage};
-use crate::cluster::TableBuilder;
-use crate::cluster::backup::{self, BeforeImage, PitrHistory, jobs};
+use super::{Batch, Inventory, Preload, trees};
+use crate::cluster::backup::{self, PitrHistory, jobs};
+use crate::cluster::{TableBuilder, paging};
+use crate::fields::Decoder;
 use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
-use crate::rows::Row;
+use crate::rows::{Row, TableSnapshot};
+use crate::runs::{Cache, Location, Log, Pager, SegmentPool, Sizes};
 use crate::store::Corrupt;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
-use crate::store::records::{self, Record, Was};
+use crate::store::records::{self, Record, RunsOf, Was};
+use crate::store::root::CataloguePlace;
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::store::token::StoredToken;
+use crate::store::value::Encoding;
 use crate::table::{
     Backup, ChangeStream, History, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
 };
 use crate::time::Time;
-use crate::value::key::OrderedBytes;
+use crate::value::Item;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -26,8 +32,9 @@ use std::rc::Rc;
 #[derive(Debug)]
 pub struct Replay {
     restore: Restore,
-    /// Determines the initial partitions of tables.
-    empty: Region,
+    pool: SegmentPool,
+    /// The item that the next put or delete replaces, with its size.
+    stored: Option<(Item, usize)>,
     record: Option<RegionRecord>,
     /// The latest time in anything stored.
     time: Time,
@@ -53,18 +60,25 @@ struct ReplayedTable {
     /// Present for a backup.
     backup: Option<Rc<Backup>>,
     recovery: Option<(Recovery, PitrHistory)>,
-    history: StoredHistory,
-    pages: Pages,
-    /// False if rows were found out of order, because the key encoding has changed since they were written. The pages are then rewritten.
-    is_ordered: bool,
+    /// The PITR history in pages: see [`PitrHistory::resume`].
+    images: Vec<(u64, Box<[u8]>, Option<Row>)>,
 }
 
 impl Replay {
-    /// Starts from an empty region.
-    pub fn new(options: RegionOptions) -> Self {
+    /// Starts from an empty region. Without a cache in the options, it is resident.
+    pub fn new(mut options: RegionOptions) -> Self {
+        options
+            .cache
+            .get_or_insert_with(|| Cache::new(usize::MAX, Sizes::default()));
+        let mut restore = Region::restore(options);
+        let Some(pager) = paging::pager(restore.cluster()).cloned() else {
+            unreachable!("a region with a cache has a pager");
+        };
+        let segments = OrderedMap::new();
         Replay {
-            restore: Region::restore(options.clone()),
-            empty: Region::new(options),
+            restore,
+            pool: SegmentPool { pager, segments },
+            stored: None,
             record: None,
             time: Time::default(),
             batch_time: Time::default(),
@@ -83,14 +97,34 @@ impl Replay {
     ///
     /// # Errors
     /// [`Corrupt`] if the value is not the one that was stored there.
-    pub fn catalogue(&mut self, place: &PagePlace, value: &[u8]) -> Result<(), Corrupt> {
-        records::read(place.open(value)?, &mut |record| match record {
+    pub fn catalogue(&mut self, place: &CataloguePlace, value: &[u8]) -> Result<(), Corrupt> {
+        if let CataloguePlace::Segment(location, _) = place {
+            self.journal.inventory = Inventory::at(location.name.checkpoint);
+            self.journal.inventory.add(*location, None, true);
+            self.journal.catalogue_bytes = value.len();
+        }
+        records::read(place.open(value)?, Encoding::of(value), &mut |record| match record {
             Record::Page(page) => {
                 self.pages.push_back(page);
                 Ok(())
             }
             record => self.apply(record),
         })
+    }
+
+    /// The pager of the database.
+    pub fn pager(&self) -> &Rc<Pager> {
+        &self.pool.pager
+    }
+
+    /// After the last batch: the segments to load before [`Replay::finish`], if the database is resident. One with global tables always is,
+    /// because replication reads rows synchronously.
+    pub fn preload(&self) -> Preload {
+        if self.tables.values().any(|table| table.builder.table().global.is_some()) {
+            self.pool.pager.set_resident();
+        }
+        let segments = self.pool.segments.values().filter(|_| self.pool.pager.is_resident());
+        Preload::new(segments.cloned().collect())
     }
 
     /// The pages to load, in order.
@@ -106,23 +140,18 @@ impl Replay {
         let page = self.pages.pop_front().ok_or(Corrupt::Undecodable)?;
         let content = page.place.open(value)?;
         match page.of {
-            PageOf::Rows(id) => self.table(id)?.load_page(page.place, content),
+            PageOf::Rows(id) => self.table(id)?.load_page(content),
             PageOf::Past(id) => {
                 let table = self.table(id)?;
-                table.history.pages.push(page);
-                records::read(content, &mut |record| match record {
+                records::read(content, Encoding::Positional, &mut |record| match record {
                     Record::Replaced(of, second, was) if of == id => table.load_image(second, was),
                     _ => Err(Corrupt::Undecodable),
                 })
             }
             PageOf::Changes(id) => {
                 let stream = self.stream(id)?;
-                stream.pages.push(page);
-                records::read(content, &mut |record| match record {
-                    Record::Change(of, change) if of == id => {
-                        stream.paged.insert(change.number.lane(), change.number.next());
-                        stream.push(*change)
-                    }
+                records::read(content, Encoding::Positional, &mut |record| match record {
+                    Record::Change(of, change) if of == id => stream.push(*change),
                     _ => Err(Corrupt::Undecodable),
                 })
             }
@@ -133,7 +162,7 @@ impl Replay {
     ///
     /// # Errors
     /// [`Corrupt::Undecodable`] if it does not fit the state so far.
-    pub fn batch(&mut self, content: &[u8]) -> Result<(), Corrupt> {
+    pub fn batch(&mut self, batch: &Batch) -> Result<(), Corrupt> {
         if !self.pages.is_empty() {
             return Err(Corrupt::Undecodable);
         }
@@ -141,7 +170,7 @@ impl Replay {
         for (_, stream) in self.streams.iter_mut() {
             stream.provisional.clear();
         }
-        records::read(content, &mut |record| self.apply(record))?;
+        records::read(&batch.content, batch.encoding, &mut |record| self.apply(record))?;
         let second = self.batch_time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             table.end_second(second);
@@ -157,7 +186,7 @@ impl Replay {
         let second = self.time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             if let Some((_, history)) = &mut table.recovery {
-                history.resume(second, table.builder.rows());
+                history.resume(second, table.builder.rows(), std::mem::take(&mut table.images));
             }
         }
     }
@@ -176,8 +205,6 @@ impl Replay {
                 let retained_ms = recovery.since_ms.max(recovery.earliest(stored_time.whole_ms()) * 1000);
                 recovery.since_ms = retained_ms.min(now.whole_ms());
                 history.set_back(second);
-                // Its pages have the former times.
-                table.history = StoredHistory::default();
             }
         }
         true
@@ -194,10 +221,16 @@ impl Replay {
         let now = self.restore.now(stored_time);
         journal.set_back = self.set_back(now).then_some(now);
         journal.subscriptions.mark_persisted();
+        for segment in self.pool.segments.values() {
+            segment
+                .location()
+                .into_iter()
+                .for_each(|location| journal.inventory.add(location, Some(segment), true));
+        }
         let mut backups = Vec::new();
         let mut histories = Vec::new();
         let Some(record) = self.record else {
-            return Ok((self.empty, journal));
+            return Ok((self.restore.finish().map_err(|_| Corrupt::Undecodable)?, journal));
         };
         self.restore.region(RegionRecord {
             now_ms: stored_time.whole_ms(),
@@ -207,15 +240,11 @@ impl Replay {
         for (id, replayed) in std::mem::take(&mut self.tables) {
             let mut stored = StoredTable::new(Rc::new(replayed.builder.table().clone()));
             stored.rows = replayed.builder.rows();
-            stored.history = replayed.history;
-            if replayed.is_ordered {
-                stored.pages = replayed.pages;
-            }
             if let Some((recovery, mut history)) = replayed.recovery {
                 // The stored history ends with the last stored second, but the next change happens in the present one.
-                history.resume(now.whole_ms() / 1000, stored.rows.clone());
+                history.resume(now.whole_ms() / 1000, stored.rows.clone(), Vec::new());
                 stored.recovery = Some(recovery);
-                stored.history.second = history.current_second();
+                stored.history = StoredHistory::of(&history);
                 histories.push((id, recovery, history));
             }
             match replayed.backup {
@@ -281,16 +310,15 @@ impl Replay {
                 table.builder.repartition(&firsts).map_err(|_| Corrupt::Undecodable)?;
             }
             Record::Dropped(id) => drop(self.tables.remove(&id)),
-            Record::Put(id, item) => {
-                let table = self.table(id)?;
-                let key = table.builder.add(item).map_err(|_| Corrupt::Undecodable)?;
-                table.pages.mark_dirty(key.as_bytes());
+            Record::Stored(_, item, size) => self.stored = Some((item, size)),
+            Record::Put(id, item) => self.load_row(id, item, true)?,
+            Record::Delete(id, key) => self.load_row(id, key, false)?,
+            Record::Runs(..) if self.has_resumed => return Err(Corrupt::Undecodable),
+            Record::Runs(of, bytes) => self.load_runs(of, Decoder(&bytes))?,
+            Record::Extension(key, bytes) if bytes.is_empty() && key.0 % 2 == 1 => {
+                drop(Rc::make_mut(&mut self.journal.extensions).remove(&key))
             }
-            Record::Delete(id, key) => {
-                let table = self.table(id)?;
-                let key = table.builder.remove(&key).map_err(|_| Corrupt::Undecodable)?;
-                table.pages.mark_dirty(key.as_bytes());
-            }
+            Record::Extension(key, bytes) => drop(Rc::make_mut(&mut self.journal.extensions).insert(key, bytes)),
             Record::Stream(stream) => self.put_stream(*stream),
             Record::Forgotten(id) => drop(self.streams.remove(&id)),
             Record::ShardChain(id, history) => self.stream(id)?.set_shards(*history),
@@ -329,6 +357,45 @@ impl Replay {
         Ok(())
     }
 
+    fn load_row(&mut self, id: TableId, item: Item, is_put: bool) -> Result<(), Corrupt> {
+        let stored = self.stored.take();
+        self.table(id)?
+            .builder
+            .load(item, is_put, stored)
+            .map_err(|_| Corrupt::Undecodable)
+    }
+
+    fn load_runs(&mut self, of: RunsOf, mut input: Decoder<'_>) -> Result<(), Corrupt> {
+        match of {
+            RunsOf::Table(id) => {
+                let builder = &mut self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?.builder;
+                let base = trees::read(&Rc::new(builder.table().clone()), input, &mut self.pool)?;
+                let rows = TableSnapshot::on(Some(&base), builder.rows().boundaries());
+                *builder = TableBuilder::with_rows(builder.table().clone(), rows);
+            }
+            RunsOf::History(id) => {
+                let log = Log::read(input, &mut self.pool)?;
+                self.table(id)?
+                    .recovery
+                    .as_mut()
+                    .ok_or(Corrupt::Undecodable)?
+                    .1
+                    .set_log(log);
+            }
+            RunsOf::Stream(id, lane) => {
+                let log = Log::read(input, &mut self.pool)?;
+                let history = self.stream(id)?.histories.iter_mut().find(|known| known.lane() == lane);
+                history.ok_or(Corrupt::Undecodable)?.set_log(log);
+            }
+            RunsOf::Garbage => {
+                while !input.0.is_empty() {
+                    self.journal.inventory.add(Location::read(&mut input)?, None, false);
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn put_table(&mut self, table: Table) -> Result<(), Corrupt> {
         match self.tables.get_mut(&table.id) {
             Some(known) => {
@@ -341,7 +408,7 @@ impl Replay {
             }
             None => {
                 let id = table.id;
-                let replayed = ReplayedTable::new(self.empty.cluster().begin_restore(table));
+                let replayed = ReplayedTable::new(self.restore.cluster().begin_restore(table));
                 self.tables.insert(id, replayed);
             }
         }
@@ -351,13 +418,10 @@ impl Replay {
     fn put_backup(&mut self, backup: Backup, origin: Option<TableId>) -> Result<(), Corrupt> {
         let table = backup.rows_table();
         let mut replayed = match origin {
-            None => ReplayedTable::new(self.empty.cluster().begin_restore(table)),
+            None => ReplayedTable::new(self.restore.cluster().begin_restore(table)),
             Some(id) => {
                 let origin = self.tables.get(&id).ok_or(Corrupt::Undecodable)?;
-                let mut copy = ReplayedTable::new(TableBuilder::with_rows(table, origin.builder.rows()));
-                copy.pages = origin.pages.clone();
-                copy.is_ordered = origin.is_ordered;
-                copy
+                ReplayedTable::new(TableBuilder::with_rows(table, origin.builder.rows()))
             }
         };
         let id = backup.rows;
@@ -382,9 +446,7 @@ impl ReplayedTable {
             builder,
             backup: None,
             recovery: None,
-            history: StoredHistory::default(),
-            pages: Pages::default(),
-            is_ordered: true,
+            images: Vec::new(),
         }
     }
 
@@ -395,51 +457,34 @@ impl ReplayedTable {
             let start = || PitrHistory::new(0, recovery.since_ms / 1000, self.builder.rows());
             (recovery, known.map_or_else(start, |(_, history)| history))
         });
-        if self.recovery.is_none() {
-            self.history = StoredHistory::default();
-        }
     }
 
     /// Dates the changes since the last call in the table's PITR history.
     fn end_second(&mut self, second: u64) {
         if let Some((_, history)) = &mut self.recovery {
-            history.record(second, self.builder.table(), self.builder.rows());
+            history.record(second, self.builder.rows());
         }
     }
 
     /// Loads a before-image from a page.
     fn load_image(&mut self, second: u64, was: Was) -> Result<(), Corrupt> {
         let table = self.builder.table();
-        let (_, history) = self.recovery.as_mut().ok_or(Corrupt::Undecodable)?;
-        let image = match was {
-            Was::Item(item) => {
-                let key = table.row_key(item.attributes()).ok_or(Corrupt::Undecodable)?;
-                BeforeImage::Row(Row::stored(table, key.bytes.as_bytes(), item))
-            }
-            Was::Nothing(key) if table.row_key(key.attributes()).is_some() => BeforeImage::Absent(key),
-            Was::Nothing(_) => return Err(Corrupt::Undecodable),
-        };
-        history.push(second, image);
-        self.history.paged_batches = history.batch_count();
+        let (Was::Item(item) | Was::Nothing(item)) = &was;
+        let key = table.row_key(item.attributes()).filter(|_| self.recovery.is_some());
+        let key = key.ok_or(Corrupt::Undecodable)?.bytes;
+        let row = matches!(was, Was::Item(_)).then(|| Row::stored(table, key.as_bytes(), item.clone()));
+        self.images.push((second, key.as_bytes().into(), row));
         Ok(())
     }
 
-    fn load_page(&mut self, place: PagePlace, content: &[u8]) -> Result<(), Corrupt> {
+    fn load_page(&mut self, content: &[u8]) -> Result<(), Corrupt> {
         // A backup shares pages with its table, which may be gone.
         let own = self.backup.is_none().then(|| self.builder.table().id);
-        let mut last: Option<OrderedBytes> = None;
-        records::read(content, &mut |record| {
-            let item = match record {
-                Record::Put(id, item) if own.is_none_or(|own| own == id) => item,
-                _ => return Err(Corrupt::Undecodable),
-            };
-            let key = self.builder.add(item).map_err(|_| Corrupt::Undecodable)?;
-            match &last {
-                Some(last) => self.is_ordered &= *last < key,
-                None => self.is_ordered &= self.pages.push(RowPage::new(key.clone(), place)),
+        records::read(content, Encoding::Positional, &mut |record| match record {
+            Record::Put(id, item) if own.is_none_or(|own| own == id) => {
+                self.builder.add(item).map_err(|_| Corrupt::Undecodable)
             }
-            last = Some(key);
-            Ok(())
+            _ => Err(Corrupt::Undecodable),
         })
     }
 }
@@ -450,6 +495,7 @@ impl StoredStream {
         match self.histories.iter_mut().find(|known| known.lane() == history.lane()) {
             Some(known) => {
                 history.records = Rc::clone(&known.records);
+                history.set_log(known.stored.clone());
                 *known = history;
             }
             None => self.histories.push(history),

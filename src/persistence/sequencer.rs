@@ -1,6 +1,24 @@
 //! Orders the stored commit batches for replay, and discards those of fenced writers.
 
+use crate::store::value::Encoding;
 use crate::store::{Corrupt, group};
+
+/// The records of a commit batch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Batch {
+    /// Their bytes.
+    pub content: Vec<u8>,
+    /// Their encoding.
+    pub encoding: Encoding,
+}
+
+impl Batch {
+    /// A batch in the encoding that this release writes.
+    pub fn new(content: Vec<u8>) -> Batch {
+        let encoding = Encoding::Tagged;
+        Batch { content, encoding }
+    }
+}
 
 /// Collects the values of a journal, in any order.
 ///
@@ -9,7 +27,7 @@ use crate::store::{Corrupt, group};
 #[derive(Debug, Default)]
 pub struct BatchSequencer {
     /// The writer epoch, number and content of each complete batch.
-    batches: Vec<(u64, u64, Vec<u8>)>,
+    batches: Vec<(u64, u64, Batch)>,
     /// The writer epoch and first batch number of each value. A value proves that the batch before its first was stored.
     values: Vec<(u64, u64)>,
 }
@@ -21,7 +39,8 @@ impl BatchSequencer {
     /// [`Corrupt`] if it is not a journal value of this format.
     pub fn add(&mut self, epoch: u64, first: u64, value: &[u8]) -> Result<(), Corrupt> {
         for (number, content) in group::groups(epoch, first, value)? {
-            self.batches.push((epoch, number, content.to_vec()));
+            let (content, encoding) = (content.to_vec(), Encoding::of(value));
+            self.batches.push((epoch, number, Batch { content, encoding }));
         }
         self.values.push((epoch, first));
         Ok(())
@@ -32,10 +51,10 @@ impl BatchSequencer {
     ///
     /// # Errors
     /// [`Corrupt::MissingGroup`] if there is a gap.
-    pub fn order(mut self, after: u64) -> Result<(Vec<Vec<u8>>, u64), Corrupt> {
+    pub fn order(mut self, after: u64) -> Result<(Vec<Batch>, u64), Corrupt> {
         crate::sort::by(&mut self.batches, |a, b| (a.0, a.1).cmp(&(b.0, b.1)));
         let fences: Vec<(u64, u64)> = (self.batches.iter())
-            .filter_map(|(epoch, _, content)| Some((*epoch, group::opened_after(content)?)))
+            .filter_map(|(epoch, _, batch)| Some((*epoch, group::opened_after(&batch.content, batch.encoding)?)))
             .collect();
         let is_void = |epoch: u64, number: u64| fences.iter().any(|(later, last)| *later > epoch && number > *last);
         let mut contents = Vec::new();

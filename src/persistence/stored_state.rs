@@ -1,12 +1,12 @@
 //! The state of a region as of one commit batch, and the read-only region that can be built from it.
 
 use super::Journal;
-use crate::cluster::TableBuilder;
 use crate::cluster::backup::{self, PitrHistory, jobs};
+use crate::cluster::{TableBuilder, paging};
 use crate::error::Error;
 use crate::executor::MemoryEstimate;
 use crate::region::{Region, RegionOptions};
-use crate::rows::TableSnapshot;
+use crate::rows::{Rebase, TableSnapshot};
 use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
@@ -58,6 +58,13 @@ impl StoredState {
         }
     }
 
+    /// Moves its rows to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        self.tables
+            .iter_mut()
+            .for_each(|table| rebase.snapshot(&mut table.rows));
+    }
+
     /// Builds the region that recovery would give, except that no item expires in it. `live` is the region with the unpersisted changes.
     ///
     /// # Errors
@@ -77,6 +84,7 @@ impl StoredState {
             ..RegionOptions::default()
         });
         let cluster = region.cluster_mut();
+        paging::share_pager(cluster, live.cluster());
         cluster.resume(&committed.region, live.now());
         backup::pause_ttl(cluster);
         for state in &self.tables {
@@ -106,7 +114,7 @@ impl StoredState {
     fn memory_bytes(&self, live: &Region) -> usize {
         let entries = self.tables.iter().map(|TableState { table, rows, .. }| {
             let indexes = table.local_indexes.len() + table.fed_indexes().count();
-            indexes.saturating_mul(rows.count())
+            indexes.saturating_mul(rows.partitions().map(|rows| rows.overlay_len()).sum())
         });
         let records = live.cluster().shard_chains().map(|chain| chain.history().records.len());
         let count = entries.chain(records).fold(0, usize::saturating_add);
@@ -125,7 +133,7 @@ impl TableState {
             .history(self.table.id)
             .filter(|history| history.epoch() == epoch);
         Some(match history {
-            Some(history) => (recovery, history.truncated(second, &self.table)),
+            Some(history) => (recovery, history.truncated(second)),
             None => {
                 let since_ms = time.whole_ms();
                 let history = PitrHistory::new(epoch, since_ms / 1000, self.rows.clone());
@@ -141,6 +149,7 @@ fn with_records(stored: &History, present: &[&History]) -> History {
     if let Some(present) = present.iter().find(|present| present.lane() == stored.lane()) {
         let records = present.records.iter().take_while(|record| record.number < stored.next);
         history.records = Rc::new(records.cloned().collect());
+        history.stored = present.stored.clone();
         history.trimmed = present.trimmed;
     }
     history

@@ -3,17 +3,21 @@
 //! Each feature owns its state and borrows the executor. A request passes through them in a fixed order: exploration, planning, the
 //! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch.
 
+mod queue;
 mod restore;
 
+pub use queue::RequestQueue;
 pub use restore::{ClockStart, Restore};
 
-use crate::cluster::backup;
 use crate::cluster::{
     AdminOptions, Cluster, ClusterOptions, Contributions, Description, EventLog, ImageVersion, InvalidNetwork, Network,
     Ticket, Trace,
 };
+use crate::cluster::{backup, paging};
 use crate::error::Error;
-use crate::executor::{CallResult, Executor, HostMemory, Request, Response, UnlimitedMemory};
+use crate::executor::{
+    CallResult, Completed, Executor, HostMemory, MemoryEstimate, Request, Response, UnlimitedMemory,
+};
 use crate::global::{self, Batch, GlobalTables, Site};
 use crate::lab::explore::{Explorer, Target};
 use crate::lab::inject::FaultInjector;
@@ -21,6 +25,7 @@ use crate::live::LiveQueries;
 use crate::replica::HEARTBEAT;
 use crate::request::Operation;
 use crate::request::plan::Plan;
+use crate::runs::{Cache, Pager};
 use crate::store::snapshot::RegionImage;
 use crate::table::{Catalog, Origin};
 use crate::time::{CallersClock, Span, Time};
@@ -55,6 +60,8 @@ pub struct RegionOptions {
     pub memory: Rc<dyn HostMemory>,
     /// How the clock resumes in a restored region.
     pub clock: ClockStart,
+    /// The block cache of a region that is stored. Without one, it can have no checkpoints.
+    pub cache: Option<Rc<Cache>>,
 }
 
 impl Default for RegionOptions {
@@ -73,6 +80,7 @@ impl Default for RegionOptions {
             heartbeat: HEARTBEAT,
             memory: Rc::new(UnlimitedMemory),
             clock: ClockStart::default(),
+            cache: None,
         }
     }
 }
@@ -90,12 +98,14 @@ pub struct Region {
     pub global: GlobalTables,
     /// Live queries.
     pub live: LiveQueries,
+    /// The requests that are waiting for stored rows.
+    pub queue: RequestQueue,
 }
 
 impl Region {
     /// A region without tables.
     pub fn new(options: RegionOptions) -> Self {
-        let mut cluster = Cluster::new(ClusterOptions {
+        let settings = ClusterOptions {
             seed: options.seed,
             network: options.network,
             admin: AdminOptions {
@@ -107,7 +117,15 @@ impl Region {
             is_paced: options.is_paced,
             split_bytes: options.split_bytes,
             collection_bytes: options.collection_bytes,
-        });
+        };
+        let mut cluster = match options.cache {
+            None => Cluster::new(settings),
+            Some(cache) => {
+                let memory = Rc::clone(&options.memory);
+                let has_room = move |bytes| memory.has_free(MemoryEstimate::Grow(bytes));
+                Cluster::paged(settings, Pager::new(cache, Box::new(has_room)))
+            }
+        };
         cluster.set_heartbeat(options.heartbeat);
         Region::around(Executor::new(cluster, options.origin, options.seed, options.memory))
     }
@@ -119,6 +137,7 @@ impl Region {
             explorer: None,
             live: LiveQueries::default(),
             global: GlobalTables::default(),
+            queue: RequestQueue::default(),
         }
     }
 
@@ -150,6 +169,36 @@ impl Region {
         self.explorer = Some(explorer);
         self.global.process_reports(&mut self.executor);
         result
+    }
+
+    /// Continues the work that was waiting for stored rows, after the host has loaded them. It may stall again.
+    pub fn resume(&mut self) {
+        paging::resume(&mut self.executor.cluster);
+        self.executor.collect();
+        self.global.process_reports(&mut self.executor);
+        while !self.cluster().is_stalled()
+            && let Some(mut queued) = self.queue.requests.pop_front()
+        {
+            if !std::mem::replace(&mut queued.is_caught_up, true) && !self.catch_up(queued.now) {
+                self.queue.requests.push_front(queued);
+                break;
+            }
+            let call = match &queued.request {
+                Some(request) => self.serve(queued.now, request.as_request()),
+                None => CallResult::rejected(Error::UnknownOperationException),
+            };
+            let (pending, ticket, is_write) = (&mut self.executor.pending, queued.ticket, call.is_write);
+            match call.response.finished() {
+                Ok(result) => pending.completed.push_back(Completed {
+                    ticket,
+                    result,
+                    is_write,
+                }),
+                Err(execution) => pending.redirect(execution, ticket),
+            }
+        }
+        self.queue.prefetch(&self.executor.cluster);
+        self.live.resume(&self.executor);
     }
 
     /// Advances to `now`. Returns how many responses wait for [`Region::next_completion`].
@@ -296,15 +345,32 @@ impl Target for Region {
     }
 
     fn run(&mut self, now: Time, request: Request<'_>) -> CallResult {
+        let is_first = !self.cluster().is_stalled();
+        if is_first && self.catch_up(now) {
+            return self.serve(now, request);
+        }
+        self.queue.push(&mut self.executor, now, request, is_first)
+    }
+}
+
+impl Region {
+    /// Processes the events that are due before a request. Returns false if that has stalled.
+    #[inline]
+    fn catch_up(&mut self, now: Time) -> bool {
+        if !self.executor.catch_up(now) {
+            return true;
+        }
+        self.global.process_reports(&mut self.executor);
+        !self.cluster().is_stalled()
+    }
+
+    fn serve(&mut self, now: Time, request: Request<'_>) -> CallResult {
         let Region {
             executor,
             faults,
             global,
             ..
         } = self;
-        if executor.catch_up(now) {
-            global.process_reports(executor);
-        }
         let mut planned = executor.plan(request);
         if let Ok(plan) = &planned {
             if let Err(error) = global.check(executor, plan) {

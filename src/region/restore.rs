@@ -174,7 +174,7 @@ impl Sink for Restore {
     }
     fn row(&mut self, item: Item) {
         let added = match &mut self.table {
-            Some(table) => table.add(item).map(drop),
+            Some(table) => table.add(item),
             None => Err(RestoreError::InvalidItem),
         };
         self.note(added);
@@ -192,6 +192,7 @@ impl Sink for Restore {
             end.closed_ms = self.past(end.closed_ms);
         }
         let now = self.region.now();
+        history.stored.set_back(now.micros());
         if history.records.back().is_some_and(|record| record.at > now) {
             for record in Rc::make_mut(&mut history.records) {
                 record.at = record.at.min(now);

@@ -2,7 +2,7 @@
 
 use super::id::{PartitionId, SequenceNumber};
 use crate::rows::Row;
-use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
+use crate::value::key::{PartitionHash, hash_of};
 
 /// How far an index partition has taken in the changes of one base partition: the log entry, or the step of the initial copy
 /// that was taken at that entry. Steps come before later entries, so one order covers both.
@@ -30,21 +30,18 @@ pub struct IndexWrite {
     pub changes: Vec<IndexChange>,
 }
 
-/// One change of an index partition.
+/// The change of one entry in an index partition. At least one image is present, and both have the same key.
 #[derive(Clone, Debug)]
-pub enum IndexChange {
-    /// Puts an entry in place of the one with its key.
-    Put(Row),
-    /// Deletes an entry.
-    Delete(OrderedBytes),
+pub struct IndexChange {
+    /// The entry that is replaced or deleted.
+    pub before: Option<Row>,
+    /// The new entry.
+    pub after: Option<Row>,
 }
 
 impl IndexChange {
     /// The hash that the entry is placed by.
     pub fn hash(&self) -> Option<PartitionHash> {
-        hash_of(match self {
-            IndexChange::Put(row) => row.key(),
-            IndexChange::Delete(key) => key.as_bytes(),
-        })
+        hash_of(self.after.as_ref().or(self.before.as_ref())?.key())
     }
 }

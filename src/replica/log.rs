@@ -168,10 +168,10 @@ pub struct RowChange {
 /// What a write does to one local index.
 #[derive(Clone, Debug, Default)]
 pub struct LocalChange {
-    /// An entry to delete.
-    pub delete: Option<OrderedBytes>,
-    /// An entry to put in place of the one with its key.
-    pub put: Option<Row>,
+    /// The row's entry before the write.
+    pub before: Option<Row>,
+    /// Its entry after the write. The key may differ.
+    pub after: Option<Row>,
 }
 
 impl RowChange {

@@ -12,10 +12,9 @@ use super::log::Entries;
 use super::members::Member;
 use super::state::{Measure, State};
 use super::transaction::{Decision, Foreseen, Prepare, Seen};
-use crate::btree::Tree;
 use crate::error::Error;
 use crate::request::plan::{Get, Walk, Walked, Write, Written};
-use crate::rows::Row;
+use crate::rows::Rows;
 use crate::time::Span;
 use crate::value::Item;
 use crate::value::key::PartitionHash;
@@ -360,7 +359,7 @@ pub struct Subscribed {
     /// Entries after this one will follow.
     pub position: SequenceNumber,
     /// The rows as they stand there, a snapshot.
-    pub rows: Tree<Row>,
+    pub rows: Rows,
 }
 
 impl Message {

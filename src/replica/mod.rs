@@ -28,6 +28,7 @@ mod members;
 mod message;
 mod mirror;
 mod outbox;
+mod probe;
 mod sessions;
 mod split;
 mod state;
@@ -54,15 +55,15 @@ pub use message::{Feed, Got, Message, Progress, Reply, Subscribed, ToAdmin, ToLe
 pub use mirror::{Likeness, Reach};
 pub use outbox::{Event, Outbox};
 pub use sessions::{Known, Sessions};
-pub use split::split_hash;
 pub use state::{Measure, State};
 pub use timing::{HEARTBEAT, Timing};
 pub use transaction::{Collections, Decision, Foreseen, Prepare, Seen};
-pub use walk::shown_item;
+pub use walk::{SuspendedWalk, shown_item};
 
-use crate::btree::Tree;
 use crate::error::Error;
 use crate::request::plan::{Get, Walk, Walked, Write, Written};
+use crate::rows::{Rebase, Rows};
+use crate::runs::Unread;
 use crate::time::Time;
 use crate::value::Item;
 use core::Core;
@@ -244,7 +245,7 @@ impl Replica {
         }
     }
     /// Its rows, as far as applied.
-    pub fn rows(&self) -> &Tree<Row> {
+    pub fn rows(&self) -> &Rows {
         &self.own().state.rows
     }
     /// Transactions that are prepared, as far as applied.
@@ -252,15 +253,23 @@ impl Replica {
         &self.own().state.prepared
     }
     /// The entries of its local indexes, as far as applied.
-    pub fn locals(&self) -> &[Tree<Row>] {
+    pub fn locals(&self) -> &[Rows] {
         &self.own().state.locals
+    }
+    /// Moves its rows to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        self.core.state.rebase(rebase);
     }
 
     /// Takes in one message.
     pub fn handle(&mut self, from: ActorId, message: Message, out: &mut impl Outbox) {
         match message {
             Message::Get { request, part, get } => match self.read(&get, out) {
-                Some(item) => out.got(from, Got { request, part, item }),
+                Some(Ok(item)) => out.got(from, Got { request, part, item }),
+                Some(Err(_)) => out.reply(
+                    from,
+                    Reply::failed(request, part, Ballot::NONE, Error::unreadable(&get.table.name)),
+                ),
                 None => not_served(from, Message::Get { request, part, get }, out),
             },
             Message::Walk { request, walk, page } => self.on_walk(from, request, walk, page, out),
@@ -313,12 +322,12 @@ impl Replica {
 
     /// The item, or that there is none; `None` if this replica may not say so now.
     #[inline]
-    pub fn read(&self, get: &Get, out: &mut impl Outbox) -> Option<Option<Item>> {
+    pub fn read(&self, get: &Get, out: &mut impl Outbox) -> Option<Result<Option<Item>, Unread>> {
         if !self.core.has_rows || (get.consistent && !self.may_read(out)) {
             return None;
         }
-        let row = self.core.state.rows.get(get.key.bytes.as_bytes());
-        Some(row.map(|row| row.item().clone()))
+        let row = self.core.state.rows.item(get.key.bytes.as_bytes());
+        Some(row)
     }
 
     /// What a write comes to, committed if it changes something. None if this replica has to be asked by a message: the others, or those who
@@ -348,19 +357,11 @@ impl Replica {
     }
 
     #[inline(never)]
-    fn on_walk(
-        &mut self,
-        from: ActorId,
-        request: RequestId,
-        walk: Rc<Walk>,
-        mut page: Box<Walked>,
-        out: &mut impl Outbox,
-    ) {
+    fn on_walk(&mut self, from: ActorId, request: RequestId, walk: Rc<Walk>, page: Box<Walked>, out: &mut impl Outbox) {
         if !self.core.has_rows || (walk.consistent && !self.may_read(out)) {
             return not_served(from, Message::Walk { request, walk, page }, out);
         }
-        let ended = walk::walk(&self.core.state, &walk, &mut page);
-        out.reply(from, Reply::Walked { request, page, ended });
+        walk::start(&self.core.state, from, request, walk, page, out);
     }
 
     /// Takes note of a leader's ballot. False if it is stale, and says so to the sender.

@@ -5,29 +5,14 @@
 
 use super::log::{Hold, Prepared, RowChange};
 use super::state::State;
-use crate::btree::Tree;
-use crate::rows::Row;
 use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
 use std::rc::Rc;
-
-/// The hash at which a partition's rows fall into two halves of nearly as many; none if all have the same.
-pub fn split_hash(rows: &Tree<Row>) -> Option<PartitionHash> {
-    let first = hash_of(rows.first()?.key())?;
-    let middle = hash_of(rows.middle_key()?)?;
-    if middle > first {
-        return Some(middle);
-    }
-    let next = PartitionHash(middle.0.checked_add(1)?);
-    let behind = rows.range(next.0.to_be_bytes().as_slice()..).next()?;
-    hash_of(behind.key())
-}
 
 impl State {
     /// The states of the partitions below a hash, and from it on. What both need, both have.
     pub(super) fn split(&self, at: PartitionHash) -> [State; 2] {
-        let key = at.0.to_be_bytes();
-        let (below, above) = self.rows.cut(&key);
-        let (locals_below, locals_above) = self.locals.iter().map(|tree| tree.cut(&key)).unzip();
+        let (below, above) = self.rows.cut(at);
+        let (locals_below, locals_above) = self.locals.iter().map(|tree| tree.cut(at)).unzip();
         let part = |rows, locals, is_below: bool| {
             let owns = |key: &[u8]| hash_of(key).is_some_and(|hash| (hash < at) == is_below);
             State {
@@ -78,46 +63,5 @@ impl RowChange {
             place: None,
             ..self.clone()
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::value::Item;
-    use crate::value::flat::{Tag, Writer};
-
-    fn item() -> Item {
-        let mut writer = Writer::new();
-        let open = writer.open(Tag::Attributes, 0);
-        writer.close(open);
-        Item::from_admitted(writer.bytes())
-    }
-
-    fn rows(hashes: &[u64]) -> Tree<Row> {
-        let mut tree = Tree::new();
-        for (at, hash) in hashes.iter().enumerate() {
-            let key = [hash.to_be_bytes().as_slice(), &[at as u8]].concat();
-            tree.insert(Row::of_size(&key, item(), 1));
-        }
-        tree
-    }
-
-    #[test]
-    fn a_partition_is_cut_between_hashes_or_not_at_all() {
-        assert_eq!(split_hash(&rows(&[])), None);
-        assert_eq!(split_hash(&rows(&[7])), None);
-        assert_eq!(
-            split_hash(&rows(&[7, 7, 7, 7])),
-            None,
-            "one item collection stays whole"
-        );
-        assert_eq!(split_hash(&rows(&[1, 2, 3, 4])), Some(PartitionHash(3)));
-        assert_eq!(
-            split_hash(&rows(&[7, 7, 7, 7, 9])),
-            Some(PartitionHash(9)),
-            "behind the large collection"
-        );
-        assert_eq!(split_hash(&rows(&[1, 7, 7, 7, 7])), Some(PartitionHash(7)));
     }
 }

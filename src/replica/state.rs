@@ -4,32 +4,33 @@
 //! Replicas that have applied the same entries have equal states. They share rows, never nodes.
 
 use super::id::{PartitionId, SequenceNumber, TransactionId};
-use super::index_write::{IndexChange, IndexPosition};
+use super::index_write::IndexPosition;
 use super::log::{Change, Entry, LocalChange, Prepared, RowChange};
 use super::members::Member;
 use super::sessions::Sessions;
 use super::transaction::Seen;
-use crate::btree::Tree;
 use crate::ordered::OrderedMap;
-use crate::rows::Row;
+use crate::rows::{Derivation, Derived, Rebase, Row, Rows, TableSnapshot, local_row};
+use crate::runs::{Unread, read_all};
 use crate::table::{Author, Counts, Table};
-use crate::value::Item;
-use crate::value::key::{KeyRange, OrderedBytes, PartitionHash};
+use crate::value::key::{KeyRange, PartitionHash};
 use std::rc::Rc;
 
 /// The rows of one partition.
 #[derive(Clone, Debug, Default)]
 pub struct State {
     /// Rows of the table, or entries of the global index.
-    pub rows: Tree<Row>,
+    pub rows: Rows,
     /// Entries of the local indexes, by position in the table's list.
-    pub locals: Vec<Tree<Row>>,
+    pub locals: Vec<Rows>,
     /// In a global index: how far the changes of each base partition have been taken in.
     pub sources: OrderedMap<PartitionId, IndexPosition>,
     /// Transactions that are prepared, in the order of their preparation.
     pub prepared: Vec<Rc<Prepared>>,
     /// Where in the log a row was last deleted.
     pub deleted: SequenceNumber,
+    /// Where in the log a row was last written or deleted.
+    pub written: SequenceNumber,
     /// The newest transaction that was prepared.
     pub newest_transaction: TransactionId,
     /// What the router's newest requests have led to.
@@ -53,16 +54,53 @@ impl State {
     /// No rows, and room for the local indexes.
     pub fn new(local_indexes: usize) -> Self {
         State {
-            rows: Tree::new(),
-            locals: (0..local_indexes).map(|_| Tree::new()).collect(),
+            rows: Rows::default(),
+            locals: vec![Rows::default(); local_indexes],
             sources: OrderedMap::new(),
             prepared: Vec::new(),
             deleted: SequenceNumber::ZERO,
+            written: SequenceNumber::ZERO,
             newest_transaction: TransactionId::default(),
             sessions: Sessions::default(),
             members: Rc::default(),
             split: None,
         }
+    }
+
+    /// The states of a table's partitions with these rows, each with its first hash. LSI entries are derived from the rows in memory.
+    pub fn of_partitions(table: &Table, rows: TableSnapshot) -> Vec<(PartitionHash, State)> {
+        let shared = (!table.local_indexes.is_empty()).then(|| Rc::new(table.clone()));
+        let state = |rows: Rows| {
+            let local = |position| {
+                let derivation = Derivation::new(shared.as_ref()?, Derived::Local(position));
+                let mut entries = Rows::on(
+                    rows.base().map(|base| base.derived(&derivation)).as_ref(),
+                    rows.hashes(),
+                );
+                derivation.apply_overlay(&rows, &mut entries);
+                Some(entries)
+            };
+            State {
+                locals: (0..table.local_indexes.len()).filter_map(local).collect(),
+                rows,
+                ..State::new(0)
+            }
+        };
+        rows.into_partitions()
+            .map(|(first, rows)| (first, state(rows)))
+            .collect()
+    }
+
+    /// The rows, and the entries of each LSI.
+    pub fn trees(&self) -> impl Iterator<Item = &Rows> {
+        std::iter::once(&self.rows).chain(&self.locals)
+    }
+
+    /// Moves its trees to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase) {
+        std::iter::once(&mut self.rows)
+            .chain(&mut self.locals)
+            .for_each(|rows| rebase.rows(rows));
     }
 
     /// Applies an entry: the next one in the log.
@@ -87,10 +125,8 @@ impl State {
             Change::Split(at) => self.split = Some(*at),
             Change::Index(write) => {
                 for change in &write.changes {
-                    match change {
-                        IndexChange::Put(row) => drop(self.rows.insert(row.clone())),
-                        IndexChange::Delete(key) => drop(self.rows.remove(key.as_bytes())),
-                    }
+                    let is_seen = self.rows.replace(change.before.as_ref(), change.after.clone());
+                    assert!(is_seen, "an index has the entries that its changes replace");
                 }
                 let before = self.sources.insert(write.source, write.position);
                 assert!(
@@ -108,22 +144,12 @@ impl State {
     }
 
     fn apply_row(&mut self, sequence: SequenceNumber, change: &RowChange) {
-        let replaced = match &change.after {
-            Some(row) => match &change.place {
-                Some(place) => self.rows.insert_at(place, row.clone()),
-                None => self.rows.insert(row.clone()),
-            },
-            None => {
-                self.deleted = sequence;
-                self.rows.remove(change.key())
-            }
-        };
-        let is_seen = match (&replaced, &change.before) {
-            (None, None) => true,
-            // Replicas share their rows, so that the contents are hardly ever compared.
-            (Some(replaced), Some(before)) => replaced.is(before) || replaced == before,
-            (None, Some(_)) | (Some(_), None) => false,
-        };
+        self.written = sequence;
+        if change.after.is_none() {
+            self.deleted = sequence;
+        }
+        let (before, place) = (change.before.as_ref(), change.place.as_ref());
+        let is_seen = self.rows.apply(change.key(), before, change.after.clone(), place);
         assert!(is_seen, "a replica applies a change to what the leader saw");
         assert_eq!(
             change.locals.len(),
@@ -131,107 +157,87 @@ impl State {
             "an entry covers every local index"
         );
         for (tree, local) in self.locals.iter_mut().zip(&change.locals) {
-            if let Some(key) = &local.delete {
-                let deleted = tree.remove(key.as_bytes());
-                assert!(deleted.is_some(), "a local index holds what is deleted from it");
-            }
-            if let Some(row) = &local.put {
-                tree.insert(row.clone());
-            }
+            let is_seen = tree.replace(local.before.as_ref(), local.after.clone());
+            assert!(is_seen, "a local index has the entries that its changes replace");
         }
     }
 
-    /// Puts a row as it was loaded, without a log entry: for restoring a table, before anything is served.
-    pub fn load(&mut self, table: &Table, row: Row) {
-        let before = self.rows.get(row.key()).cloned();
-        let locals = local_changes(table, row.key(), before.as_ref().map(Row::item), Some(row.item()));
-        let change = RowChange {
-            before,
-            after: Some(row),
-            place: None,
-            locals,
-            author: Author::Caller,
-        };
-        self.apply_row(SequenceNumber::ZERO, &change);
-    }
-
-    /// Takes a row out again, if it is there: for restoring, like [`State::load`].
-    pub fn unload(&mut self, table: &Table, key: &[u8]) {
-        let Some(before) = self.rows.get(key).cloned() else {
-            return;
-        };
-        let change = RowChange {
-            locals: local_changes(table, key, Some(before.item()), None),
-            before: Some(before),
-            after: None,
-            place: None,
-            author: Author::Caller,
-        };
-        self.apply_row(SequenceNumber::ZERO, &change);
+    /// Puts or deletes a row without a log entry: for restoring a table, before anything is served. `stored` is the row that the base has
+    /// for the key, if the key has not been changed yet.
+    pub fn load(&mut self, table: &Table, key: &[u8], stored: Option<Row>, after: Option<Row>) {
+        let before = (self.rows.added().get(key).cloned())
+            .or(stored.filter(|_| !self.rows.hides(key) && self.rows.base().is_some()));
+        if before.is_some() || after.is_some() {
+            let change = RowChange {
+                locals: local_changes(table, before.as_ref(), after.as_ref()),
+                before,
+                after,
+                place: None,
+                author: Author::Caller,
+            };
+            self.apply_row(SequenceNumber::ZERO, &change);
+        }
     }
 
     /// A row as a transaction of reads sees it.
-    pub fn look(&self, key: &[u8]) -> Seen {
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn look(&self, key: &[u8]) -> Result<Seen, Unread> {
         let writes = |prepared: &Rc<Prepared>| prepared.hold(key).is_some_and(|hold| hold.writes);
-        Seen {
-            row: self.rows.get(key).cloned(),
+        let (row, place) = self.rows.find(key)?;
+        Ok(Seen {
+            row,
+            base: self.rows.base().filter(|_| place.is_none()).cloned(),
             deleted: self.deleted,
+            written: self.written,
             pending: self.prepared.iter().any(writes),
-        }
+        })
     }
 
     /// Rows and bytes.
     #[inline(never)]
     pub fn measure(&self) -> Measure {
         Measure {
-            rows: counts(&self.rows),
-            locals: self.locals.iter().map(counts).collect(),
+            rows: self.rows.counts(),
+            locals: self.locals.iter().map(Rows::counts).collect(),
         }
     }
 
-    /// What the rows in `range` and the entries of local indexes in it count for together: the size of an item collection.
-    pub fn range_bytes(&self, range: &KeyRange) -> u64 {
-        std::iter::once(&self.rows)
-            .chain(&self.locals)
-            .map(|tree| {
-                let from = tree.weight_before(range.from.as_bytes());
-                let to = match &range.to {
-                    Some(to) => tree.weight_before(to.as_bytes()),
-                    None => tree.weight(),
-                };
-                to - from
-            })
+    /// The size of an item collection: of the rows and LSI entries in `range`. Stored rows are counted exactly only if the collection may be
+    /// near `bytes_max`, and [`State::probe_collection`] has succeeded.
+    pub fn collection_bytes(&self, range: &KeyRange, bytes_max: u64) -> u64 {
+        let is_exact = self.may_reach(bytes_max);
+        let bytes = |tree: &Rows| is_exact.then(|| tree.range_bytes(range).ok()).flatten();
+        self.trees()
+            .map(|tree| bytes(tree).unwrap_or_else(|| tree.estimated_range_bytes(range)))
             .sum()
     }
-}
 
-fn counts(tree: &Tree<Row>) -> Counts {
-    Counts {
-        items: tree.len() as u64,
-        bytes: tree.weight(),
+    /// Loads what [`State::collection_bytes`] needs.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn probe_collection(&self, range: &KeyRange, bytes_max: u64) -> Result<(), Unread> {
+        if !self.may_reach(bytes_max) {
+            return Ok(());
+        }
+        read_all(self.trees().map(|tree| tree.range_bytes(range).map(drop)))
+    }
+
+    fn may_reach(&self, bytes_max: u64) -> bool {
+        /// More than one request can add.
+        const MARGIN_BYTES: u64 = 64 * 1024 * 1024;
+        self.trees().map(Rows::size_bytes).sum::<u64>() + MARGIN_BYTES > bytes_max
     }
 }
 
-/// What a write of the row with that key does to the table's local indexes.
-pub fn local_changes(table: &Table, key: &[u8], before: Option<&Item>, after: Option<&Item>) -> Box<[LocalChange]> {
-    let Some(item) = before.or(after).filter(|_| !table.local_indexes.is_empty()) else {
-        return Box::default();
-    };
-    let row = table.local_row(key, item.attributes());
-    table
-        .local_indexes
-        .iter()
-        .map(|index| {
-            let key =
-                |item: &Item| -> Option<OrderedBytes> { table.local_entry(index, row.as_ref()?, item.attributes()) };
-            let old = before.and_then(key);
-            let new = after.and_then(|item| Some((key(item)?, item)));
-            let delete = old.filter(|old| new.as_ref().is_none_or(|(new, _)| new != old));
-            let put = new.map(|(key, item)| {
-                let size = table.projected_size(&index.schema, &index.projection, item.attributes());
-                Row::of_size(key.as_bytes(), item.clone(), size)
-            });
-            LocalChange { delete, put }
-        })
-        .collect()
+/// What a write of a row does to the table's local indexes.
+pub fn local_changes(table: &Table, before: Option<&Row>, after: Option<&Row>) -> Box<[LocalChange]> {
+    let indexes = table.local_indexes.iter();
+    let changes = indexes.map(|index| LocalChange {
+        before: before.and_then(|row| local_row(table, index, row)),
+        after: after.and_then(|row| local_row(table, index, row)),
+    });
+    changes.collect()
 }

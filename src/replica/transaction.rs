@@ -3,8 +3,9 @@
 use super::id::{Part, PartitionId, SequenceNumber, TransactionId};
 use crate::error::CancellationReason;
 use crate::request::plan::{Write, Written};
-use crate::rows::Row;
+use crate::rows::{Base, Row};
 use crate::value::key::{KeyRange, OrderedBytes};
+use std::rc::Rc;
 
 /// Item collections, and the writes in whose answers their sizes belong.
 pub type Collections = Vec<(Part, KeyRange)>;
@@ -39,6 +40,10 @@ pub enum Decision {
 pub struct Seen {
     /// The row.
     pub row: Option<Row>,
+    /// The base that it was read from, unless it was in memory.
+    pub base: Option<Rc<Base>>,
+    /// The place in the log of the last write in the partition.
+    pub written: SequenceNumber,
     /// The place in the log of the last deletion in the partition: what tells one absence of a row from another.
     pub deleted: SequenceNumber,
     /// True if a transaction is about to write the row.
@@ -50,7 +55,10 @@ impl Seen {
     pub fn is_unchanged_since(&self, earlier: &Seen) -> bool {
         match (&self.row, &earlier.row) {
             // A row that is held cannot be confused with a later one: its place in memory is not used again.
-            (Some(row), Some(before)) => row.is(before),
+            (Some(row), Some(before)) => {
+                let is_stored = (self.base.as_ref().zip(earlier.base.as_ref())).is_some_and(|(a, b)| Rc::ptr_eq(a, b));
+                row.is(before) || is_stored || self.written == earlier.written
+            }
             (None, None) => self.deleted == earlier.deleted,
             (Some(_), None) | (None, Some(_)) => false,
         }

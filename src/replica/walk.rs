@@ -1,34 +1,122 @@
 //! One partition's part of a page of Query or Scan, or of a search.
 
-use super::{Row, State};
+use super::{ActorId, Ballot, Outbox, Reply, RequestId, Row, State};
+use crate::error::Error;
 use crate::limits;
 use crate::request::plan::{Search, Source, Walk, Walked};
+use crate::rows::{Interrupted, READ_AHEAD_BYTES, Rows};
+use crate::runs::Unread;
 use crate::table::stored_vector;
 use crate::value::Item;
+use crate::value::key::KeyRange;
+use std::ops::ControlFlow;
+use std::rc::Rc;
 
-/// Goes on with `page` over the rows of this partition. True when the page is complete, whatever other partitions hold.
-pub(super) fn walk(state: &State, walk: &Walk, page: &mut Walked) -> bool {
-    let tree = match walk.source {
-        Source::Table | Source::Global(_) | Source::Vector(_) => Some(&state.rows),
-        Source::Local(position) => state.locals.get(position),
+/// A walk that is waiting for blocks. It has its own snapshot, so it completes whatever happens to its replica meanwhile.
+#[derive(Clone, Debug)]
+pub struct SuspendedWalk {
+    rows: Rows,
+    rest: KeyRange,
+    to: ActorId,
+    request: RequestId,
+    walk: Rc<Walk>,
+    page: Box<Walked>,
+}
+
+impl SuspendedWalk {
+    /// Continues it. It responds, or is suspended again.
+    pub fn resume(self, out: &mut impl Outbox) {
+        run(
+            &self.rows,
+            Some(&self.rest),
+            self.to,
+            self.request,
+            self.walk,
+            self.page,
+            out,
+        );
+    }
+}
+
+/// Continues `page` over the rows of this partition, and responds with it.
+pub(super) fn start(
+    state: &State,
+    to: ActorId,
+    request: RequestId,
+    walk: Rc<Walk>,
+    page: Box<Walked>,
+    out: &mut impl Outbox,
+) {
+    match state.source(walk.source) {
+        Some(rows) => run(rows, None, to, request, walk, page, out),
+        None => run(&Rows::default(), None, to, request, walk, page, out),
+    }
+}
+
+/// The bytes to read ahead: those of the rest of the page. A partition's rows are of similar size.
+pub(super) fn ahead_bytes(rows: &Rows, walk: &Walk, scanned: usize) -> usize {
+    let Some(limit) = walk.limit.filter(|_| rows.base().is_some()) else {
+        return READ_AHEAD_BYTES;
     };
-    let Some(tree) = tree.filter(|_| !walk.range.is_empty()) else {
-        return false;
-    };
-    let from = walk.range.from.as_bytes();
-    let mut rows = match &walk.range.to {
-        Some(to) => tree.range(from..to.as_bytes()),
-        None => tree.range(from..),
-    };
-    while let Some(row) = if walk.forward { rows.next() } else { rows.next_back() } {
-        evaluate(walk, row, page);
-        let full = page.read_bytes() > walk.page_bytes_max;
-        if full || walk.limit.is_some_and(|limit| page.scanned >= limit) {
+    let counts = rows.counts();
+    let row_bytes = (counts.bytes / counts.items.max(1)) as usize + 64;
+    limit
+        .saturating_sub(scanned)
+        .saturating_mul(row_bytes)
+        .min(READ_AHEAD_BYTES)
+}
+
+#[inline(never)]
+fn run(
+    rows: &Rows,
+    rest: Option<&KeyRange>,
+    to: ActorId,
+    request: RequestId,
+    walk: Rc<Walk>,
+    mut page: Box<Walked>,
+    out: &mut impl Outbox,
+) {
+    let ahead_bytes = ahead_bytes(rows, &walk, page.scanned);
+    let scanned = rows.scan(rest.unwrap_or(&walk.range), walk.forward, ahead_bytes, |row| {
+        evaluate(&walk, row, &mut page);
+        if page.read_bytes() > walk.page_bytes_max || walk.limit.is_some_and(|limit| page.scanned >= limit) {
             page.last = Some(row.item().clone());
-            return true;
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    });
+    match scanned {
+        Ok(ended) => out.reply(to, Reply::Walked { request, page, ended }),
+        Err(Interrupted {
+            cause: Unread::Failed, ..
+        }) => {
+            out.reply(
+                to,
+                Reply::failed(request, 0, Ballot::NONE, Error::unreadable(&walk.table.name)),
+            );
+        }
+        Err(Interrupted {
+            cause: Unread::Miss,
+            rest,
+        }) => out.suspend(SuspendedWalk {
+            rows: rows.clone(),
+            rest,
+            to,
+            request,
+            walk,
+            page,
+        }),
+    }
+}
+
+impl State {
+    /// The tree that a walk reads.
+    pub(super) fn source(&self, source: Source) -> Option<&Rows> {
+        match source {
+            Source::Table | Source::Global(_) | Source::Vector(_) => Some(&self.rows),
+            Source::Local(position) => self.locals.get(position),
         }
     }
-    false
 }
 
 fn evaluate(walk: &Walk, row: &Row, page: &mut Walked) {

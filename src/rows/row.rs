@@ -3,6 +3,7 @@
 //! A row is one allocation, its key included. Its pointer is no `Rc`, which would also count weak pointers.
 
 use crate::btree;
+use crate::runs::{Unread, Value};
 use crate::table::Table;
 use crate::value::Item;
 use std::fmt;
@@ -35,6 +36,21 @@ impl Row {
         let size_bytes = u32::try_from(size_bytes).unwrap_or(u32::MAX);
         Row(ThinArc::from_header_and_slice(Header { item, size_bytes }, key))
     }
+    /// A row from a run.
+    ///
+    /// # Errors
+    /// [`Unread::Failed`] if the value is not an item.
+    pub fn decode(key: &[u8], value: Value<'_>) -> Result<Self, Unread> {
+        let item = Item::from_stored(value.bytes).ok_or(Unread::Failed)?;
+        Ok(Row::of_size(key, item, value.size as usize))
+    }
+    /// Its value in a run.
+    pub fn value(&self) -> Value<'_> {
+        Value {
+            bytes: self.item().bytes(),
+            size: self.0.header.header.size_bytes,
+        }
+    }
     /// The key by which rows are ordered, starting with the partition hash.
     pub fn key(&self) -> &[u8] {
         &self.0.slice
@@ -61,7 +77,7 @@ impl btree::Row for Row {
         self.size_bytes()
     }
     fn same(&self, other: &Self) -> bool {
-        self.is(other) || self == other
+        self.is(other) || (self.size_bytes() == other.size_bytes() && self == other)
     }
 }
 

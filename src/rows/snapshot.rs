@@ -1,10 +1,13 @@
 //! The rows of a table or index at one point in time.
 
-use super::Row;
-use crate::btree::Tree;
-use crate::value::key::{OrderedBytes, PartitionHash, hash_of};
+use super::overlay::counts;
+use super::{Base, ChangedRow, Hashes, READ_AHEAD_BYTES, Row, Rows};
+use crate::runs::Unread;
+use crate::table::Counts;
+use crate::value::key::{KeyRange, OrderedBytes, PartitionHash, hash_of};
 use std::borrow::Cow;
-use std::ops::Bound;
+use std::ops::ControlFlow;
+use std::rc::Rc;
 
 /// The rows of a table or index at one point in time, in key order.
 ///
@@ -20,7 +23,7 @@ pub struct TableSnapshot {
 struct PartitionSnapshot {
     /// The lowest hash that the partition owns.
     first: PartitionHash,
-    rows: Tree<Row>,
+    rows: Rows,
 }
 
 /// The difference between two snapshots; see [`TableSnapshot::changes_since`].
@@ -31,20 +34,18 @@ pub struct Changes<'a> {
     newer: &'a TableSnapshot,
 }
 
-/// A row that differs between two snapshots.
-#[derive(Clone, Copy, Debug)]
-pub struct ChangedRow<'a> {
-    /// The old image; `None` for an insert.
-    pub before: Option<&'a Row>,
-    /// The new image; `None` for a delete.
-    pub after: Option<&'a Row>,
-    /// The new image, or the old one for a delete.
-    pub row: &'a Row,
+/// Each of the ascending boundaries, with the hash range that it starts.
+fn ranges(boundaries: impl IntoIterator<Item = PartitionHash>) -> impl Iterator<Item = (PartitionHash, Hashes)> {
+    let mut boundaries = boundaries.into_iter().peekable();
+    std::iter::from_fn(move || {
+        let first = boundaries.next()?;
+        Some((first, first.0..=boundaries.peek().map_or(u64::MAX, |next| next.0 - 1)))
+    })
 }
 
 impl TableSnapshot {
     /// A snapshot of partitions, each given with the lowest hash that it owns, in hash order.
-    pub fn new(partitions: impl IntoIterator<Item = (PartitionHash, Tree<Row>)>) -> Self {
+    pub fn new(partitions: impl IntoIterator<Item = (PartitionHash, Rows)>) -> Self {
         let partitions = partitions.into_iter();
         TableSnapshot {
             partitions: partitions
@@ -53,10 +54,38 @@ impl TableSnapshot {
         }
     }
 
+    /// The rows of a base, in partitions that start at these hashes; no rows without a base.
+    pub fn on(base: Option<&Rc<Base>>, boundaries: impl IntoIterator<Item = PartitionHash>) -> Self {
+        TableSnapshot::new(ranges(boundaries).map(|(first, hashes)| (first, Rows::on(base, hashes))))
+    }
+
     /// The partitions, to start replicas from. The inverse of [`TableSnapshot::new`].
-    pub fn into_partitions(self) -> impl Iterator<Item = (PartitionHash, Tree<Row>)> {
+    pub fn into_partitions(self) -> impl Iterator<Item = (PartitionHash, Rows)> {
         let partitions = self.partitions.into_iter();
         partitions.map(|partition| (partition.first, partition.rows))
+    }
+
+    /// The rows of each partition.
+    pub fn partitions(&self) -> impl Iterator<Item = &Rows> {
+        self.partitions.iter().map(|partition| &partition.rows)
+    }
+
+    pub(super) fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Rows> {
+        self.partitions.iter_mut().map(|partition| &mut partition.rows)
+    }
+
+    /// The stored rows on which it lies.
+    pub fn base(&self) -> Option<&Rc<Base>> {
+        self.partitions.first()?.rows.base()
+    }
+
+    /// The same rows on a base of their own, for a backup or another table.
+    #[must_use]
+    pub fn detached(mut self) -> Self {
+        if let Some(base) = self.base().map(|base| base.detached()) {
+            self.partitions_mut().for_each(|rows| *rows = rows.moved_to(&base));
+        }
+        self
     }
 
     /// The lowest hash of each partition, in ascending order.
@@ -74,106 +103,143 @@ impl TableSnapshot {
         self.boundaries().eq(other.boundaries())
     }
 
-    /// The number of rows.
-    pub fn count(&self) -> usize {
-        self.partitions.iter().map(|partition| partition.rows.len()).sum()
+    /// The number of rows, and their total size as DynamoDB counts it.
+    pub fn counts(&self) -> Counts {
+        counts(self.partitions().map(Rows::sums).sum())
     }
 
-    /// The total size of the rows, as DynamoDB counts it.
-    pub fn size_bytes(&self) -> u64 {
-        self.partitions.iter().map(|partition| partition.rows.weight()).sum()
+    /// The partition that owns a key.
+    pub fn owner(&self, key: &[u8]) -> Option<&Rows> {
+        Some(&self.partitions.get(self.position(hash_of(key)))?.rows)
     }
 
     /// The row with this key.
-    pub fn get(&self, key: &[u8]) -> Option<&Row> {
-        self.partitions.get(self.owner(key))?.rows.get(key)
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn get(&self, key: &[u8]) -> Result<Option<Row>, Unread> {
+        self.owner(key).map_or(Ok(None), |rows| rows.get(key))
     }
 
-    /// The rows within the bounds, in key order; `.rev()` for descending order.
-    pub fn range(&self, lower: Bound<&[u8]>, upper: Bound<&[u8]>) -> impl DoubleEndedIterator<Item = &Row> {
-        let partitions = self.partitions.iter();
-        partitions.flat_map(move |partition| partition.rows.range((lower, upper)))
+    /// Visits the rows of `range` until `visit` breaks, and returns whether it did. `range` becomes the keys that are left, so that another
+    /// call resumes the scan.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn scan(
+        &self,
+        range: &mut KeyRange,
+        is_forward: bool,
+        visit: &mut dyn FnMut(&Row) -> ControlFlow<()>,
+    ) -> Result<bool, Unread> {
+        let narrow = if is_forward { KeyRange::after } else { KeyRange::before };
+        let mut partitions = self
+            .partitions
+            .iter()
+            .zip(ranges(self.boundaries()).collect::<Vec<_>>());
+        while let Some((partition, (first, hashes))) = if is_forward {
+            partitions.next()
+        } else {
+            partitions.next_back()
+        } {
+            let mut rest = None;
+            let scanned = partition.rows.scan(range, is_forward, READ_AHEAD_BYTES, |row| {
+                let flow = visit(row);
+                if flow.is_break() {
+                    rest = Some(narrow(range.clone(), row.key()));
+                }
+                flow
+            });
+            if let Err(interrupted) = scanned {
+                *range = interrupted.rest;
+                return Err(interrupted.cause);
+            }
+            if let Some(rest) = rest {
+                *range = rest;
+                return Ok(true);
+            }
+            *range = match (is_forward, hashes.end().checked_add(1)) {
+                (true, Some(next)) => {
+                    (range.clone()).intersection(KeyRange::hashes(PartitionHash(next), PartitionHash(u64::MAX)))
+                }
+                (true, None) => KeyRange::nothing(),
+                (false, _) => range.clone().before(&first.0.to_be_bytes()),
+            };
+        }
+        *range = KeyRange::nothing();
+        Ok(false)
     }
 
-    /// The rows after `key`, or all rows: resumes a scan from its last evaluated key.
-    pub fn after(&self, key: Option<&OrderedBytes>) -> impl Iterator<Item = &Row> {
-        let lower = key.map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
-        self.range(lower, Bound::Unbounded)
-    }
-
-    /// All rows, in key order.
-    pub fn iter(&self) -> impl Iterator<Item = &Row> {
-        self.after(None)
+    /// Its differences from its base after a key, in key order. Without a base, each row is an insert.
+    pub fn overlay<'a>(&'a self, after: Option<&'a OrderedBytes>) -> impl Iterator<Item = ChangedRow<'a>> {
+        self.partitions().flat_map(move |rows| rows.overlay(after))
     }
 
     /// The rows that differ from those of `older`, however either snapshot is partitioned. Shared subtrees are skipped, so between two
-    /// snapshots of one table this costs O(changes * log n).
+    /// snapshots of one table this costs O(changes * log n). It reads no stored rows.
     ///
     /// A snapshot without partitions has no changes: dropping a table is not reported as deleting its rows.
     pub fn changes_since<'a>(&'a self, older: &'a TableSnapshot) -> Changes<'a> {
         let older = if older.is_partitioned_like(self) {
             Cow::Borrowed(older)
         } else {
-            Cow::Owned(older.partitioned_like(self))
+            Cow::Owned(older.partitioned(self.boundaries()))
         };
         Changes { older, newer: self }
     }
 
-    /// The same rows, with the partition boundaries of `other`.
+    /// The same rows, in partitions that start at these hashes.
     ///
     /// A split costs O(log n) and keeps subtrees shared. A merge inserts row by row. A live table's partitions are only split; they are
     /// merged to go back in time, or when a journal is recovered with another `partitions` option.
-    #[inline(never)]
-    pub fn partitioned_like(&self, other: &TableSnapshot) -> TableSnapshot {
-        let mut sources = self.partitions.iter().peekable();
-        let mut partitions = Vec::with_capacity(other.partitions.len());
-        let mut boundaries = other.boundaries().peekable();
-        // The rows above the last boundary that was cut.
-        let mut rows = Tree::new();
-        while let Some(first) = boundaries.next() {
-            let end = boundaries.peek().copied();
-            while let Some(source) = sources.next_if(|source| end.is_none_or(|end| source.first < end)) {
-                if rows.is_empty() {
-                    rows = source.rows.clone();
-                } else {
-                    source.rows.iter().for_each(|row| drop(rows.insert(row.clone())));
-                }
-            }
-            // Where the boundary exists already, the tree stays whole, so that diffing it costs nothing.
-            let end = end.filter(|end| sources.peek().is_none_or(|source| source.first != *end));
-            let (below, above) = match end {
-                Some(end) => rows.cut(&end.0.to_be_bytes()),
-                None => (rows, Tree::new()),
-            };
-            partitions.push(PartitionSnapshot { first, rows: below });
-            rows = above;
-        }
-        TableSnapshot { partitions }
+    pub fn partitioned(&self, boundaries: impl IntoIterator<Item = PartitionHash>) -> TableSnapshot {
+        TableSnapshot::new(ranges(boundaries).map(|(first, hashes)| (first, self.part(&hashes))))
     }
 
-    /// Sets or deletes the row of `key` in this snapshot only.
-    pub fn set(&mut self, key: &[u8], row: Option<&Row>) {
-        let owner = self.owner(key);
+    /// The rows of a hash range, as one tree. A partition that lies within it stays whole, so that diffing it costs nothing.
+    #[inline(never)]
+    pub fn part(&self, hashes: &Hashes) -> Rows {
+        let (start, end) = (
+            PartitionHash(*hashes.start()),
+            hashes.end().checked_add(1).map(PartitionHash),
+        );
+        let mut sources = self.partitions.iter().skip(self.position(Some(start))).peekable();
+        let mut part: Option<Rows> = None;
+        while let Some(source) = sources.next_if(|source| source.first.0 <= *hashes.end()) {
+            let mut rows = match source.first < start {
+                true => source.rows.cut(start).1,
+                false => source.rows.clone(),
+            };
+            if let Some(end) = end.filter(|end| sources.peek().is_none_or(|next| next.first > *end)) {
+                rows = rows.cut(end).0;
+            }
+            part = Some(match part {
+                Some(part) => part.joined(&rows),
+                None => rows,
+            });
+        }
+        part.unwrap_or_default()
+    }
+
+    /// Changes a row in this snapshot only. `before` matters only if the row is not in memory.
+    pub fn apply(&mut self, key: &[u8], before: Option<&Row>, after: Option<&Row>) {
+        let owner = self.position(hash_of(key));
         let Some(partition) = self.partitions.get_mut(owner) else {
             unreachable!("partitions cover every hash");
         };
-        match row {
-            Some(row) => partition.rows.insert(row.clone()),
-            None => partition.rows.remove(key),
-        };
+        partition.rows.apply(key, before, after.cloned(), None);
     }
 
-    /// The index of the partition that owns `key`.
-    fn owner(&self, key: &[u8]) -> usize {
-        let hash = hash_of(key);
+    /// The index of the partition that owns a hash.
+    fn position(&self, hash: Option<PartitionHash>) -> usize {
         let above = self.partitions.partition_point(|known| Some(known.first) <= hash);
         above.saturating_sub(1)
     }
 }
 
-impl From<Tree<Row>> for TableSnapshot {
+impl From<Rows> for TableSnapshot {
     /// A snapshot with a single partition.
-    fn from(rows: Tree<Row>) -> Self {
+    fn from(rows: Rows) -> Self {
         TableSnapshot::new([(PartitionHash(0), rows)])
     }
 }
@@ -181,12 +247,7 @@ impl From<Tree<Row>> for TableSnapshot {
 impl Changes<'_> {
     /// The changed rows, in key order.
     pub fn iter(&self) -> impl Iterator<Item = ChangedRow<'_>> {
-        let pairs = self.older.partitions.iter().zip(&self.newer.partitions);
-        let differences = pairs.flat_map(|(older, newer)| older.rows.diff(&newer.rows));
-        differences.filter_map(|difference| {
-            let (before, after) = (difference.before, difference.after);
-            let row = after.or(before)?;
-            Some(ChangedRow { before, after, row })
-        })
+        let pairs = self.older.partitions().zip(self.newer.partitions());
+        pairs.flat_map(|(older, newer)| newer.changes_since(older))
     }
 }

@@ -1,13 +1,14 @@
-//! `TableSnapshot` against a plain map, with random rows and random partition boundaries.
+//! `TableSnapshot` against a plain map, with random rows and random partition boundaries, in memory and as an overlay on runs.
 
-use super::{Row, TableSnapshot};
-use crate::btree::Tree;
+use super::{Base, Row, TableSnapshot};
+use crate::runs::{Cache, Pager, RunWriter, Sizes};
 use crate::value::Item;
 use crate::value::flat::{Tag, Writer};
-use crate::value::key::{OrderedBytes, PartitionHash};
+use crate::value::key::{KeyRange, OrderedBytes, PartitionHash};
 use oorandom::Rand32;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{Bound, RangeBounds};
+use std::ops::ControlFlow;
+use std::rc::Rc;
 
 const SEEDS: u64 = 50;
 
@@ -33,11 +34,11 @@ fn row(key: &[u8], random: &mut Rand32) -> Row {
     Row::new(key, Item::from_admitted(item.bytes()))
 }
 
-/// An empty table with up to eight partitions.
-fn layout(random: &mut Rand32) -> TableSnapshot {
+/// The boundaries of up to eight partitions.
+fn layout(random: &mut Rand32) -> Vec<PartitionHash> {
     let count = random.rand_range(0..8);
     let firsts: BTreeSet<u64> = (0..count).map(|_| hash(random)).chain([0]).collect();
-    TableSnapshot::new(firsts.into_iter().map(|first| (PartitionHash(first), Tree::new())))
+    firsts.into_iter().map(PartitionHash).collect()
 }
 
 fn write(snapshot: &mut TableSnapshot, model: &mut Model, random: &mut Rand32) {
@@ -45,7 +46,7 @@ fn write(snapshot: &mut TableSnapshot, model: &mut Model, random: &mut Rand32) {
     for _ in 0..random.rand_range(0..most) {
         let key = key(random);
         let row = (random.rand_range(0..4) > 0).then(|| row(&key, random));
-        snapshot.set(&key, row.as_ref());
+        snapshot.apply(&key, model.get(&key), row.as_ref());
         match row {
             Some(row) => model.insert(key, row),
             None => model.remove(&key),
@@ -53,38 +54,74 @@ fn write(snapshot: &mut TableSnapshot, model: &mut Model, random: &mut Rand32) {
     }
 }
 
-fn bound(random: &mut Rand32) -> Bound<Vec<u8>> {
-    match random.rand_range(0..5) {
-        0 => Bound::Unbounded,
-        1 | 2 => Bound::Included(key(random)),
-        _ => Bound::Excluded(key(random)),
-    }
+/// Reads a range in pieces, as a paginated request does.
+fn scan(snapshot: &TableSnapshot, mut range: KeyRange, is_forward: bool) -> Vec<Row> {
+    let mut rows = Vec::new();
+    let mut visit = |row: &Row| {
+        rows.push(row.clone());
+        match rows.len() % 50 {
+            0 => ControlFlow::Break(()),
+            _ => ControlFlow::Continue(()),
+        }
+    };
+    while snapshot.scan(&mut range, is_forward, &mut visit).unwrap() {}
+    rows
 }
 
 fn check_reads(snapshot: &TableSnapshot, model: &Model, random: &mut Rand32) {
-    assert!(snapshot.iter().eq(model.values()));
-    assert_eq!(snapshot.count(), model.len());
+    assert!(scan(snapshot, KeyRange::all(), true).iter().eq(model.values()));
+    assert_eq!(snapshot.counts().items, model.len() as u64);
     let size_bytes: usize = model.values().map(Row::size_bytes).sum();
-    assert_eq!(snapshot.size_bytes(), size_bytes as u64);
+    assert_eq!(snapshot.counts().bytes, size_bytes as u64);
     // `get` looks in one partition only, so this also finds a row in the wrong partition.
-    assert!(model.iter().all(|(key, row)| snapshot.get(key) == Some(row)));
-
-    let key = key(random);
-    assert_eq!(snapshot.get(&key), model.get(&key));
-    let rest = model.values().filter(|row| row.key() > key.as_slice());
-    assert!(snapshot.after(Some(&OrderedBytes::new(&key))).eq(rest));
-
-    let bounds = (bound(random), bound(random));
-    let within = || {
+    assert!(
         model
             .iter()
-            .filter(|(key, _)| bounds.contains(*key))
-            .map(|(_, row)| row)
+            .all(|(key, row)| snapshot.get(key) == Ok(Some(row.clone())))
+    );
+    for rows in snapshot.partitions() {
+        rows.measure().unwrap();
+        let own = model
+            .keys()
+            .filter(|key| snapshot.owner(key).is_some_and(|owner| std::ptr::eq(owner, rows)));
+        assert_eq!(rows.counts().items, own.count() as u64);
+    }
+
+    let from = key(random);
+    assert_eq!(snapshot.get(&from), Ok(model.get(&from).cloned()));
+    let range = KeyRange {
+        from: OrderedBytes::new(&from),
+        to: (random.rand_range(0..4) > 0).then(|| OrderedBytes::new(&key(random))),
     };
-    let (lower, upper) = (bounds.0.as_ref(), bounds.1.as_ref());
-    let range = || snapshot.range(lower.map(Vec::as_slice), upper.map(Vec::as_slice));
-    assert!(range().eq(within()));
-    assert!(range().rev().eq(within().rev()));
+    let within = || model.values().filter(|row| range.contains(row.key()));
+    assert!(scan(snapshot, range.clone(), true).iter().eq(within()));
+    assert!(scan(snapshot, range.clone(), false).iter().eq(within().rev()));
+}
+
+/// Writes the overlay of one version as a run, and rebases all versions, whether they are older or newer.
+fn checkpoint(versions: &mut [(TableSnapshot, Model)], at: usize) {
+    let image = versions[at].0.clone();
+    let Some(base) = image.base() else { return };
+    let mut writer = RunWriter::new(&base.pager, true);
+    let mut segments: Vec<_> = image
+        .overlay(None)
+        .filter_map(|change| writer.add(&change.entry()))
+        .collect();
+    segments.extend(writer.finish());
+    let mut runs = base.runs().unwrap();
+    runs.push(segments.into_iter().collect());
+    let base = base.successor(runs, None, &image, 0);
+    for rows in versions.iter_mut().flat_map(|(snapshot, _)| snapshot.partitions_mut()) {
+        *rows = rows.rebased(&image.part(&rows.hashes()), &base);
+    }
+}
+
+fn empty_base() -> Rc<Base> {
+    let sizes = Sizes {
+        block_bytes: 100,
+        segment_bytes: 1_000,
+    };
+    Base::empty(&Pager::new(Cache::new(usize::MAX, sizes), Box::new(|_| true)))
 }
 
 fn check_changes((newer, after): &(TableSnapshot, Model), (older, before): &(TableSnapshot, Model)) {
@@ -99,19 +136,23 @@ fn check_changes((newer, after): &(TableSnapshot, Model), (older, before): &(Tab
 }
 
 #[test]
-fn reads_and_changes_match_a_map_across_splits_and_merges() {
+fn reads_and_changes_match_a_map_across_splits_merges_and_checkpoints() {
     for seed in 0..SEEDS {
         let random = &mut Rand32::new(seed);
-        let (mut snapshot, mut model) = (layout(random), Model::new());
-        let mut versions = Vec::new();
-        for _ in 0..4 {
+        let base = (seed % 3 > 0).then(empty_base);
+        let mut versions = vec![(TableSnapshot::on(base.as_ref(), layout(random)), Model::new())];
+        for count in 1..6 {
+            let (mut snapshot, mut model) = versions[count - 1].clone();
             write(&mut snapshot, &mut model, random);
             if random.rand_range(0..3) > 0 {
                 let layout = layout(random);
-                snapshot = snapshot.partitioned_like(&layout);
-                assert!(snapshot.is_partitioned_like(&layout), "seed {seed}");
+                snapshot = snapshot.partitioned(layout.clone());
+                assert!(snapshot.boundaries().eq(layout), "seed {seed}");
             }
-            versions.push((snapshot.clone(), model.clone()));
+            versions.push((snapshot, model));
+            if random.rand_range(0..3) > 0 {
+                checkpoint(&mut versions, random.rand_range(0..count as u32 + 1) as usize);
+            }
         }
         // Checked after all writes, which must not have changed earlier versions.
         for version in &versions {
@@ -124,7 +165,7 @@ fn reads_and_changes_match_a_map_across_splits_and_merges() {
 #[test]
 fn a_created_table_has_only_inserts_and_a_dropped_table_has_no_changes() {
     let random = &mut Rand32::new(0);
-    let (mut snapshot, mut model) = (layout(random), Model::new());
+    let (mut snapshot, mut model) = (TableSnapshot::on(None, layout(random)), Model::new());
     while model.len() < 100 {
         write(&mut snapshot, &mut model, random);
     }

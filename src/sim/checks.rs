@@ -20,7 +20,7 @@ pub(super) fn at_rest(cluster: &Cluster, table: &Table, truth: &Truth) -> Result
     let mut rows = BTreeMap::new();
     let base = partitions(cluster, TableOrIndex::table(table.id))?;
     for leader in settled_leaders(cluster, base)? {
-        collect(leader.rows(), &mut rows);
+        collect(leader.rows().added(), &mut rows);
         locals(table, &leader)?;
     }
     let last = truth.values().filter_map(|changes| changes.last()?.1.as_ref());
@@ -43,7 +43,7 @@ pub(super) fn at_rest(cluster: &Cluster, table: &Table, truth: &Truth) -> Result
         let mut entries = BTreeMap::new();
         let partitions = partitions(cluster, TableOrIndex::index(table.id, index.id))?;
         for leader in settled_leaders(cluster, partitions)? {
-            collect(leader.rows(), &mut entries);
+            collect(leader.rows().added(), &mut entries);
         }
         let expected: BTreeMap<Vec<u8>, Item> = expected
             .values()
@@ -108,8 +108,8 @@ fn settled_leaders<'a>(cluster: &'a Cluster, partitions: &Partitions) -> Result<
         if leader.role() != RoleName::Leader {
             return Err(Finding::Unplaced);
         }
-        leader.rows().check();
-        for row in leader.rows().iter() {
+        leader.rows().added().check();
+        for row in leader.rows().added().iter() {
             if !hash_of(row.key()).is_some_and(|hash| range.contains(&hash)) {
                 return Err(Finding::Unplaced);
             }
@@ -117,9 +117,13 @@ fn settled_leaders<'a>(cluster: &'a Cluster, partitions: &Partitions) -> Result<
         for id in &partition.replicas {
             let replica = cluster.replica(*id).ok_or(Finding::Unplaced)?;
             let behind = replica.applied() != replica.appended() || replica.appended() != leader.appended();
-            let differs = !replica.rows().same_as(leader.rows())
+            let differs = !replica.rows().added().same_as(leader.rows().added())
                 || replica.locals().len() != leader.locals().len()
-                || !replica.locals().iter().zip(leader.locals()).all(|(a, b)| a.same_as(b));
+                || !replica
+                    .locals()
+                    .iter()
+                    .zip(leader.locals())
+                    .all(|(a, b)| a.added().same_as(b.added()));
             if behind || differs || !cluster.is_up(*id) {
                 return Err(Finding::Replica { id: *id });
             }
@@ -149,11 +153,13 @@ fn btree_key(row: &Row) -> Vec<u8> {
 /// The local indexes hold an entry for each row that has their key, and the partition's weight is its rows'.
 fn locals(table: &Table, leader: &Replica) -> Result<(), Finding> {
     for (index, tree) in table.local_indexes.iter().zip(leader.locals()) {
+        let tree = tree.added();
         tree.check();
         let mut entries = BTreeMap::new();
         collect(tree, &mut entries);
         let expected: BTreeMap<Vec<u8>, Item> = leader
             .rows()
+            .added()
             .iter()
             .filter_map(|row| {
                 let item = row.item().attributes();
@@ -163,8 +169,8 @@ fn locals(table: &Table, leader: &Replica) -> Result<(), Finding> {
             .collect();
         same_entries(index.name.as_str(), &entries, &expected)?;
     }
-    let weight: u64 = leader.rows().iter().map(|row| row.weight() as u64).sum();
-    if weight == leader.rows().weight() {
+    let weight: u64 = leader.rows().added().iter().map(|row| row.weight() as u64).sum();
+    if weight == leader.rows().added().weight() {
         Ok(())
     } else {
         Err(Finding::Weight)

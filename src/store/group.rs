@@ -14,7 +14,7 @@
 //! item may be a copy of a journal.
 
 use super::records::RecordWriter;
-use super::value::{self, Kind};
+use super::value::{self, Encoding, Kind};
 use super::{Corrupt, records};
 use crate::checksum;
 
@@ -22,10 +22,10 @@ use crate::checksum;
 pub const ROOM_BYTES: usize = value::HEADER_BYTES + HEAD_BYTES;
 const HEAD_BYTES: usize = 4 + 8 + 4 + 4;
 
-/// Appends a group to a journal value; to an empty one its header first, for content that the oldest format can hold.
+/// Appends a group to a journal value; to an empty one its header first.
 pub fn append(term: u64, number: u64, content: &[u8], value: &mut Vec<u8>) -> Result<(), Corrupt> {
     if value.is_empty() {
-        value.extend_from_slice(&value::header(Kind::Journal, value::FORMAT_VERSION_MIN));
+        value.extend_from_slice(&value::header(Kind::Journal, value::FORMAT_VERSION));
     }
     value.extend_from_slice(&head(term, number, content)?);
     value.extend_from_slice(content);
@@ -37,14 +37,14 @@ pub fn append(term: u64, number: u64, content: &[u8], value: &mut Vec<u8>) -> Re
 /// # Errors
 /// [`Corrupt::Undecodable`] if there is no such room.
 pub fn seal(term: u64, number: u64, records: RecordWriter) -> Result<Vec<u8>, Corrupt> {
-    let version = records.version();
     let mut value = records.into_bytes();
     let (room, content) = value.split_at_mut_checked(ROOM_BYTES).ok_or(Corrupt::Undecodable)?;
     let head = head(term, number, content)?;
-    for (place, byte) in room
-        .iter_mut()
-        .zip(value::header(Kind::Journal, version).into_iter().chain(head))
-    {
+    for (place, byte) in room.iter_mut().zip(
+        value::header(Kind::Journal, value::FORMAT_VERSION)
+            .into_iter()
+            .chain(head),
+    ) {
         *place = byte;
     }
     Ok(value)
@@ -147,9 +147,9 @@ impl<'v> Head<'v> {
 }
 
 /// The group that an owner went on after, if this is the first group of its term.
-pub fn opened_after(content: &[u8]) -> Option<u64> {
+pub fn opened_after(content: &[u8], encoding: Encoding) -> Option<u64> {
     let mut opened = None;
-    let first = records::read(content, &mut |record| {
+    let first = records::read(content, encoding, &mut |record| {
         if let records::Record::Opened(group) = record {
             opened = Some(group);
         }
@@ -186,7 +186,7 @@ mod tests {
     #[test]
     fn a_group_is_sealed_where_it_was_gathered() {
         let dropped = |room| {
-            let mut records = RecordWriter::behind(room, 0);
+            let mut records = RecordWriter::behind(room, 0, Default::default());
             records.dropped(TableId(7));
             records
         };
@@ -194,7 +194,7 @@ mod tests {
         append(2, 7, &dropped(0).into_bytes(), &mut copied).unwrap();
         assert_eq!(seal(2, 7, dropped(ROOM_BYTES)), Ok(copied));
         assert_eq!(
-            seal(2, 7, RecordWriter::behind(ROOM_BYTES - 1, 0)),
+            seal(2, 7, RecordWriter::behind(ROOM_BYTES - 1, 0, Default::default())),
             Err(Corrupt::Undecodable)
         );
     }

@@ -1,12 +1,12 @@
-//! What outlives the process, as bytes: the journal of a database and the pages of its checkpoints, and snapshots.
+//! The storage format: the journal, the roots and catalogs of checkpoints, and snapshots.
 //!
-//! This module owns formats and never does I/O: it turns changes and rows into bytes, and back. Whoever drives it (the wasm bindings, a
-//! test) does the reading and writing.
+//! This module encodes and decodes bytes. The caller does the I/O.
 //!
-//! - Format versions 3 and 4 store a journal ([`group`]) of [`records`]. A checkpoint shortens it: pages ([`page`]), and one small value that
-//!   makes them current ([`root`]).
-//! - Format version 2 is a [`snapshot`]: a stream of checked frames ([`frame`]). `db.snapshot()` returns one. A storage may still have one
-//!   from an earlier release, in chunks ([`chunk`]) that a [`manifest`] makes current. It is read, and no more written.
+//! - The journal is a sequence of commit batches ([`group`]) of [`records`].
+//! - A checkpoint replaces a prefix of the journal. It consists of segments (`runs`), a catalog of records that lists them, and a [`root`]
+//!   whose write commits it. Formats 3 to 9 had [`page`]s instead of segments; they are only read.
+//! - A [`snapshot`] is a stream of checksummed [`frame`]s, which `db.snapshot()` returns. Format 2 stored one in [`chunk`]s that a
+//!   [`manifest`] lists; those are only read.
 
 pub mod answer;
 mod change;
@@ -20,10 +20,13 @@ mod replica_sync;
 pub mod root;
 pub mod snapshot;
 mod stored;
+pub mod stream_log;
 pub mod subscription;
 pub mod token;
 pub mod value;
 pub mod witness;
+
+use crate::fields::FieldError;
 
 /// Why stored bytes were refused. Never raised for a caller's mistake: it means torn, foreign or newer data.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +44,13 @@ pub enum Corrupt {
     },
     /// Bytes that check out but do not decode; a bug or a collision, and not trusted either way.
     Undecodable,
+    /// A required field that this release does not know.
+    Field {
+        /// Its tag.
+        tag: u64,
+    },
+    /// A block is damaged, or the storage has failed to read it.
+    Unreadable,
     /// A chunk that the manifest names is absent.
     MissingChunk {
         /// Its place in the snapshot.
@@ -58,7 +68,9 @@ impl Corrupt {
     pub fn is_newer(&self) -> bool {
         match self {
             Corrupt::Version { found } => *found > value::FORMAT_VERSION,
+            Corrupt::Field { .. } => true,
             Corrupt::Torn
+            | Corrupt::Unreadable
             | Corrupt::Checksum
             | Corrupt::Foreign
             | Corrupt::Undecodable
@@ -81,6 +93,11 @@ impl std::fmt::Display for Corrupt {
                 value::FORMAT_VERSION
             ),
             Corrupt::Undecodable => f.write_str("the stored data cannot be decoded"),
+            Corrupt::Field { tag } => write!(
+                f,
+                "the stored data requires a feature that this build lacks (field {tag})"
+            ),
+            Corrupt::Unreadable => f.write_str("a block of the stored data is damaged or missing"),
             Corrupt::MissingChunk { index } => write!(f, "chunk {index} of the stored data is missing"),
             Corrupt::MissingGroup { number } => write!(f, "commit batch {number} of the journal is missing"),
         }
@@ -88,3 +105,12 @@ impl std::fmt::Display for Corrupt {
 }
 
 impl std::error::Error for Corrupt {}
+
+impl From<FieldError> for Corrupt {
+    fn from(error: FieldError) -> Corrupt {
+        match error {
+            FieldError::Malformed => Corrupt::Undecodable,
+            FieldError::Unknown(tag) => Corrupt::Field { tag },
+        }
+    }
+}

@@ -1,5 +1,4 @@
-//! Pages: stored values with neighbouring rows of one table, with changes of one stream, or with a catalogue. A page is never
-//! changed, only replaced by others.
+//! Reads the pages of formats 3 to 9: values with adjacent rows of one table, with records of one stream, or with a catalogue.
 //!
 //! ```text
 //! page value := header record*                          (header: store::value; records: store::records)
@@ -7,13 +6,13 @@
 //! place      := term:u64le number:u64le bytes:u32le crc32c:u32le   recorded, in microseconds. The checksum covers the whole value)
 //! ```
 
+use super::Corrupt;
 use super::records::{half_word, word};
 use super::value::{self, Kind};
-use super::{Corrupt, records};
 use crate::checksum;
 use crate::table::{StreamId, TableId};
 use crate::time::Time;
-use crate::value::flat::{Cursor, Writer};
+use crate::value::flat::Cursor;
 
 /// Names a page in the store, and knows it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,16 +50,6 @@ pub struct PageEntry {
 }
 
 impl PagePlace {
-    /// The place of a value that is about to be stored.
-    pub fn of(term: u64, number: u64, value: &[u8]) -> Result<Self, Corrupt> {
-        Ok(PagePlace {
-            term,
-            number,
-            bytes: u32::try_from(value.len()).map_err(|_| Corrupt::Undecodable)?,
-            crc32c: checksum::crc32c(&[value]),
-        })
-    }
-
     /// The records of a value, if it is the one that was stored here.
     ///
     /// # Errors
@@ -70,13 +59,6 @@ impl PagePlace {
             return Err(Corrupt::Checksum);
         }
         value::body(Kind::Page, value)
-    }
-
-    pub(super) fn write(&self, out: &mut Writer) {
-        out.entries(&self.term.to_le_bytes());
-        out.entries(&self.number.to_le_bytes());
-        out.entries(&self.bytes.to_le_bytes());
-        out.entries(&self.crc32c.to_le_bytes());
     }
 
     pub(super) fn read(cursor: &mut Cursor<'_>) -> Option<Self> {
@@ -90,18 +72,6 @@ impl PagePlace {
 }
 
 impl PageEntry {
-    pub(super) fn write(&self, out: &mut Writer) {
-        let (of, id) = match self.of {
-            PageOf::Rows(table) => (0, table.0),
-            PageOf::Changes(stream) => (1, stream.0),
-            PageOf::Past(table) => (2, table.0),
-        };
-        out.entries(&[of]);
-        out.varint(id as usize);
-        self.place.write(out);
-        out.entries(&self.newest.micros().to_le_bytes());
-    }
-
     pub(super) fn read(cursor: &mut Cursor<'_>) -> Option<Self> {
         let of = cursor.byte().ok()?;
         let id = u32::try_from(cursor.varint().ok()?).ok()?;
@@ -116,14 +86,4 @@ impl PageEntry {
             newest: Time::from_micros(word(cursor)?),
         })
     }
-}
-
-/// A page's value, around its records.
-pub fn seal(records: records::RecordWriter) -> Vec<u8> {
-    let version = records.version();
-    let records = records.into_bytes();
-    let mut value = Vec::with_capacity(value::HEADER_BYTES + records.len());
-    value.extend_from_slice(&value::header(Kind::Page, version));
-    value.extend_from_slice(&records);
-    value
 }

@@ -2,9 +2,13 @@
 //!
 //! ```text
 //! content    := record*
-//! record     := kind:u8 fields
+//! record     := tag:varint length:varint fields field*     the tag is twice the kind, plus one; see `crate::fields`
+//! record     := kind:u8 [length:varint] fields             in formats 3 to 9, where kinds from 128 on have a length
 //! definition := postcard of a type in store::stored
 //! ```
+//!
+//! A later release adds a setting as a tagged field at the end of a region, table, stream or backup record, or as a record with a new tag.
+//! Those with even tags are optional, and are written back unchanged: see [`Extensions`].
 //!
 //! | Kind | Fields | Says |
 //! |---|---|---|
@@ -18,7 +22,7 @@
 //! | 7 forgotten | stream:varint | a stream is gone, with its records |
 //! | 8 shard chain | stream:varint definition | the shards of one partition's part of a stream |
 //! | 9 change | stream:varint change | a stream has recorded a change ([`super::change`]) |
-//! | 10 page | see [`super::page`] | in a catalogue: rows or changes that lie elsewhere |
+//! | 10 page | see [`super::page`] | in a catalogue of formats 3 to 9: rows or changes that lie elsewhere |
 //! | 11 opened | group:u64le | a new owner went on after this group: what an earlier one wrote behind it is void |
 //! | 12 coming | as 9 | a change that the stream will record, perhaps under a later number. It holds until the next group |
 //! | 13 backup | definition copied:varint | a table was backed up. If `copied` is not 0, the backup begins with the rows that table `copied - 1` had in the group before |
@@ -29,20 +33,24 @@
 //! | 18 scaling | table:varint definition | the capacity of the table before moves by itself |
 //! | 19 settings | table:varint definition | what the regions of the table before have agreed on |
 //! | 20 indexes | table:varint definition | global indexes of the table before have settings of their own in some regions |
-//! | 128 shares | length:varint table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
-//! | 129 transfer | length:varint definition | an export or an import was begun, or has become this |
-//! | 130 answer | length:varint sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
-//! | 131 owed | length:varint table:varint definition | changes of a table that its replicas in other regions have yet to make |
-//! | 132 ancestors | length:varint table:varint (count:u64le length:varint region)* | what the write of the record before has replaced, by region |
-//! | 133 token | length:varint definition | a transaction with this idempotency token has committed ([`super::token`]) |
-//! | 134 second | length:varint table:varint second:u64le | PITR: the group's changes of this table so far were made by the end of this second |
-//! | 140 sync | length:varint content | how far the other replicas of the table before have followed its changes (`replica_sync.rs`) |
-//! | 141 epoch | length:varint table:varint epoch:varint | the epoch of the version in the last record 17, unless it is 0 |
-//! | 142 set back | length:varint micros:u64le | the database was opened with a clock that was behind: PITR history after this time is moved to it |
-//! | 143 witnessed | length:varint content | this region is the witness of a table, or is not any more ([`super::witness`]) |
-//! | 144 witnessed row | length:varint content | the latest write of a row in such a table |
-//! | 155 subscription | length:varint definition | a named stream subscription was made, has moved or was removed ([`super::subscription`]) |
-//! | others from 128 on | length:varint bytes | what later releases add, and a release that does not know it may leave out |
+//! | 21 stored | table:varint size:varint item | the row that the next put or delete replaces, unless its key has changed since the checkpoint |
+//! | 22 trees | table:varint field* | in a catalogue: the runs of a table and its indexes (`persistence::trees`) |
+//! | 23 history | table:varint field* | in a catalogue: the log of a table's PITR history |
+//! | 24 records | stream:varint lane:varint field* | in a catalogue: the log of a shard chain |
+//! | 25 garbage | location* | in a catalogue: stored segments that it does not use |
+//! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
+//! | 129 transfer | definition | an export or an import was begun, or has become this |
+//! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
+//! | 131 owed | table:varint definition | changes of a table that its replicas in other regions have yet to make |
+//! | 132 ancestors | table:varint (count:u64le length:varint region)* | what the write of the record before has replaced, by region |
+//! | 133 token | definition | a transaction with this idempotency token has committed ([`super::token`]) |
+//! | 134 second | table:varint second:u64le | PITR: the group's changes of this table so far were made by the end of this second |
+//! | 140 sync | content | how far the other replicas of the table before have followed its changes (`replica_sync.rs`) |
+//! | 141 epoch | table:varint epoch:varint | the epoch of the version in the last record 17, unless it is 0 |
+//! | 142 set back | micros:u64le | the database was opened with a clock that was behind: PITR history after this time is moved to it |
+//! | 143 witnessed | content | this region is the witness of a table, or is not any more ([`super::witness`]) |
+//! | 144 witnessed row | content | the latest write of a row in such a table |
+//! | 155 subscription | definition | a named stream subscription was made, has moved or was removed ([`super::subscription`]) |
 
 use super::answer::{KeptAnswer, Outcome, Sender};
 use super::page::PageEntry;
@@ -50,11 +58,12 @@ use super::stored::v2::{self, Stored};
 use super::stored::{v4, v6, v7, v9};
 use super::subscription::StoredSubscription;
 use super::token::StoredToken;
-use super::value::{
-    FORMAT_VERSION, FORMAT_VERSION_BACKUPS, FORMAT_VERSION_MIN, FORMAT_VERSION_REGIONS, FORMAT_VERSION_STRONG,
-};
+use super::value::Encoding;
 use super::witness::{WitnessedRow, WitnessedTable};
 use super::{Corrupt, change, replica_sync};
+use crate::fields::{self, Decoder, Encoder};
+use crate::ordered::OrderedMap;
+use crate::rows::Row;
 use crate::store::snapshot::RegionRecord;
 use crate::table::{
     Ancestors, Backup, ChangeStream, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings, ReplicaSync,
@@ -139,6 +148,33 @@ pub enum Record {
     Witnessed(Box<WitnessedTable>),
     /// The latest write of a row in such a table.
     WitnessedRow(Box<WitnessedRow>),
+    /// The item that the next put or delete of a table replaces, with its size.
+    Stored(TableId, Item, usize),
+    /// Encoded runs.
+    Runs(RunsOf, Vec<u8>),
+    /// An entry of [`Extensions`], or its removal if it is empty.
+    Extension((u64, u32), Vec<u8>),
+}
+
+/// Whose runs a record lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunsOf {
+    /// Those of a table and its indexes.
+    Table(TableId),
+    /// The PITR history of a table.
+    History(TableId),
+    /// The shard chain of a stream with this lane.
+    Stream(StreamId, u32),
+    /// Segments that are to be deleted.
+    Garbage,
+}
+
+/// The optional fields of later releases. Those of a definition are keyed by the tag of its record and its id. Whole records are keyed by
+/// their tag and 0, and the last one of a tag counts.
+pub type Extensions = OrderedMap<(u64, u32), Vec<u8>>;
+
+fn tag_of(kind: u8) -> u64 {
+    2 * u64::from(kind) + 1
 }
 
 /// What was in the place of a row.
@@ -163,19 +199,20 @@ const CHANGE: u8 = 9;
 const PAGE: u8 = 10;
 const OPENED: u8 = 11;
 const COMING: u8 = 12;
-/// Kinds from here on came with format version 4.
 const BACKUP: u8 = 13;
 const RECOVERY: u8 = 14;
 const REPLACED: u8 = 15;
-/// Kinds from here on came with format version 6.
 const GLOBAL: u8 = 16;
 const WRITTEN: u8 = 17;
 const SCALING: u8 = 18;
-/// Kinds from here on came with format version 7.
 const SETTINGS: u8 = 19;
-/// Kinds from here on came with format version 9.
 const INDEXES: u8 = 20;
-/// Kinds from 128 on say how long they are, so that whoever does not know one passes over it.
+const STORED: u8 = 21;
+const TREES: u8 = 22;
+const HISTORY: u8 = 23;
+const RECORDS: u8 = 24;
+const GARBAGE: u8 = 25;
+/// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
 const ANSWER: u8 = 130;
@@ -194,8 +231,9 @@ const SUBSCRIPTION: u8 = 155;
 #[derive(Debug, Default)]
 pub struct RecordWriter {
     content: Writer,
-    /// The kind of those that came last into the format.
-    newest: u8,
+    /// Where the content of the last record starts. Its length is inserted there when it ends.
+    open: Option<usize>,
+    extensions: Rc<Extensions>,
 }
 
 impl RecordWriter {
@@ -204,12 +242,13 @@ impl RecordWriter {
         RecordWriter::default()
     }
     /// Without records, behind `room` bytes that are to be filled in, and with room for so many more.
-    pub fn behind(room: usize, capacity: usize) -> Self {
+    pub fn behind(room: usize, capacity: usize, extensions: Rc<Extensions>) -> Self {
         let mut bytes = Vec::with_capacity(room + capacity);
         bytes.resize(room, 0);
         RecordWriter {
             content: Writer::appending(bytes),
-            newest: TIME,
+            open: None,
+            extensions,
         }
     }
     /// Bytes written so far.
@@ -220,18 +259,9 @@ impl RecordWriter {
     pub fn is_empty(&self) -> bool {
         self.content.is_empty()
     }
-    /// The oldest format that can hold them.
-    pub fn version(&self) -> u16 {
-        match self.newest {
-            TIME..BACKUP => FORMAT_VERSION_MIN,
-            BACKUP..GLOBAL => FORMAT_VERSION_BACKUPS,
-            GLOBAL..SETTINGS => FORMAT_VERSION_REGIONS,
-            SETTINGS..INDEXES => FORMAT_VERSION_STRONG,
-            INDEXES.. => FORMAT_VERSION,
-        }
-    }
     /// All records.
-    pub fn into_bytes(self) -> Vec<u8> {
+    pub fn into_bytes(mut self) -> Vec<u8> {
+        self.close();
         self.content.into_bytes()
     }
 
@@ -246,7 +276,9 @@ impl RecordWriter {
     /// None that data can cause, as with all definitions.
     pub fn region(&mut self, region: &RegionRecord) -> Result<(), Corrupt> {
         self.kind(REGION);
-        self.definition::<v2::Region>(&Stored::of(region.clone()))
+        self.definition::<v2::Region>(&Stored::of(region.clone()))?;
+        self.extension(REGION, 0);
+        Ok(())
     }
     /// A table as it has become.
     ///
@@ -255,6 +287,7 @@ impl RecordWriter {
     pub fn table(&mut self, table: &Table) -> Result<(), Corrupt> {
         self.kind(TABLE);
         self.definition::<v2::Table>(&Stored::of(table.clone()))?;
+        self.extension(TABLE, table.id.0);
         if let Some(global) = &table.global {
             self.kind(GLOBAL);
             self.content.varint(table.id.0 as usize);
@@ -272,7 +305,7 @@ impl RecordWriter {
         }
         self.indexes(table)?;
         if let Some(sync) = &table.sync {
-            self.skippable(SYNC, replica_sync::write(table.id, sync).bytes());
+            self.record(SYNC, replica_sync::write(table.id, sync).bytes());
         }
         self.owed(table)
     }
@@ -301,7 +334,7 @@ impl RecordWriter {
         let mut content = Writer::new();
         content.varint(table.id.0 as usize);
         content.entries(&postcard::to_allocvec(&owed).map_err(|_| Corrupt::Undecodable)?);
-        self.skippable(OWED, content.bytes());
+        self.record(OWED, content.bytes());
         Ok(())
     }
     /// When the row with this key was written last, and what that has replaced.
@@ -317,7 +350,7 @@ impl RecordWriter {
             let mut content = Writer::new();
             content.varint(table.0 as usize);
             content.varint(version.epoch as usize);
-            self.skippable(EPOCH, content.bytes());
+            self.record(EPOCH, content.bytes());
         }
         if ancestors.iter().next().is_none() {
             return;
@@ -329,14 +362,14 @@ impl RecordWriter {
             content.varint(region.len());
             content.entries(region.as_bytes());
         }
-        self.skippable(ANCESTORS, content.bytes());
+        self.record(ANCESTORS, content.bytes());
     }
     /// A table's partitions begin with these hashes.
     pub fn shares(&mut self, table: TableId, firsts: impl Iterator<Item = PartitionHash>) {
         let mut content = Writer::new();
         content.varint(table.0 as usize);
         firsts.for_each(|first| content.entries(&first.0.to_le_bytes()));
-        self.skippable(SHARES, content.bytes());
+        self.record(SHARES, content.bytes());
     }
     /// A table is gone.
     pub fn dropped(&mut self, table: TableId) {
@@ -361,7 +394,9 @@ impl RecordWriter {
     /// None that data can cause.
     pub fn stream(&mut self, stream: &ChangeStream) -> Result<(), Corrupt> {
         self.kind(STREAM);
-        self.definition::<v2::ChangeStream>(&Stored::of(stream.clone()))
+        self.definition::<v2::ChangeStream>(&Stored::of(stream.clone()))?;
+        self.extension(STREAM, stream.id.0);
+        Ok(())
     }
     /// A stream is gone.
     pub fn forgotten(&mut self, stream: StreamId) {
@@ -393,10 +428,35 @@ impl RecordWriter {
         change::write(record, &mut bytes);
         self.content.entries(&bytes);
     }
-    /// Where rows or changes lie.
-    pub fn page(&mut self, page: &PageEntry) {
-        self.kind(PAGE);
-        page.write(&mut self.content);
+    /// The row that the next put or delete replaces.
+    pub fn stored(&mut self, table: TableId, row: &Row) {
+        self.kind(STORED);
+        self.content.varint(table.0 as usize);
+        self.content.varint(row.size_bytes());
+        self.content.entries(row.item().bytes());
+    }
+    /// The runs that `write` encodes.
+    pub fn runs(&mut self, of: RunsOf, write: impl FnOnce(&mut Encoder)) {
+        let (kind, ids) = match of {
+            RunsOf::Table(table) => (TREES, vec![table.0]),
+            RunsOf::History(table) => (HISTORY, vec![table.0]),
+            RunsOf::Stream(stream, lane) => (RECORDS, vec![stream.0, lane]),
+            RunsOf::Garbage => (GARBAGE, Vec::new()),
+        };
+        let mut content = Encoder::default();
+        ids.into_iter().for_each(|id| content.uint(id.into()));
+        write(&mut content);
+        self.record(kind, &content.0);
+    }
+    /// The optional records of later releases.
+    pub fn unknown_fields(&mut self) {
+        self.close();
+        let mut out = Encoder::default();
+        for ((tag, _), content) in self.extensions.iter().filter(|((tag, _), _)| tag.is_multiple_of(2)) {
+            out.uint(*tag);
+            out.bytes(content);
+        }
+        self.content.entries(&out.0);
     }
     /// A new owner went on after `group`.
     pub fn opened(&mut self, group: u64) {
@@ -412,6 +472,7 @@ impl RecordWriter {
         self.kind(BACKUP);
         self.definition::<v4::Backup>(&Stored::of(backup.clone()))?;
         self.content.varint(copied.map_or(0, |table| table.0 as usize + 1));
+        self.extension(BACKUP, backup.rows.0);
         Ok(())
     }
     /// A table can be restored to each second, or no more.
@@ -423,18 +484,6 @@ impl RecordWriter {
         let since_ms = recovery.map_or(0, |recovery| recovery.since_ms);
         self.content.entries(&since_ms.to_le_bytes());
     }
-    /// What the changes of a second have replaced in a table.
-    pub fn replaced(&mut self, table: TableId, second: u64, was: &Was) {
-        self.kind(REPLACED);
-        self.content.varint(table.0 as usize);
-        self.content.entries(&second.to_le_bytes());
-        let (is_there, item) = match was {
-            Was::Item(item) => (1, item),
-            Was::Nothing(key) => (0, key),
-        };
-        self.content.entries(&[is_there]);
-        self.content.entries(item.bytes());
-    }
 
     /// An export or an import as it has become.
     ///
@@ -442,7 +491,7 @@ impl RecordWriter {
     /// None that data can cause.
     pub fn transfer(&mut self, transfer: &Transfer) -> Result<(), Corrupt> {
         let stored: v4::Transfer = Stored::of(transfer.clone());
-        self.skippable(
+        self.record(
             TRANSFER,
             &postcard::to_allocvec(&stored).map_err(|_| Corrupt::Undecodable)?,
         );
@@ -455,7 +504,7 @@ impl RecordWriter {
     /// None that data can cause.
     pub fn subscription(&mut self, subscription: &StoredSubscription) -> Result<(), Corrupt> {
         let content = postcard::to_allocvec(subscription).map_err(|_| Corrupt::Undecodable)?;
-        self.skippable(SUBSCRIPTION, &content);
+        self.record(SUBSCRIPTION, &content);
         Ok(())
     }
 
@@ -464,7 +513,7 @@ impl RecordWriter {
     /// # Errors
     /// None that data can cause.
     pub fn token(&mut self, token: &StoredToken) -> Result<(), Corrupt> {
-        self.skippable(TOKEN, &postcard::to_allocvec(token).map_err(|_| Corrupt::Undecodable)?);
+        self.record(TOKEN, &postcard::to_allocvec(token).map_err(|_| Corrupt::Undecodable)?);
         Ok(())
     }
 
@@ -473,22 +522,22 @@ impl RecordWriter {
         let mut content = Writer::new();
         content.varint(table.0 as usize);
         content.entries(&second.to_le_bytes());
-        self.skippable(SECOND, content.bytes());
+        self.record(SECOND, content.bytes());
     }
 
     /// The database was opened at this time, which is before the stored one.
     pub fn set_back(&mut self, time: Time) {
-        self.skippable(SET_BACK, &time.micros().to_le_bytes());
+        self.record(SET_BACK, &time.micros().to_le_bytes());
     }
 
     /// A table of which this region is the witness.
     pub fn witnessed_table(&mut self, table: &WitnessedTable) {
-        self.skippable(WITNESSED, table.write().bytes());
+        self.record(WITNESSED, table.write().bytes());
     }
 
     /// The latest write of a row in such a table.
     pub fn witnessed_row(&mut self, row: &WitnessedRow) {
-        self.skippable(WITNESSED_ROW, row.write().bytes());
+        self.record(WITNESSED_ROW, row.write().bytes());
     }
 
     /// What a call of another tab came to.
@@ -504,20 +553,33 @@ impl RecordWriter {
         content.varint(answer.answered as usize);
         content.entries(&[outcome]);
         content.entries(bytes);
-        self.skippable(ANSWER, content.bytes());
+        self.record(ANSWER, content.bytes());
     }
 
-    /// A record that states its length, so that a release that does not know its kind can skip it.
-    fn skippable(&mut self, kind: u8, content: &[u8]) {
+    fn record(&mut self, kind: u8, content: &[u8]) {
         self.kind(kind);
-        self.content.varint(content.len());
         self.content.entries(content);
     }
+    /// Starts a record.
     fn kind(&mut self, kind: u8) {
-        if kind < SHARES {
-            self.newest = self.newest.max(kind);
+        self.close();
+        self.content.varint(tag_of(kind) as usize);
+        self.open = Some(self.content.len());
+    }
+    fn close(&mut self) {
+        if let Some(start) = self.open.take() {
+            let end = self.content.len();
+            self.content.varint(end - start);
+            let mut bytes = std::mem::take(&mut self.content).into_bytes();
+            let length_bytes = bytes.len() - end;
+            bytes.get_mut(start..).unwrap_or_default().rotate_right(length_bytes);
+            self.content = Writer::appending(bytes);
         }
-        self.content.entries(&[kind]);
+    }
+    fn extension(&mut self, kind: u8, id: u32) {
+        if let Some(fields) = self.extensions.get(&(tag_of(kind), id)) {
+            self.content.entries(fields);
+        }
     }
     fn definition<S: Serialize>(&mut self, stored: &S) -> Result<(), Corrupt> {
         let bytes = postcard::to_allocvec(stored).map_err(|_| Corrupt::Undecodable)?;
@@ -529,20 +591,79 @@ impl RecordWriter {
 /// Hands every record of `content` to `take`.
 ///
 /// # Errors
-/// [`Corrupt::Undecodable`] for bytes that are no records, and whatever `take` returns.
-pub fn read(content: &[u8], take: &mut dyn FnMut(Record) -> Result<(), Corrupt>) -> Result<(), Corrupt> {
-    let mut cursor = Cursor::new(content);
-    while !cursor.is_empty() {
-        if let Some(record) = next(&mut cursor).ok_or(Corrupt::Undecodable)? {
-            take(record)?;
+/// [`Corrupt::Undecodable`] for bytes that are no records, [`Corrupt::Field`], and whatever `take` returns.
+pub fn read(
+    content: &[u8],
+    encoding: Encoding,
+    take: &mut dyn FnMut(Record) -> Result<(), Corrupt>,
+) -> Result<(), Corrupt> {
+    match encoding {
+        Encoding::Tagged => read_tagged(Decoder(content), take),
+        Encoding::Positional => read_positional(&mut Cursor::new(content), take),
+    }
+}
+
+fn read_tagged(mut input: Decoder<'_>, take: &mut dyn FnMut(Record) -> Result<(), Corrupt>) -> Result<(), Corrupt> {
+    while let Some((tag, content)) = input.field()? {
+        let mut cursor = Cursor::new(content.0);
+        let known = match u8::try_from(tag / 2) {
+            Ok(kind) if tag == tag_of(kind) => next(kind, &mut cursor).ok_or(Corrupt::Undecodable)?,
+            Ok(_) | Err(_) => None,
+        };
+        let Some(record) = known else {
+            fields::skip(tag)?;
+            take(Record::Extension((tag, 0), content.0.to_vec()))?;
+            continue;
+        };
+        let mut extension = Decoder(cursor.rest());
+        while let Some((tag, _)) = extension.field()? {
+            fields::skip(tag)?;
         }
+        let id = match &record {
+            Record::Region(_) => Some(0),
+            Record::Table(table) => Some(table.id.0),
+            Record::Stream(stream) => Some(stream.id.0),
+            Record::Backup(backup, _) => Some(backup.rows.0),
+            _ => None,
+        };
+        take(record)?;
+        id.map_or(Ok(()), |id| take(Record::Extension((tag, id), cursor.rest().to_vec())))?;
     }
     Ok(())
 }
 
-/// The next record; nothing for one that may be left out.
-fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
-    Some(Some(match cursor.byte().ok()? {
+fn read_positional(
+    cursor: &mut Cursor<'_>,
+    take: &mut dyn FnMut(Record) -> Result<(), Corrupt>,
+) -> Result<(), Corrupt> {
+    while let Ok(kind) = cursor.byte() {
+        let record = match kind {
+            TIME..=INDEXES => next(kind, cursor),
+            STORED..SHARES => None,
+            SHARES.. => cursor
+                .text()
+                .ok()
+                .and_then(|content| next(kind, &mut Cursor::new(content))),
+        };
+        record.ok_or(Corrupt::Undecodable)?.map_or(Ok(()), &mut *take)?;
+    }
+    Ok(())
+}
+
+/// The fields of a record; nothing for an unknown kind.
+fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
+    Some(Some(match kind {
+        STORED => {
+            let (table, size) = (table(cursor)?, cursor.varint().ok()?);
+            Record::Stored(table, item(cursor)?, size)
+        }
+        TREES => Record::Runs(RunsOf::Table(table(cursor)?), rest(cursor)?.to_vec()),
+        HISTORY => Record::Runs(RunsOf::History(table(cursor)?), rest(cursor)?.to_vec()),
+        RECORDS => Record::Runs(
+            RunsOf::Stream(stream(cursor)?, table(cursor)?.0),
+            rest(cursor)?.to_vec(),
+        ),
+        GARBAGE => Record::Runs(RunsOf::Garbage, rest(cursor)?.to_vec()),
         TIME => Record::Time(Time::from_micros(word(cursor)?)),
         REGION => Record::Region(definition::<v2::Region>(cursor)?.live()),
         TABLE => Record::Table(Box::new(definition::<v2::Table>(cursor)?.live())),
@@ -603,13 +724,13 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Indexes(table, own.map(|own| (own.region, own.indexes.live())).collect())
         }
         OWED => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             let table = table(&mut content)?;
             let owed: Vec<v9::Owed> = postcard::from_bytes(content.rest()).ok()?;
             Record::Owed(table, owed.live())
         }
         ANCESTORS => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             let table = table(&mut content)?;
             let mut all = Vec::new();
             while !content.is_empty() {
@@ -619,7 +740,7 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Ancestors(table, all.into_iter().collect())
         }
         SHARES => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             let table = table(&mut content)?;
             let mut firsts = Vec::new();
             while !content.is_empty() {
@@ -628,11 +749,11 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Shares(table, firsts)
         }
         TRANSFER => {
-            let stored: v4::Transfer = postcard::from_bytes(skippable(cursor)?).ok()?;
+            let stored: v4::Transfer = postcard::from_bytes(rest(cursor)?).ok()?;
             Record::Transfer(Box::new(stored.live()))
         }
         ANSWER => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             let sender = Sender(word(&mut content)?);
             let number = content.varint().ok()? as u64;
             let answered = content.varint().ok()? as u64;
@@ -649,35 +770,29 @@ fn next(cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
                 outcome,
             }))
         }
-        SUBSCRIPTION => Record::Subscription(postcard::from_bytes(skippable(cursor)?).ok()?),
-        TOKEN => Record::Token(postcard::from_bytes(skippable(cursor)?).ok()?),
+        SUBSCRIPTION => Record::Subscription(postcard::from_bytes(rest(cursor)?).ok()?),
+        TOKEN => Record::Token(postcard::from_bytes(rest(cursor)?).ok()?),
         SECOND => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             Record::Second(table(&mut content)?, word(&mut content)?)
         }
         SYNC => {
-            let (table, sync) = replica_sync::read(&mut Cursor::new(skippable(cursor)?))?;
+            let (table, sync) = replica_sync::read(&mut Cursor::new(rest(cursor)?))?;
             Record::Sync(table, Box::new(sync))
         }
         EPOCH => {
-            let mut content = Cursor::new(skippable(cursor)?);
+            let mut content = Cursor::new(rest(cursor)?);
             Record::Epoch(table(&mut content)?, u32::try_from(content.varint().ok()?).ok()?)
         }
-        SET_BACK => Record::SetBack(Time::from_micros(word(&mut Cursor::new(skippable(cursor)?))?)),
-        WITNESSED => Record::Witnessed(Box::new(WitnessedTable::read(&mut Cursor::new(skippable(cursor)?))?)),
-        WITNESSED_ROW => Record::WitnessedRow(Box::new(WitnessedRow::read(&mut Cursor::new(skippable(cursor)?))?)),
-        kind if kind >= SHARES => {
-            skippable(cursor)?;
-            return Some(None);
-        }
-        _ => return None,
+        SET_BACK => Record::SetBack(Time::from_micros(word(&mut Cursor::new(rest(cursor)?))?)),
+        WITNESSED => Record::Witnessed(Box::new(WitnessedTable::read(&mut Cursor::new(rest(cursor)?))?)),
+        WITNESSED_ROW => Record::WitnessedRow(Box::new(WitnessedRow::read(&mut Cursor::new(rest(cursor)?))?)),
+        _ => return Some(None),
     }))
 }
 
-/// The content of a record that states its length.
-fn skippable<'a>(cursor: &mut Cursor<'a>) -> Option<&'a [u8]> {
-    let length = cursor.varint().ok()?;
-    cursor.take(length).ok()
+fn rest<'a>(cursor: &mut Cursor<'a>) -> Option<&'a [u8]> {
+    cursor.take(cursor.rest().len()).ok()
 }
 
 fn definition<S: DeserializeOwned>(cursor: &mut Cursor<'_>) -> Option<S> {
@@ -711,31 +826,61 @@ pub(super) fn item(cursor: &mut Cursor<'_>) -> Option<Item> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn what_a_later_release_adds_is_passed_over() {
-        let mut records = RecordWriter::new();
-        records.dropped(TableId(7));
-        let mut content = vec![200, 3, 1, 2, 3];
-        content.extend_from_slice(&records.into_bytes());
+    fn records(content: &[u8], encoding: Encoding) -> Result<Vec<Record>, Corrupt> {
         let mut found = Vec::new();
-        let mut take = |record| {
+        read(content, encoding, &mut |record| {
             found.push(record);
             Ok(())
-        };
-        read(&content, &mut take).unwrap();
-        assert_eq!(read(&content[..4], &mut take), Err(Corrupt::Undecodable));
-        assert_eq!(read(&[16], &mut take), Err(Corrupt::Undecodable));
-        assert_eq!(found, [Record::Dropped(TableId(7))]);
+        })?;
+        Ok(found)
     }
+
+    #[test]
+    fn formats_3_to_9_skip_unknown_records_that_have_a_length() {
+        let content = [200, 3, 1, 2, 3, DROPPED, 7];
+        let read = |content| records(content, Encoding::Positional);
+        assert_eq!(read(&content), Ok(vec![Record::Dropped(TableId(7))]));
+        assert_eq!(read(&content[..4]), Err(Corrupt::Undecodable));
+        assert_eq!(read(&[GLOBAL]), Err(Corrupt::Undecodable));
+    }
+
+    #[test]
+    fn unknown_optional_fields_are_written_back_and_required_ones_are_from_a_newer_release() {
+        let region = RegionRecord {
+            seed: 1,
+            generator: [2, 3],
+            next_table: 4,
+            next_index: 5,
+            next_stream: 6,
+            now_ms: 7,
+        };
+        let written = |key, bytes: &[u8]| {
+            let mut extensions = Extensions::new();
+            extensions.insert(key, bytes.to_vec());
+            let mut writer = RecordWriter::behind(0, 0, Rc::new(extensions));
+            writer.region(&region).unwrap();
+            writer.unknown_fields();
+            writer.into_bytes()
+        };
+        // A field of the region's record, and a whole record.
+        for (key, bytes) in [((tag_of(REGION), 0), [40, 1, 9]), ((600, 0), [1, 2, 3])] {
+            let found = records(&written(key, &bytes), Encoding::Tagged).unwrap();
+            assert_eq!(found[0], Record::Region(region.clone()));
+            assert_eq!(found.last(), Some(&Record::Extension(key, bytes.to_vec())));
+        }
+        for content in [written((tag_of(REGION), 0), &[41, 1, 9]), vec![101, 0]] {
+            assert!(records(&content, Encoding::Tagged).unwrap_err().is_newer());
+        }
+    }
+
     #[test]
     fn an_item_that_says_less_than_it_has_is_refused() {
-        let put = |item: &[u8]| [&[PUT, 0], item].concat();
-        let mut take = |_| Ok(());
-        assert_eq!(read(&put(&[0x20, 5, 0, 0, 0, 1, 1, b'a', 3, 0]), &mut take), Ok(()));
+        let put = |item: &[u8]| records(&[&[PUT, 0], item].concat(), Encoding::Positional).map(drop);
+        assert_eq!(put(&[0x20, 5, 0, 0, 0, 1, 1, b'a', 3, 0]), Ok(()));
         // Its only attribute ends too early, or is none.
         for value in [[3, 1], [0x22, 0]] {
             let item = [&[0x20, 5, 0, 0, 0, 1, 1, b'a'][..], &value].concat();
-            assert_eq!(read(&put(&item), &mut take), Err(Corrupt::Undecodable));
+            assert_eq!(put(&item), Err(Corrupt::Undecodable));
         }
     }
 }

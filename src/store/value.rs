@@ -10,17 +10,10 @@ const MAGIC: &[u8; 8] = b"SNOWGLOB";
 
 /// The oldest format that this build reads.
 pub const FORMAT_VERSION_MIN: u16 = 3;
-/// The first one with backups.
-pub const FORMAT_VERSION_BACKUPS: u16 = 4;
 /// An encrypted value. The host decrypts it: it holds one of another version.
 const FORMAT_VERSION_ENCRYPTED: u16 = 5;
-/// The first one with tables in several regions.
-pub const FORMAT_VERSION_REGIONS: u16 = 6;
-/// The first one with tables that are strong in several regions.
-pub const FORMAT_VERSION_STRONG: u16 = 7;
-/// The newest. A value is written in the oldest format that can hold it: so an earlier release goes on opening a database that has nothing
-/// which that release would lose.
-pub const FORMAT_VERSION: u16 = 9;
+/// The format that this build writes. Its fields are tagged, so new features need no new version.
+pub const FORMAT_VERSION: u16 = 10;
 
 /// Bytes of the header.
 pub const HEADER_BYTES: usize = MAGIC.len() + 4;
@@ -30,7 +23,7 @@ pub const HEADER_BYTES: usize = MAGIC.len() + 4;
 pub enum Kind {
     /// The value that makes a checkpoint current ([`super::root`]).
     Root = 0,
-    /// Rows, changes or a catalogue ([`super::page`]).
+    /// A catalogue; in formats 3 to 9 also rows or changes ([`super::page`]).
     Page = 1,
     /// Groups of the journal ([`super::group`]).
     Journal = 2,
@@ -45,6 +38,33 @@ pub fn header(kind: Kind, version: u16) -> [u8; HEADER_BYTES] {
         *place = byte;
     }
     header
+}
+
+/// Fills in the header for which `value` has left room.
+pub fn seal(kind: Kind, mut value: Vec<u8>) -> Vec<u8> {
+    if let Some(room) = value.first_chunk_mut() {
+        *room = header(kind, FORMAT_VERSION);
+    }
+    value
+}
+
+/// How the records of a value are encoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Encoding {
+    /// By their kind and position, in formats 3 to 9.
+    Positional,
+    /// As tagged fields.
+    Tagged,
+}
+
+impl Encoding {
+    /// The encoding of a value.
+    pub fn of(value: &[u8]) -> Encoding {
+        match version_of(value) {
+            Some(FORMAT_VERSION) => Encoding::Tagged,
+            Some(_) | None => Encoding::Positional,
+        }
+    }
 }
 
 /// The body of a value.

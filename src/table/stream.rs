@@ -4,6 +4,7 @@
 //! needs to know of the table. The actors in `cluster::consumers::stream` keep the records.
 
 use super::{KeySchema, StreamView, TableId, TableName};
+use crate::runs::Log;
 use crate::time::Time;
 use crate::value::Item;
 use crate::value::key::PartitionHash;
@@ -224,7 +225,9 @@ pub struct History {
     pub next: RecordNumber,
     /// The last record that was forgotten for its age.
     pub trimmed: RecordNumber,
-    /// The records, in order. Shared with forks and snapshots until somebody adds one.
+    /// The records up to the last checkpoint: see `store::stream_log`.
+    pub stored: Log,
+    /// The later records, in order. Shared with forks and snapshots until somebody adds one.
     pub records: Rc<VecDeque<StreamRecord>>,
 }
 
@@ -236,8 +239,20 @@ impl History {
             shards: Vec::new(),
             next,
             trimmed: RecordNumber::ZERO,
+            stored: Log::default(),
             records: Rc::default(),
         }
+    }
+
+    /// Replaces the stored log, and drops the records that it has or that it has expired.
+    pub fn set_log(&mut self, log: Log) {
+        self.trimmed = self.trimmed.max(RecordNumber(log.expired));
+        let last = log.last().map_or(self.trimmed, |(number, _)| RecordNumber(number));
+        let stored = self.records.partition_point(|record| record.number <= last);
+        if stored > 0 {
+            self.records = Rc::new(self.records.range(stored..).cloned().collect());
+        }
+        self.stored = log;
     }
 
     /// Tells the shard chains of a stream apart, for good: the lane of its numbers.

@@ -114,6 +114,10 @@ impl Expiry {
         let seconds = now.whole_ms() / 1000;
         self.0 < seconds && !self.is_forgotten(now)
     }
+    /// The earliest expiry that still counts at `now`.
+    pub fn oldest(now: Time) -> Expiry {
+        Expiry((now.whole_ms() / 1000).saturating_sub(EXPIRED_FOR_SECONDS_MAX))
+    }
     /// True if it has passed too long ago to count.
     pub fn is_forgotten(self, now: Time) -> bool {
         self.0.saturating_add(EXPIRED_FOR_SECONDS_MAX) < now.whole_ms() / 1000

@@ -2,7 +2,7 @@
 
 use super::{catalog_of, ion};
 use crate::cluster::Cluster;
-use crate::cluster::backup::{ExportRows, NetChange, jobs};
+use crate::cluster::backup::{ExportRows, NetChange, NetChanges, jobs};
 use crate::executor::SnapshotQuery;
 use crate::expression::ExpressionCache;
 use crate::request::inputs::{ExportFormat, ExportTableToPointInTime, ExportViewType};
@@ -10,9 +10,11 @@ use crate::request::plan::export_query;
 use crate::request::respond::manifest;
 use crate::request::{Context, dispatch, tree, wire};
 use crate::rows::{Row, TableSnapshot};
+use crate::runs::Unread;
 use crate::table::{Table, Transfer, TransferId};
 use crate::value::Item;
-use crate::value::key::OrderedBytes;
+use crate::value::key::KeyRange;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 /// An export in progress. It writes the rows in key order.
@@ -29,10 +31,9 @@ pub struct ExportWriter {
 
 #[derive(Debug)]
 enum Content {
-    /// The rows, and the last key written.
-    Full(TableSnapshot, Option<OrderedBytes>),
-    /// The remaining changes, in reverse order.
-    Incremental(Vec<NetChange>, ExportViewType),
+    /// The rows, and the keys that are not written yet.
+    Full(TableSnapshot, KeyRange),
+    Incremental(Box<NetChanges>, ExportViewType),
 }
 
 impl ExportWriter {
@@ -43,9 +44,9 @@ impl ExportWriter {
         let input = tree::decode::<ExportTableToPointInTime<'_>>(&transfer.request).ok();
         let format = input.as_ref().and_then(|input| input.export_format);
         let content = match rows {
-            ExportRows::Full(rows) => Content::Full(rows, None),
-            ExportRows::Incremental(mut changes) => {
-                changes.reverse();
+            ExportRows::Full(rows) => Content::Full(rows, KeyRange::all()),
+            ExportRows::Incremental(history, seconds) => {
+                let changes = Box::new(NetChanges::new(history, seconds));
                 let view = input.and_then(|input| input.incremental_export_specification?.export_view_type);
                 Content::Incremental(changes, view.unwrap_or(ExportViewType::NewAndOldImages))
             }
@@ -71,40 +72,48 @@ impl ExportWriter {
     }
 
     /// The next lines, about `bytes` long; empty after the last.
-    pub fn next_chunk(&mut self, bytes: usize) -> Vec<u8> {
+    ///
+    /// # Errors
+    /// [`Unread`], if it could not write any. The call can be repeated.
+    pub fn next_chunk(&mut self, bytes: usize) -> Result<Vec<u8>, Unread> {
         let mut lines = Vec::with_capacity(bytes + bytes / 4);
+        match self.write_lines(bytes, &mut lines) {
+            Err(cause) if lines.is_empty() || cause == Unread::Failed => Err(cause),
+            Ok(()) | Err(_) => Ok(lines),
+        }
+    }
+
+    fn write_lines(&mut self, bytes: usize, lines: &mut Vec<u8>) -> Result<(), Unread> {
         let filter = self.filter.as_ref();
         match &mut self.content {
-            Content::Full(rows, last) => {
-                let after = last.clone();
-                for row in rows.after(after.as_ref()) {
-                    if filter.is_some_and(|filter| !filter.matches(row)) {
-                        continue;
+            Content::Full(rows, rest) => {
+                rows.scan(rest, true, &mut |row| {
+                    if filter.is_none_or(|filter| filter.matches(row)) {
+                        write_row(&project(filter, row), self.is_ion, lines);
+                        self.items += 1;
                     }
-                    write_row(&project(filter, row), self.is_ion, &mut lines);
-                    self.items += 1;
-                    if lines.len() >= bytes {
-                        *last = Some(OrderedBytes::new(row.key()));
-                        return lines;
+                    if lines.len() < bytes {
+                        ControlFlow::Continue(())
+                    } else {
+                        ControlFlow::Break(())
                     }
-                }
-                *rows = TableSnapshot::default();
+                })?;
             }
             Content::Incremental(changes, view) => {
                 while lines.len() < bytes
-                    && let Some(change) = changes.pop()
+                    && let Some(change) = changes.next_change()?
                 {
                     // The filter applies to the new image, or to the old image of a deleted item.
                     let row = change.after.as_ref().or(change.before.as_ref());
                     if row.is_some_and(|row| filter.is_some_and(|filter| !filter.matches(row))) {
                         continue;
                     }
-                    write_change(&self.table, &change, *view, filter, self.is_ion, &mut lines);
+                    write_change(&self.table, &change, *view, filter, self.is_ion, lines);
                     self.items += 1;
                 }
             }
         }
-        lines
+        Ok(())
     }
 }
 

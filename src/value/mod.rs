@@ -45,6 +45,13 @@ impl Item {
         let size_bytes = Map::read(bytes).map_or(0, size::item_size);
         Item::of_size(bytes, size_bytes)
     }
+    /// An item without attributes.
+    pub(crate) fn empty() -> Self {
+        let mut writer = flat::Writer::new();
+        let open = writer.open(Tag::Attributes, 0);
+        writer.close(open);
+        Item::of_size(writer.bytes(), 0)
+    }
     /// Takes bytes that were stored, unless they are no item.
     pub(crate) fn from_stored(bytes: &[u8]) -> Option<Self> {
         if ValueRef::read(bytes).ok()?.tag() != Ok(Tag::Attributes) {

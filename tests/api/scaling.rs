@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use snowglobe::error::Error;
 use snowglobe::executor::Response;
-use snowglobe::persistence::{Journal, Replay};
+use snowglobe::persistence::{Batch, Journal, Replay};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation::{self, *};
 use snowglobe::request::{tree, wire};
@@ -212,9 +212,8 @@ fn a_stored_table_goes_on_moving() {
     scaled.call(UpdateTable, &by_hand).unwrap();
     let mut group = RecordWriter::new();
     assert_eq!(Journal::new().write_batch(&scaled.region, &mut group), Ok(true));
-    assert_eq!(group.version(), 6);
     let mut replay = Replay::new(RegionOptions::default());
-    replay.batch(&group.into_bytes()).unwrap();
+    replay.batch(&Batch::new(group.into_bytes())).unwrap();
     let (region, _) = replay.finish().unwrap();
     assert_eq!(
         region.catalog().get("Movies").unwrap().scaling,

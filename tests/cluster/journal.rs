@@ -4,12 +4,12 @@ use super::door::{Door, network};
 use super::storage::snapshot;
 use oorandom::Rand64;
 use snowglobe::cluster::{Network, Target};
-use snowglobe::persistence::{BatchSequencer, Journal, Replay};
+use snowglobe::persistence::{Batch, BatchSequencer, CheckpointOptions, CheckpointStep, Fallback, Journal, Replay};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
-use snowglobe::store::page::PagePlace;
+use snowglobe::runs::{Cache, SegmentName, Sizes, Unread};
 use snowglobe::store::records::RecordWriter;
-use snowglobe::store::root::Root;
+use snowglobe::store::root::{CataloguePlace, Root};
 use snowglobe::store::snapshot::{RegionRecord, Sink, SnapshotReader};
 use snowglobe::store::{Corrupt, group};
 use snowglobe::table::{ChangeStream, History, Scaling, StreamRecord, Table};
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 /// What a host would store.
 #[derive(Clone, Default)]
 struct Store {
-    pages: BTreeMap<(u64, u64), Vec<u8>>,
+    segments: BTreeMap<SegmentName, Vec<u8>>,
     /// With the generation that its key names.
     root: Option<(u64, Vec<u8>)>,
     /// By term and first group.
@@ -35,19 +35,26 @@ pub struct Owner {
     groups: u64,
     /// The first group of the journal value that grows.
     value: u64,
-    pages: u64,
     store: Store,
+}
+
+fn resident(options: RegionOptions) -> RegionOptions {
+    let sizes = Sizes {
+        block_bytes: 4_000,
+        segment_bytes: 256 * 1024,
+    };
+    let cache = Some(Cache::new(usize::MAX, sizes));
+    RegionOptions { cache, ..options }
 }
 
 impl Owner {
     pub fn new(options: RegionOptions) -> Self {
         Owner {
-            door: Door::new(options),
+            door: Door::new(resident(options)),
             journal: Journal::new(),
             term: 1,
             groups: 0,
             value: 0,
-            pages: 0,
             store: Store::default(),
         }
     }
@@ -76,29 +83,30 @@ impl Owner {
         true
     }
 
-    /// Makes a checkpoint; `meanwhile` happens between two pages.
+    /// Takes a checkpoint, and calls `meanwhile` after each value that it writes. Returns their number.
     pub fn checkpoint(&mut self, mut meanwhile: impl FnMut(&mut Self)) -> usize {
         let (group, mut written) = (self.groups, 0);
-        let mut checkpoint = self
-            .journal
-            .begin_checkpoint(&self.door.region, self.term, self.pages)
-            .unwrap();
-        while let Some((number, value)) = checkpoint.next_page().unwrap() {
+        let options = CheckpointOptions {
+            epoch: self.term,
+            ..CheckpointOptions::default()
+        };
+        let mut checkpoint = self.journal.begin_checkpoint(&mut self.door.region, options).unwrap();
+        while let CheckpointStep::Write(location, value) = checkpoint.step(&mut self.journal.inventory).unwrap() {
             assert!(
-                self.store.pages.insert((self.term, number), value).is_none(),
-                "pages are new"
+                self.store.segments.insert(location.name, value).is_none(),
+                "segments are new"
             );
             written += 1;
             meanwhile(self);
         }
-        self.pages = checkpoint.pages_end();
         let generation = self.term << 20;
-        self.store.root = Some((generation, checkpoint.root(generation, group).unwrap()));
-        let needed: Vec<PagePlace> = checkpoint.pages().collect();
-        let is_needed = |key: &(u64, u64)| needed.iter().any(|page| (page.term, page.number) == *key);
-        self.store.pages.retain(|key, _| is_needed(key));
+        let root = checkpoint.root(generation, group, &mut self.journal.inventory).unwrap();
+        self.store.root = Some((generation, root));
         self.store.journal.retain(|(_, first), _| first + 2 > group);
-        self.journal.finish_checkpoint(checkpoint);
+        (self.journal).finish_checkpoint(checkpoint, false, &mut self.door.region, &mut Fallback::default());
+        for location in self.journal.inventory.garbage() {
+            self.store.segments.remove(&location.name);
+        }
         written
     }
 
@@ -111,16 +119,14 @@ impl Owner {
 impl Store {
     /// The next owner, unless something is wrong with what is stored.
     fn open(&self, options: RegionOptions, term: u64, now: Time) -> Result<Owner, Corrupt> {
-        let mut replay = Replay::new(options);
+        let mut replay = Replay::new(resident(options));
         let mut after = 0;
         if let Some((generation, root)) = &self.root {
             let root = Root::decode(*generation, root)?;
-            let page = |place: &PagePlace| &self.pages[&(place.term, place.number)];
-            replay.catalogue(&root.catalogue, page(&root.catalogue))?;
-            let pages: Vec<PagePlace> = replay.pages().collect();
-            for place in pages {
-                replay.page(page(&place))?;
-            }
+            let CataloguePlace::Segment(location, _) = root.catalogue else {
+                return Err(Corrupt::Undecodable);
+            };
+            replay.catalogue(&root.catalogue, &self.segments[&location.name])?;
             after = root.group;
         }
         let mut groups = BatchSequencer::default();
@@ -131,6 +137,18 @@ impl Store {
         for content in contents {
             replay.batch(&content)?;
         }
+        let mut preload = replay.preload();
+        let mut loaded = preload.run();
+        while loaded == Err(Unread::Miss) {
+            for read in replay.pager().begin_round() {
+                let range = read.range.start as usize..read.range.end as usize;
+                let bytes = self.segments[&read.location.name].get(range);
+                replay.pager().supply(&read, bytes.unwrap_or_default());
+            }
+            loaded = preload.run();
+            replay.pager().end_round();
+        }
+        loaded.map_err(|_| Corrupt::Unreadable)?;
         let (region, journal) = replay.finish()?;
         Ok(Owner {
             door: Door { region, now },
@@ -138,7 +156,6 @@ impl Store {
             term,
             groups: last,
             value: 0,
-            pages: 0,
             store: self.clone(),
         })
     }
@@ -146,7 +163,7 @@ impl Store {
     /// All values, the last of the journal at the end.
     fn values(&mut self) -> Vec<&mut Vec<u8>> {
         let root = self.root.iter_mut().map(|(_, root)| root);
-        root.chain(self.pages.values_mut())
+        root.chain(self.segments.values_mut())
             .chain(self.journal.values_mut())
             .collect()
     }
@@ -394,7 +411,7 @@ fn reads_and_time_leave_nothing_to_store() {
 }
 
 #[test]
-fn a_checkpoint_writes_the_pages_that_have_changed_also_while_writes_go_on() {
+fn a_checkpoint_writes_only_the_changes_while_writes_continue() {
     let mut owner = Owner::new(RegionOptions::default());
     owner.door.ok(Operation::CreateTable, super::door::TABLE);
     let put = |owner: &mut Owner, number: u32| {
@@ -410,10 +427,10 @@ fn a_checkpoint_writes_the_pages_that_have_changed_also_while_writes_go_on() {
     }
     assert!(owner.save());
     let first = owner.checkpoint(|_| {});
-    assert!(first > 12, "4 MB in pages of 256 KB, and a catalogue: {first}");
+    assert!(first > 12, "4 MB in segments of 256 KB, and a catalogue: {first}");
     put(&mut owner, 17);
     assert!(owner.save());
-    assert_eq!(owner.checkpoint(|_| {}), 2, "one page and the catalogue");
+    assert_eq!(owner.checkpoint(|_| {}), 2, "one segment and the catalogue");
     assert_eq!(owner.checkpoint(|_| {}), 1, "the catalogue alone");
     for number in 0..1_000 {
         put(&mut owner, number);
@@ -451,7 +468,8 @@ fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on
     groups.add(1, 1, &value(1, 1, &[b"a", b"b", b"void"])).unwrap();
     groups.add(2, 3, &value(2, 3, &[&opened(2), b"c"])).unwrap();
     let (contents, last) = groups.order(1).unwrap();
-    assert_eq!((contents, last), (vec![b"b".to_vec(), opened(2), b"c".to_vec()], 4));
+    let expected = [b"b".to_vec(), opened(2), b"c".to_vec()].map(Batch::new);
+    assert_eq!((contents, last), (expected.into(), 4));
 
     // A later value tells that there was a group, also if nothing in it can be read.
     for later in [value(1, 3, &[b"c"]), b"SNOWGLOB".to_vec()] {
@@ -540,7 +558,7 @@ fn a_table_whose_key_has_changed_is_refused() {
         let table = TABLE.replace("\"T\"", "\"Things\"").replace("local", local);
         owner.door.ok(Operation::CreateTable, &table);
         owner.door.put(1, "red");
-        groups.push(owner.take());
+        groups.push(Batch::new(owner.take()));
     }
     let mut replay = Replay::new(RegionOptions::default());
     assert_eq!(replay.batch(&groups[0]), Ok(()));

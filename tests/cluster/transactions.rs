@@ -331,7 +331,7 @@ fn the_ledger_forgets_what_has_expired() {
     door.ok(CreateTable, TABLE);
     let rows = |door: &Door| {
         let cluster = door.region.cluster();
-        cluster.ledger_leader().map_or(0, |leader| leader.rows().len())
+        cluster.ledger_leader().map_or(0, |leader| leader.rows().added().len())
     };
     for number in 0..300 {
         let body = json!({"ClientRequestToken": format!("t{number}"), "TransactItems": [add("a", 1)]});

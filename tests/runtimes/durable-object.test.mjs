@@ -99,7 +99,7 @@ describe('eviction', { concurrency: true }, () => {
     });
   }
 
-  test('an object at the memory limit can write after each eviction', async (t) => {
+  test('an object with more items than fit in memory can write after each eviction', async (t) => {
     const shop = (await isolate(t))();
     await shop.create(50_000, LIMIT);
     for (let wake = 0; wake < 4; wake += 1) {
@@ -151,7 +151,7 @@ describe('memory', () => {
       await shop.fill(10, 11);
       assert.deepEqual(await shop.followed(), { results: [10, 11], changes: [10] });
       const instance = await shop.open();
-      await neighbour.create(0, LIMIT);
+      await neighbour.create(0, { ...LIMIT, cacheBytes: 64 * MB });
       for (let n = 0; await shop.isInMemory(); n += 1) {
         assert.ok(n < 200, 'the engine was not freed');
         await neighbour.request('put', { Item: { id: n, text: 'x'.repeat(300_000) } });
@@ -162,21 +162,16 @@ describe('memory', () => {
     });
   }
 
-  test("a lone database grows beyond the budget, up to the isolate's limit", async (t) => {
+  test('a database that is larger than the default budget stays within it', async (t) => {
     const shop = (await isolate(t))();
+    const text = 'x'.repeat(390_000);
     await shop.create(0);
-    const put = (id) => shop.request('put', { Item: { id, text: 'x'.repeat(390_000) } });
-    let stored = 0;
-    const fillUp = async () => {
-      for (; stored < 400; stored += 1) await put(stored);
-    };
-    await assert.rejects(fillUp(), { name: 'ServiceUnavailable', message: /128 MB/ });
-    assert.ok(stored * 390_000 > 110 * MB, `${stored} items were stored`);
-    await assertMemory(shop, 128 * MB);
+    for (let id = 0; id < 200; id += 1) await shop.request('put', { Item: { id, text } });
     await evict(shop);
-    assert.equal(await shop.count(), stored);
-    for (let id = 0; id < 20; id += 1) await shop.request('delete', { Key: { id } });
-    await put(0);
+    for (let id = 0; id < 200; id += 7) assert.equal((await shop.request('get', { Key: { id } })).Item.text, text);
+    await shop.request('delete', { Key: { id: 0 } });
+    assert.equal(await shop.count(), 199);
+    await assertMemory(shop, 64 * MB);
   });
 });
 

@@ -14,6 +14,9 @@ const { setImmediate: hostImmediate } = host as { setImmediate?: (call: () => vo
 export const hostIdle = (): Promise<void> =>
   hostImmediate === undefined ? pause() : new Promise((resolve) => void hostImmediate(resolve));
 
+/** Whether Jest, Vitest or Sinon had installed fake timers before the import. Those may never fire. */
+const isFake = 'clock' in hostTimeout || '_isMockFunction' in hostTimeout;
+
 /** The approximate time for which long work blocks the event loop. */
 const SLICE_MS = 20;
 
@@ -36,7 +39,7 @@ export function breather(): (bytes?: number) => Promise<void> {
     untimedBytes = now === latest ? untimedBytes + bytes : 0;
     latest = now;
     if (now - since < SLICE_MS && untimedBytes < SLICE_BYTES) return;
-    await pause();
+    if (!isFake) await pause();
     since = elapsedMs();
     latest = since;
     untimedBytes = 0;

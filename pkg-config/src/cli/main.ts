@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { copyTables } from './copy.js';
 import { exportItems } from './export.js';
 import { importItems } from './import.js';
+import { salvageDatabase, verifyDatabase } from './maintenance.js';
 import { rehearseLoad } from './rehearse.js';
 import { serveDatabase, serveHelp } from './serve.js';
 import { UsageError } from './usage.js';
@@ -15,6 +16,8 @@ const help = `snowglobe: a DynamoDB-compatible database and emulator
   snowglobe export    write a table's items to a file
   snowglobe copy      copy tables from AWS or another DynamoDB endpoint
   snowglobe rehearse  simulate a day of traffic and report throttling and cost
+  snowglobe verify    check a database directory for damage
+  snowglobe salvage   copy the readable data of a damaged database
 
 Run 'snowglobe COMMAND --help' for the options of a command.
 
@@ -25,6 +28,8 @@ const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {
   import: importItems,
   export: exportItems,
   copy: copyTables,
+  verify: verifyDatabase,
+  salvage: salvageDatabase,
   rehearse: (args) => rehearseLoad(args, () => import('../rehearsal/rehearsal.js')),
 };
 

@@ -18,6 +18,7 @@ Serve a database and its console over HTTP.
   --host HOST             address to listen on (default 127.0.0.1)
   --data DIR              persist the database in this directory
   --name NAME             database name within the directory (default snowglobe)
+  --cache-bytes N         size of the block cache with --data (default 33554432)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
   --regions A,B           serve multiple regions; requests are routed by the region in their signature
@@ -68,6 +69,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       host: { type: 'string', default: '127.0.0.1' },
       data: { type: 'string' },
       name: { type: 'string' },
+      'cache-bytes': { type: 'string' },
       memory: { type: 'boolean', default: false },
       region: { type: 'string' },
       regions: { type: 'string' },
@@ -102,6 +104,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
   if (values.name !== undefined) open.name = values.name;
+  if (values['cache-bytes'] !== undefined)
+    open.cacheBytes = integer('--cache-bytes', values['cache-bytes'], Number.MAX_SAFE_INTEGER);
   if (values.seed !== undefined) open.seed = integer('--seed', values.seed, Number.MAX_SAFE_INTEGER);
   if (values.latency !== undefined) open.cluster = { network: { latencyMs: latency('--latency', values.latency) } };
   if (values.throttling) open.cluster = { ...open.cluster, throttling: true };

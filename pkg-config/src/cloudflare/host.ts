@@ -46,9 +46,6 @@ interface Instance {
   readonly sockets: LiveSockets;
 }
 
-/** An object is evicted after ten idle seconds, and each wake replays the journal. */
-const JOURNAL_BYTES = 512 * 1024;
-
 /** The wait before a template is applied again that the storage or the memory had no room for. */
 const TEMPLATE_RETRY_MS = 10 * 60_000;
 
@@ -123,8 +120,9 @@ export class ObjectHost {
     clock.onIdleDeadline = (deadline) => this.#state === 'loaded' && this.#maintenance.schedule(deadline - clock.now());
     database.onLoad = (session) => {
       this.#trigger?.attach(backend, session);
-      this.#maintenance.catchUp(session);
+      const caughtUp = this.#maintenance.catchUp(session);
       this.#state = 'loaded';
+      return caughtUp;
     };
     const db: Snowglobe = Reflect.construct(Snowglobe, [database, this.#settings]);
     return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend) };
@@ -138,7 +136,6 @@ export class ObjectHost {
     this.#skipsTemplate = false;
     this.#state = 'loading';
     persistence.retriesOnDemand = true;
-    persistence.limitJournal(JOURNAL_BYTES);
     await this.alarm.refresh();
     this.alarm.require(this.#templateRetry?.time ?? NEVER);
     const clock = makeClock(settings.clock, engine.now());
@@ -213,7 +210,12 @@ export class ObjectHost {
     try {
       // An engine that was evicted from memory stays so, unless it has work.
       if (backend.session !== undefined || !database.wasSaved || this.#maintenance.isDue || this.#isTemplateDue) {
-        await this.#whenLoaded((session) => this.#maintenance.run(session));
+        let slice: Promise<void> | undefined;
+        await this.#whenLoaded((session) => {
+          slice = this.#maintenance.run(session);
+          slice.catch(() => {});
+        });
+        await slice;
       }
       const timeout = new Promise((resolve) => {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));

@@ -8,10 +8,12 @@ import { NEVER, type SharedAlarm } from './alarm.js';
 const SPACING_MS = 30_000;
 /** The engine steps of one slice. Each deletes up to 1,000 items per partition, or copies about 2,000 rows. */
 const STEPS_MAX = 10;
-/** The steps after a load, which has taken time in proportion to the data anyway. They cover what fits in an isolate. */
+/** The steps after a load, for which the first request waits. */
 const LOAD_STEPS_MAX = 200;
 /** The wait between slices of unfinished work. */
 const PAUSE_MS = 1_000;
+/** Covers the engine's delay before it resumes a backfill. */
+const RESUME_MS = 2;
 
 /**
  * Deadlines other than TTL's count only within this time, which covers messages with simulated latency. The rest can wait for the next
@@ -25,14 +27,15 @@ function nextDeadline(engine: Engine): number {
   return any - engine.now() <= HORIZON_MS ? any : sweep;
 }
 
-/** Returns false if there was nothing to do, or if the deletions were rejected or are delayed by simulated latency. */
-function step(session: Session): boolean {
-  const revision = (): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
-  const before = revision();
+const revisionOf = (session: Session): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
+
+/** Starts a step. Returns what tells afterwards whether it did any work: not if deletions were rejected, or are delayed by simulated latency. */
+function step(session: Session): () => boolean {
+  const before = revisionOf(session);
   const hasExpired = session.use((engine) => engine.sweep() <= engine.now());
   const isBackfilling = session.use((engine) => engine.hasPostponed());
   session.tick();
-  return isBackfilling || (hasExpired && revision() !== before);
+  return () => isBackfilling || (hasExpired && revisionOf(session) !== before);
 }
 
 export class Maintenance {
@@ -67,29 +70,52 @@ export class Maintenance {
   }
 
   /** Does the work that has become due while there was no engine, so that the first request sees no long-expired item. */
-  catchUp(session: Session): void {
-    this.run(session, LOAD_STEPS_MAX);
+  catchUp(session: Session): Promise<void> {
+    // If the engine is evicted meanwhile, the work stays due.
+    return this.#slice(session, LOAD_STEPS_MAX).catch(() => {});
   }
 
   /** Does a slice of the work, and schedules the rest. */
-  run(session: Session, stepsMax = STEPS_MAX): void {
+  async run(session: Session): Promise<void> {
+    const loading = session.whenExecuted();
+    if (loading !== undefined) await loading;
+    // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
+    const next = session.use((engine) => engine.nextDeadline());
+    const waitMs = next - session.clock.now();
+    if (!this.#isVirtual && waitMs > 0 && waitMs <= RESUME_MS) await session.sleepUntil(next);
+    await this.#slice(session, STEPS_MAX);
+  }
+
+  /** It is synchronous unless the engine needs blocks. */
+  async #slice(session: Session, stepsMax: number): Promise<void> {
     let hasWorked = this.isDue;
     let hasMore = true;
-    this.#isRunning = true;
-    try {
-      session.tick();
-      for (let steps = 0; steps < stepsMax && hasMore; steps += 1) {
-        hasMore = step(session);
-        hasWorked ||= hasMore;
+    this.#unscheduled(() => session.tick());
+    for (let steps = 0; steps < stepsMax && hasMore; steps += 1) {
+      const outcome = this.#unscheduled(() => step(session));
+      const loading = session.whenExecuted();
+      if (loading !== undefined) {
+        this.#deadline = Math.min(this.#deadline, Date.now() + PAUSE_MS);
+        await loading;
       }
-    } finally {
-      this.#isRunning = false;
+      hasMore = outcome();
+      hasWorked ||= hasMore;
     }
     const waitMs = session.use(nextDeadline) - session.clock.now();
     const deadline = Number.isNaN(waitMs) || this.#isVirtual ? NEVER : Date.now() + waitMs;
     this.#deadline = hasMore ? Date.now() + PAUSE_MS : deadline;
     if (hasWorked) this.#notBefore = hasMore ? 0 : Date.now() + SPACING_MS;
     this.#alarm.require(this.nextTime, hasMore ? 0 : SPACING_MS);
+  }
+
+  /** Ignores the deadlines that `work` reports, because the slice schedules the next one. */
+  #unscheduled<Result>(work: () => Result): Result {
+    this.#isRunning = true;
+    try {
+      return work();
+    } finally {
+      this.#isRunning = false;
+    }
   }
 
   /** Forgets the deadline of a database that is deleted. */

@@ -1,8 +1,10 @@
 // Copies of a session's database: forks, views of the past and snapshots. None of them shows a change that is not stored.
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
+import { isTrap } from '../base/errors.js';
 import { breather } from '../base/host-timers.js';
 import type { Engine } from '../engine/engine.js';
+import { Loader, loaders } from '../engine/loader.js';
 import type { Session } from '../engine/session.js';
 import type { LocalDatabase } from '../persistence/local-database.js';
 import { inMemory } from './open.js';
@@ -19,6 +21,8 @@ async function storedCopy<Taken extends { free(): void } | undefined>(
 ): Promise<Taken> {
   for (;;) {
     session.check();
+    const earlier = session.whenExecuted();
+    if (earlier !== undefined) await earlier;
     const state = session.storageState();
     if (state?.isTaken === true) throw session.unavailable(state.error);
     const copy = session.use(take);
@@ -31,9 +35,34 @@ async function storedCopy<Taken extends { free(): void } | undefined>(
   }
 }
 
+/** Lets a copy read the stored rows of its origin. Returns its loader, if there are any. */
+export function shareStorage({ loader }: Session, copy: Engine): Loader | undefined {
+  if (loader !== undefined) loaders.set(copy, new Loader(copy, loader.source));
+  return loaders.get(copy);
+}
+
+/** Loads the stored rows of a copy if they fit in memory, because it may outlive its origin. */
+async function pinned(session: Session, copy: Engine): Promise<LocalDatabase> {
+  const loader = shareStorage(session, copy);
+  try {
+    await loader?.until(() => {
+      loader.throwIfUnavailable();
+      return copy.pin() || undefined;
+    });
+  } catch (error) {
+    if (!isTrap(error)) copy.free();
+    session.check();
+    throw error;
+  }
+  return inMemory(session.module, copy);
+}
+
 export async function forkOf(session: Session): Promise<Copy> {
   const clock = session.clock.fork();
-  return { local: inMemory(session.module, await storedCopy(session, (engine) => engine.fork())), clock };
+  return {
+    local: await session.holdStorage(async () => pinned(session, await storedCopy(session, (engine) => engine.fork()))),
+    clock,
+  };
 }
 
 /** @throws RangeError if the time is in the future, or outside the PITR history of every table */
@@ -47,7 +76,8 @@ export async function pastOf(session: Session, ms: number): Promise<Copy> {
         'History starts when point-in-time recovery is enabled, or when the database is opened with the option history',
     );
   }
-  return { local: inMemory(session.module, engine), clock: session.clock.fork() };
+  const clock = session.clock.fork();
+  return { local: await session.holdStorage(() => pinned(session, engine)), clock };
 }
 
 export async function snapshotOf(session: Session): Promise<Uint8Array> {
@@ -55,7 +85,8 @@ export async function snapshotOf(session: Session): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   const breathe = breather();
   try {
-    for (let chunk = job.nextPiece(); chunk !== undefined; chunk = session.use(() => job.nextPiece())) {
+    const next = () => session.useLoaded(() => job.nextPiece());
+    for (let chunk = job.nextPiece() ?? (await next()); chunk.length > 0; chunk = await next()) {
       chunks.push(chunk);
       await breathe(chunk.length);
     }

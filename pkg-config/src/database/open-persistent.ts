@@ -8,7 +8,7 @@ import { ObjectDatabase, type Opener } from '../durable-object/object-database.j
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
-import { engineOptions, type Settings, type StorageOption } from '../options/options.js';
+import { engineOptions, type Settings, type StorageOption, storedEngineOptions } from '../options/options.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
 import { type Found, NOTHING_STORED, recover, stateKeys } from '../persistence/recovery.js';
@@ -167,7 +167,7 @@ function restoreInObject(objectStorage: DurableObjectStorage, settings: Settings
 const CHUNK_BYTES = 1024 * 1024;
 
 async function restored(module: EngineModule, settings: Settings, bytes: Uint8Array): Promise<Engine> {
-  const job = new module.RestoreJob(engineOptions(settings));
+  const job = new module.RestoreJob((settings.storage === 'memory' ? engineOptions : storedEngineOptions)(settings));
   const breath = breather();
   try {
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
@@ -219,7 +219,15 @@ async function intoStorage(
     );
   }
   const encryption = await encrypted(module, settings.name, settings.encryptionKey, storage);
-  const persistence = persist(format, settings, encryption ?? storage, engine, { ...NOTHING_STORED, isSnapshot: true }, notify);
+  const persistence = persist(
+    format,
+    settings,
+    storage,
+    encryption,
+    engine,
+    { ...NOTHING_STORED, isSnapshot: true, refused: [] },
+    notify,
+  );
   try {
     await persistence.storeAll();
     return { module, engine, persistence, ...(encryption && { encryption }) };
@@ -242,24 +250,31 @@ async function fromStorage(
   notify: (event: StorageEvent) => void,
 ): Promise<StoredDatabase> {
   let storage = given;
+  let persistence: StoredDatabase['persistence'] | undefined;
   try {
     const encryptionKey = await currentKey(keys, given, settings.name);
     const encryption = await encrypted(module, settings.name, encryptionKey, given);
     storage = encryption ?? given;
-    const options = () => engineOptions(settings);
+    const options = () => storedEngineOptions(settings);
     const format = formatOf(module);
     const found = await recover(format, storage, settings.name, options, settings.onProgress);
     for (const reason of found.refused) warn(settings.name, reason);
     const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
-    const persistence = persist(format, settings, storage, engine, found, notify);
+    persistence = persist(format, settings, given, encryption, engine, found, notify);
     if (encryption?.isWhole === false) {
-      await persistence.storeAll();
-      await encryption.finish(encryptionKey!);
+      // Some data may be encrypted by now, so a damaged block must not keep the database from opening with the key.
+      await persistence.compact().then(
+        () => encryption.finish(encryptionKey!),
+        (error: StorageError) => {
+          if (error.reason !== 'damaged') throw error;
+          console.warn(`snowglobe: the database "${settings.name}" is only partly encrypted: ${error.message}`);
+        },
+      );
     }
     return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
-    // The storage's lock must not outlive a failed attempt.
-    await release(storage);
+    // Neither the storage's lock nor a retry of a write may outlive a failed attempt.
+    await (persistence?.abandon(error) ?? release(storage));
     throw error;
   }
 }
@@ -291,11 +306,20 @@ function persist(
   format: StoredFormat<unknown>,
   { durability, name }: Settings,
   storage: StorageAdapter,
+  encryption: EncryptedStorage | undefined,
   engine: Engine & StoredEngine,
-  found: Omit<Found<unknown>, 'engine' | 'refused'>,
+  found: Omit<Found<unknown>, 'engine'>,
   notify: (event: StorageEvent) => void,
 ): StoredDatabase['persistence'] {
-  return new Persistence(format, storage, name, engine, found, durability, notify);
+  return new Persistence(
+    format,
+    encryption ?? storage,
+    name,
+    engine,
+    found,
+    { durability, isEncrypted: encryption !== undefined },
+    notify,
+  );
 }
 
 /** No data is lost, but the operator should know that the storage has a fault. */

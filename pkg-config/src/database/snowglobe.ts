@@ -2,6 +2,7 @@
 
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { idleClock, isVirtual } from '../base/clock.js';
+import { DatabaseClosedError } from '../base/errors.js';
 import { type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
@@ -15,6 +16,7 @@ import { binaryBytes } from '../codec/binary.js';
 import type { Backend } from '../engine/backend.js';
 import type { Controls } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
+import { salvage } from '../engine/salvage-hook.js';
 import type { Session } from '../engine/session.js';
 import type { StoredEngine } from '../engine/stored-format.js';
 import { type Around, worldOf } from '../engine/test-hook.js';
@@ -34,8 +36,9 @@ import { inheritedOptions, sharedOptions } from '../tabs/options.js';
 import type { TemplateTable } from '../template/create.js';
 import type { Parameters } from '../template/open-names.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
-import { type Copy, forkOf, pastOf, snapshotOf } from './copies.js';
+import { type Copy, forkOf, pastOf, shareStorage, snapshotOf } from './copies.js';
 import { lazyModule } from './lazy-modules.js';
+import { compact, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
 import { inMemory, type OpenDatabase, openDatabase, withSession } from './open.js';
 import { Regions } from './regions.js';
 import { runTransfers } from './transfers.js';
@@ -121,6 +124,9 @@ export class Snowglobe {
         return past.snapshot().finally(() => past.close());
       },
       changeKey: (key: EncryptionKey) => this.changeKey(key),
+      verify: () => this.verify(),
+      compact: () => this.compact(),
+      storageStats: () => this.storageStats(),
       position: (command: PositionCommand) => this.positions.runForClient(command),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
@@ -288,6 +294,7 @@ export class Snowglobe {
   [worldOf](around: Around): Snowglobe {
     const { session } = this;
     const engine = around(session.use((original) => original.fork()));
+    shareStorage(session, engine);
     engine.setNetwork({});
     const settings: Settings = { ...this.settings, storage: 'memory', clock: 'virtual' };
     const clock = idleClock(Math.max(session.clock.now(), engine.now()));
@@ -350,6 +357,37 @@ export class Snowglobe {
     const checked = checkedKey(key);
     this.backend.check();
     await this.backend.control('database.changeKey', [checked], () => this.opened.changeKey?.(checked));
+  }
+
+  /**
+   * Reads every stored block, and compares each index with its table. Returns the problems, or an empty array. Requests continue meanwhile.
+   *
+   * @throws what the storage throws, if it fails to read
+   */
+  async verify(): Promise<StorageProblem[]> {
+    return this.backend.control('database.verify', [], verify);
+  }
+
+  /** Merges the stored data and deletes what is obsolete. It also migrates an earlier storage format. Requests continue meanwhile. */
+  async compact(): Promise<void> {
+    await this.backend.control('database.compact', [], compact);
+  }
+
+  /** Returns the size of the stored data and the counters of the block cache. They are all 0 for a database in memory. */
+  async storageStats(): Promise<StorageStats> {
+    return this.backend.control('database.storageStats', [], storageStats);
+  }
+
+  /** For `snowglobe salvage`, which calls it on a copy. */
+  async [salvage](): Promise<unknown> {
+    const { persistence } = this.session;
+    try {
+      return (await persistence?.salvage()) ?? [];
+    } finally {
+      // The engine's state no longer follows from the stored one.
+      await persistence?.abandon(new DatabaseClosedError());
+      await this.close();
+    }
   }
 
   /** Resolves when every acknowledged write is stored. */

@@ -13,6 +13,7 @@ export function runTransfers(session: Session, buckets: BucketsOption): void {
     if (!session.isOpen) return;
     await beginTransfers({
       use: (use) => session.use(use),
+      useLoaded: (use) => session.useLoaded(use),
       change: (change) => session.change(change),
       putLine: (id, line) => session.putLine(id, line),
       now: () => session.clock.now(),

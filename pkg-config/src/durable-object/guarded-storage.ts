@@ -189,8 +189,15 @@ export class GuardedStorage implements StorageAdapter {
     const hasId = this.lease.objectId !== undefined;
     if (kept.length < this.#witnesses.length) this.#witnesses = hasId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
     await this.#run(() => this.storage.batch(operations));
+    const last = operations.findLast(({ value }) => value !== undefined);
     // A deletion that is rolled back loses nothing.
-    for (const { key, value } of operations) if (value !== undefined) this.#witnesses = [this.#witness(key, value)];
+    if (last === undefined) return;
+    // A deleteAll() can come between the check and the commit.
+    if (!(await this.isIntact())) {
+      await this.storage.batch([...keys].map((key) => ({ key })));
+      throw emptiedError(this.database);
+    }
+    this.#witnesses = [this.#witness(last.key, last.value!)];
   }
 
   sync(): Promise<void> {

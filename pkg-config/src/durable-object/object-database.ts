@@ -46,7 +46,7 @@ export class ObjectDatabase implements EngineSource {
   /** Called before each load. It may replace {@link settings}. */
   beforeLoad: (() => Promise<void>) | undefined;
   /** Called after each load, before the requests that wait for it. */
-  onLoad: ((session: Session) => void) | undefined;
+  onLoad: ((session: Session) => Promise<void>) | undefined;
   /** Counts the calls of {@link discard}. */
   discards = 0;
   readonly #storage: DurableObjectStorage;
@@ -190,7 +190,7 @@ export class ObjectDatabase implements EngineSource {
     };
     if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
     if (this.#isFailing) this.#tell({ state: 'saved' });
-    if (this.backend.isOpen) this.onLoad?.(session);
+    if (this.backend.isOpen) await this.onLoad?.(session);
   }
 
   #tell(event: StorageEvent): void {

@@ -3,15 +3,13 @@
 // object is touched. If that object is alive, it finds its lease revoked and reloads.
 
 import { hostTimeout } from '../base/host-timers.js';
-import { isWorkerd } from '../base/workerd.js';
+import { ISOLATE_BYTES, isWorkerd } from '../base/workerd.js';
 import type { EngineModule } from '../engine/engine.js';
 import { Lease, type LeaseTerms } from './lease.js';
 
 const MB = 2 ** 20;
 /** The default budget on workerd. */
 const BUDGET_BYTES = 64 * MB;
-/** The memory of an isolate. A database that grew beyond it could not be opened again. */
-const ISOLATE_BYTES = 128 * MB;
 /** An object may die in mid-request. An engine that is busy without progress for so long can be freed. */
 const STALLED_MS = 30_000;
 /** A living database begins to store its relaxed writes well within this time. */

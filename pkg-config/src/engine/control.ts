@@ -16,7 +16,18 @@ export const controlMethods = {
   metrics: [...httpControlMethods.metrics, 'read', 'prometheus'],
   faults: ['next', 'loseKey', 'strikes', 'clearOne', 'clear'],
   /** These are asynchronous on every backend, and idempotent: they are retried if the session is superseded. */
-  database: ['flush', 'snapshot', 'at', 'changeKey', 'position', 'streamsAdvanced', 'sleep'],
+  database: [
+    'flush',
+    'snapshot',
+    'at',
+    'changeKey',
+    'verify',
+    'compact',
+    'storageStats',
+    'position',
+    'streamsAdvanced',
+    'sleep',
+  ],
 } as const;
 
 type Group = keyof typeof controlMethods;

@@ -1,4 +1,5 @@
 // The interface between this package and the wasm module. The module's generated class has it, and so have the fakes in tests.
+import type { ReadRound } from './loader.js';
 import type { StoredEngine, StoredFormat } from './stored-format.js';
 
 /** The index of each word in the register block. */
@@ -6,6 +7,9 @@ export const Register = { Status: 0, Address: 1, Length: 2, Ticket: 3, Timed: 4,
 
 /** The outcome of a call or of a completed request. */
 export const Status = { Done: 0, Failed: 1, Pending: 2 } as const;
+
+/** The flags in `Register.Timed`. */
+export const Flag = { Scheduled: 1, Transfer: 2, NeedsBlocks: 4, NeedsCheckpoint: 8 } as const;
 
 /** One database inside the module. Times are epoch milliseconds. */
 export interface Engine {
@@ -51,6 +55,17 @@ export interface Engine {
   /** Loads the registers with the next update of a live query, whose id is the ticket; 0 when there is none. */
   nextLive(): number;
   closeLive(id: number): void;
+  /** Starts a round with the block reads that have been requested. */
+  beginRound(): ReadRound;
+  /** Continues the requests and live queries that were waiting for blocks. Call it within a round. */
+  resumeReads(): void;
+  /** Returns a status like a request. It is pending until the earlier requests have been executed. */
+  barrier(): number;
+  /** Loads the stored rows of a fork, if they fit in memory. Returns false if it needs blocks. */
+  pin(): boolean;
+  /** `run` returns the problems once it is done, and undefined if it needs blocks. */
+  startVerification(): { run(): unknown; free(): void };
+  storageStats(): unknown;
   fork(): Engine;
   at(second: number): Engine | undefined;
   /** Starts a snapshot of the current state. */
@@ -133,7 +148,7 @@ export interface Engine {
 
 /** Writes the lines of an export. */
 export interface ExportLines {
-  /** The next lines; undefined after the last. */
+  /** The next bytes: empty after the last, and undefined if it needs blocks. */
   nextPiece(): Uint8Array | undefined;
   /** The key of the manifest. */
   manifest(): string;
@@ -168,7 +183,7 @@ export interface MeasuredSeries {
 
 /** Writes a snapshot. */
 export interface SnapshotWriter {
-  /** The next chunk; undefined after the last. */
+  /** The next bytes: empty after the last, and undefined if it needs blocks. */
   nextPiece(): Uint8Array | undefined;
   free(): void;
 }

@@ -25,9 +25,10 @@ import {
   type Subscriber,
 } from './backend.js';
 import type { ControlName } from './control.js';
-import { type Engine, type EngineModule, Register, Status } from './engine.js';
+import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
+import { type Loader, loaders } from './loader.js';
 import { Pending } from './pending.js';
-import type { StoredEngine } from './stored-format.js';
+import type { Loss, StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
 
 /** The origin of a response: a request that may have changed something, any other request, or a reader of the state such as a live query. */
@@ -35,16 +36,20 @@ export type ResponseKind = 'write' | 'read' | 'state';
 
 /** Stores a session's database. */
 export interface SessionPersistence {
-  /** Called after anything that may have changed the database. */
-  touch(): void;
+  /** Called after anything that may have changed the database. `needsCheckpoint`: a backfill has produced data to store. */
+  touch(needsCheckpoint: boolean): void;
   /** A promise that the response must await, if any. It rejects if the response must not be sent. */
   whenStored(kind: ResponseKind): Promise<void> | undefined;
   state(): StorageState;
   /** Resolves once the current state is stored. */
   save(): Promise<void>;
+  /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */
+  compact(): Promise<void>;
+  /** Replaces the stored data by what is readable of it. The engine must be abandoned afterwards. */
+  salvage(): Promise<Loss[]>;
   close(): Promise<void>;
   /** Releases the storage without writing. */
-  abandon(failure: Error): void;
+  abandon(failure: Error): Promise<void>;
   /** Set by the session. Called if the engine traps while its changes are read. */
   onTrap: (cause: unknown) => void;
   /** Set by the session. Called when changes were stored, or could not be. */
@@ -86,6 +91,8 @@ const EXCHANGE = -1;
 /** The engine rejects it with UnknownOperationException. */
 const UNKNOWN = Number.MAX_SAFE_INTEGER;
 
+const READ_OPERATIONS = /^(?:(?:Batch|Transact)?Get|Describe|List|Query|Scan|Search)/;
+
 /** State shared by the sessions of one wasm instance. */
 const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
 
@@ -114,6 +121,10 @@ export class Session extends Backend implements EncodedResponse {
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
   private jobs = 0;
+  /** Set if the engine has stored rows. */
+  readonly loader: Loader | undefined;
+  private isLoading = false;
+  private held: Promise<void> | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -138,6 +149,7 @@ export class Session extends Backend implements EncodedResponse {
       persistence.onTrap = (cause) => void this.fail(cause);
       persistence.onSettled = () => this.storageSettled();
     }
+    this.loader = loaders.get(engine);
     this.registers = engine.registers();
     this.errorDecoder = new Decoder(window, 'json');
     this.numbers = numbers;
@@ -199,7 +211,8 @@ export class Session extends Backend implements EncodedResponse {
     };
     const failure = { name, status, metadata: this.metadata(status), members };
     const error = serviceException(message === undefined ? failure : { ...failure, message });
-    const cause = status === 503 ? this.storageState()?.error : undefined;
+    const isUnreadable = status === 500 && message?.startsWith('Stored data') === true;
+    const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.failure : undefined;
     return cause === undefined ? error : withCause(error, cause);
   }
 
@@ -269,7 +282,7 @@ export class Session extends Backend implements EncodedResponse {
     if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
     if (status === Status.Pending) {
       if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
-      return this.whenComplete(() => this.respond(this.status, execution));
+      return this.whenComplete(() => this.respond(this.status, execution), execution.operation);
     }
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
@@ -304,15 +317,25 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
-  private whenComplete<Result>(read: () => Result | Pending<Result>): Pending<Result> {
+  private whenComplete<Result>(read: () => Result | Pending<Result>, operation?: number): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
-    this.waiting.set(ticket, { complete: () => pending.adopt(read), fail: (error) => pending.reject(error) });
+    // The next engine can repeat a read that was waiting for blocks.
+    const fail = (error: unknown): void =>
+      pending.reject(
+        error instanceof SupersededError && this.isRead(operation) ? new SupersededError(error.message, false) : error,
+      );
+    this.waiting.set(ticket, { complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
       if (this.waiting.delete(ticket) && this.waiting.size === 0) this.onIdle?.();
     };
     this.schedule();
     return pending;
+  }
+
+  /** It goes by name, because a request in the engine's queue may not have a plan yet. */
+  private isRead(operation: number | undefined): boolean {
+    return [...this.numbers].some(([name, number]) => number === operation && READ_OPERATIONS.test(name));
   }
 
   /** Puts the item of one line of a bulk operation. Returns its error, or a promise of that. */
@@ -449,7 +472,48 @@ export class Session extends Backend implements EncodedResponse {
 
   async flush(): Promise<void> {
     this.check();
+    const earlier = this.whenExecuted();
+    if (earlier !== undefined) await earlier;
     await this.persistence?.save();
+  }
+
+  /** Resolves once the requests that are waiting for blocks have been executed; undefined if there are none. */
+  whenExecuted(): Promise<void> | undefined {
+    if (!this.isLoading || this.use((engine) => engine.barrier()) !== Status.Pending) return undefined;
+    return new Promise((resolve, reject) => this.whenComplete(() => {}).listen(resolve, reject));
+  }
+
+  /** Repeats a call of the engine for as long as it returns undefined because it needs blocks. */
+  async useLoaded<Result>(use: (engine: Engine) => Result | undefined): Promise<Result> {
+    return this.loader === undefined ? this.use(use)! : this.loader.until(() => this.use(use));
+  }
+
+  /** Runs a job that reads the storage. `close()` waits for it. */
+  holdStorage<Result>(job: () => Promise<Result>): Promise<Result> {
+    const result = job();
+    if (this.loader !== undefined) this.held = Promise.allSettled([this.held, result]).then(() => {});
+    return result;
+  }
+
+  /** Loads the blocks that the engine has requested, if any, and then resumes it. */
+  loadBlocks(): void {
+    if (this.isLoading || (this.register(Register.Timed) & Flag.NeedsBlocks) === 0 || this.loader === undefined) return;
+    this.isLoading = true;
+    const fail = (error: unknown): void => {
+      this.isLoading = false;
+      if (isTrap(error)) this.fail(error);
+    };
+    const retry = (): void => {
+      this.isLoading = false;
+      if (this.hasFailed || this.isSuperseded) return;
+      try {
+        this.engine.resumeReads();
+      } catch (error) {
+        return void this.fail(error);
+      }
+      this.tickInBackground();
+    };
+    this.loader.wait({ retry, fail });
   }
 
   /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
@@ -467,9 +531,10 @@ export class Session extends Backend implements EncodedResponse {
     const timed = this.register(Register.Timed);
     if (timed !== 0) {
       this.schedule();
-      if (timed > 1) this.onTransfer?.();
+      this.loadBlocks();
+      if ((timed & Flag.Transfer) !== 0) this.onTransfer?.();
     }
-    this.persistence?.touch();
+    this.persistence?.touch((timed & Flag.NeedsCheckpoint) !== 0);
     if (this.watchers.size > 0) this.notify();
   }
 
@@ -543,14 +608,15 @@ export class Session extends Backend implements EncodedResponse {
     try {
       this.engine.step(now);
       while (this.engine.nextCompletion() !== 0) this.complete();
-      this.persistence?.touch();
+      this.loadBlocks();
+      this.persistence?.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
       const tickWaiters = this.tickWaiters;
       this.tickWaiters = [];
       if (this.sleepers.size > 0) this.wakeSleepers(now);
       this.schedule();
       if (this.watchers.size > 0) this.notify();
       for (const resolve of tickWaiters) resolve();
-      if (this.register(Register.Timed) > 1) this.onTransfer?.();
+      if ((this.register(Register.Timed) & Flag.Transfer) !== 0) this.onTransfer?.();
     } catch (error) {
       this.fail(error);
     }
@@ -574,7 +640,8 @@ export class Session extends Backend implements EncodedResponse {
     const stop = (): void => {
       if (isStopped) return;
       this.stop(failure);
-      this.persistence?.abandon(failure);
+      this.loader?.stop(failure);
+      void this.persistence?.abandon(failure);
       this.module.traps?.noteTrap();
       this.onFailure?.(failure);
       isStopped = true;
@@ -609,9 +676,12 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   async drain(mayWait: boolean): Promise<void> {
+    // Blocks load without the clock, so these requests can complete in any case.
+    const loading = mayWait || this.rejection !== undefined ? undefined : this.whenExecuted();
     this.rejection ??= new DatabaseClosedError();
     this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);
+    if (loading !== undefined) await loading.catch(() => {});
     if (this.waiting.size > 0 && !mayWait) this.stop(this.rejection);
     if (this.waiting.size > 0) {
       await new Promise<void>((resolve) => {
@@ -624,8 +694,10 @@ export class Session extends Backend implements EncodedResponse {
   async close(): Promise<void> {
     // After a trap, this only waits until the storage is closed.
     try {
+      if (this.held !== undefined) await this.held;
       await this.persistence?.close();
     } finally {
+      this.loader?.stop(new DatabaseClosedError());
       if (!this.hasFailed) this.engine.free();
     }
   }

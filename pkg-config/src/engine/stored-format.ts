@@ -1,5 +1,7 @@
 // The wasm module's interface for persistence. The module implements the formats of all stored values.
 
+import type { ReadRound } from './loader.js';
+
 /** An engine whose changes can be stored. */
 export interface StoredEngine {
   /** A counter of changes to the persistent state. If it is unchanged, there is nothing to write. */
@@ -9,16 +11,39 @@ export interface StoredEngine {
    * the first batch of a writer epoch: it is the last batch that this owner recovered. `isRequired` forces a batch even without changes.
    */
   takeGroup(term: number, number: number, opened: number | undefined, isRequired: boolean): Uint8Array | undefined;
-  /** Starts tracking changes for commit batches. `hasFallback`: whether reads fall back to the stored state during a storage outage. */
-  beginJournal(hasFallback: boolean): void;
+  /**
+   * Starts tracking changes for commit batches. `hasFallback`: whether reads fall back to the stored state during a storage outage.
+   * `isLatest`: whether no newer root than the opened one exists or can still arrive.
+   */
+  beginJournal(hasFallback: boolean, isLatest: boolean): void;
   /** Records that the commit batch or checkpoint taken at this revision is stored. */
   markStored(revision: number): void;
   /** Marks all changes as persisted. A checkpoint that contains them must start immediately. */
   adopt(): void;
-  /** Starts a checkpoint. Must directly follow {@link takeGroup} or {@link adopt}. */
-  startCheckpoint(term: number, nextPage: number): CheckpointJob;
-  /** Records a checkpoint whose root is stored, and frees the job. */
-  finishCheckpoint(job: CheckpointJob): void;
+  /** Whether the next commit has to be a checkpoint, because a commit batch cannot express it. */
+  needsCheckpoint(): boolean;
+  /** The length of the last catalog. */
+  catalogueBytes(): number;
+  /** Starts a checkpoint of the current state, while writes continue. Must directly follow {@link takeGroup} or {@link adopt}. */
+  startCheckpoint(term: number, partBytes: number, isEncrypted: boolean, mode: CheckpointMode): void;
+  /** The location and bytes of the next value to store; null once the root is next; undefined if it needs blocks. */
+  stepCheckpoint(): [Float64Array, Uint8Array] | null | undefined;
+  /** The value that makes the checkpoint current. */
+  checkpointRoot(generation: number, group: number): Uint8Array;
+  /** What the checkpoint could not salvage: an array of {@link Loss}, as JSON. */
+  checkpointLosses(): string;
+  /** Continues from the checkpoint, whose root is stored. Returns whether it has left merges or plaintext segments to another one. */
+  finishCheckpoint(keepsPrevious: boolean): boolean;
+  abandonCheckpoint(): void;
+  /** The number under which the next checkpoint writes its segments. */
+  nextCheckpoint(): number;
+  /** Adds a segment of an interrupted checkpoint. Unless it `isAbandoned`, its owner may still store a root that lists it. */
+  addLeftover(name: Float64Array, parts: number, isAbandoned: boolean): void;
+  /** The locations of the segments that no retained checkpoint lists, and that nothing reads. */
+  garbage(): Float64Array;
+  /** Records that segments which {@link garbage} has returned are deleted. */
+  forgetGarbage(locations: Float64Array): void;
+  beginRound(): ReadRound;
   /**
    * Adds the last response to the deduplication cache, in case the sender retries with another owner. It is stored with the request's
    * changes. The sender has received the responses to all of its requests up to `answered`.
@@ -36,29 +61,33 @@ export interface StoredEngine {
   mayResponseBeStale(): boolean;
 }
 
-/** A checkpoint being written. It holds a snapshot of the database from its start, while writes continue. */
-export interface CheckpointJob {
-  /** The value of the next page; undefined after the last. */
-  nextPage(): Uint8Array | undefined;
-  /** The value that makes the checkpoint current. Call it after the last page. */
-  root(generation: number, group: number): Uint8Array;
-  /** The writer epoch, number and length of every page that the checkpoint references. */
-  pages(): Float64Array;
-  free(): void;
-}
+/** Whether a checkpoint merges runs as needed, merges all of them, or copies what is readable. */
+export type CheckpointMode = 'routine' | 'compact' | 'salvage';
+
+/** Data that salvage could not copy. Seconds count from the Unix epoch. */
+export type Loss =
+  /** `unreadable` writes and deletions were in damaged blocks, and the table has `missing` fewer items. */
+  | { kind: 'items'; table: string; missing: number; unreadable: number }
+  /** An item was copied, but may have been changed or deleted in a damaged block. `key` is DynamoDB JSON. */
+  | { kind: 'outdated'; table: string; key: string }
+  /** The PITR history, or the records of one shard chain, up to a second. */
+  | { kind: 'history' | 'records'; table: string; second: number };
 
 /** A database being recovered from a checkpoint and a journal. */
 export interface ReplayJob<Engine> {
   /** The last commit batch that the checkpoint includes. */
   readonly group: number;
-  /** The writer epoch, number and length of the catalog page; empty without a checkpoint. */
-  readonly cataloguePage: Float64Array;
-  /** Loads the catalog. Returns the pages to load next, in the format of {@link CheckpointJob.pages}. */
+  /** The location of the catalog; in formats 3 to 9, the writer epoch, number and length of its page. */
+  readonly cataloguePlace: Float64Array;
+  /** Loads the catalog. Returns the writer epoch, number and length of each page to load next. */
   catalogue(page: Uint8Array): Float64Array;
   page(page: Uint8Array): void;
   journal(term: number, first: number, value: Uint8Array): void;
   /** Replays the next part of the journal. Returns the number of the last commit batch when the replay is complete. */
   replay(): number | undefined;
+  /** After the replay: continues loading the segments of a resident database. Returns the bytes that are left. */
+  preload(): number;
+  beginRound(): ReadRound;
   /** The recovered engine. Frees the job. */
   finish(): Engine;
   free(): void;

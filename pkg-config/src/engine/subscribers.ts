@@ -128,6 +128,8 @@ export class Subscribers {
       this.#isDue = false;
       if (session.isStorageFailing) this.#reopen();
       while (session.isOpen && session.use((engine) => engine.nextLive()) !== 0) this.#dispatch();
+      // A query that is waiting for stored rows continues with the tick after they are loaded.
+      if (session.isOpen) session.loadBlocks();
     });
   }
 

@@ -1,6 +1,7 @@
 // The options of a database: types, defaults and validation.
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
-import { type ClockOption, clockStart, isClock } from '../base/clock.js';
+import { type ClockOption, clockStart, isClock, isVirtual } from '../base/clock.js';
+import { ISOLATE_BYTES, isWorkerd } from '../base/workerd.js';
 import { binaryBytes } from '../codec/binary.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
@@ -120,6 +121,11 @@ export interface OpenOptions {
    * fail with `ServiceUnavailable`.
    */
   memoryLimitBytes?: number;
+  /**
+   * The size of a persistent database's block cache. The default is 32 MB, or an eighth of `memoryLimitBytes` if that is less; on workerd, 16 MB. `Infinity`
+   * loads all data when the database is opened, which is the default with a virtual clock.
+   */
+  cacheBytes?: number;
   /** Called while a persistent database loads, with the bytes read so far and the total. */
   onProgress?: ProgressHandler;
   /** Options of the simulated cluster. */
@@ -140,6 +146,7 @@ export interface Settings {
   readonly encryptionKey: MasterKey | undefined;
   readonly credentials: Credentials | undefined;
   readonly memoryLimitBytes: number | undefined;
+  readonly cacheBytes: number | undefined;
   readonly onProgress: ProgressHandler | undefined;
   readonly cluster: ClusterOptions;
 }
@@ -157,6 +164,7 @@ const OPTION_NAMES = [
   'encryptionKey',
   'credentials',
   'memoryLimitBytes',
+  'cacheBytes',
   'onProgress',
   'cluster',
 ];
@@ -194,7 +202,9 @@ export function settingsOf(options: OpenOptions = {}): Settings {
   const isLimit =
     memoryLimitBytes === undefined || (memoryLimitBytes >= MEMORY_BYTES_MIN && memoryLimitBytes <= MEMORY_BYTES_MAX);
   expect(isLimit, 'memoryLimitBytes', memoryLimitBytes, `a number of bytes from ${MEMORY_BYTES_MIN} to ${MEMORY_BYTES_MAX}`);
-  const { onProgress } = options;
+  const { cacheBytes, onProgress } = options;
+  const isSize = cacheBytes === undefined || (typeof cacheBytes === 'number' && cacheBytes >= 0);
+  expect(isSize, 'cacheBytes', cacheBytes, 'a number of bytes, or Infinity');
   expect(onProgress === undefined || typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
   checkCluster(cluster);
   return {
@@ -210,6 +220,7 @@ export function settingsOf(options: OpenOptions = {}): Settings {
     encryptionKey: options.encryptionKey === undefined ? undefined : checkedKey(options.encryptionKey),
     credentials: credentialsOf(options.credentials),
     memoryLimitBytes,
+    cacheBytes,
     onProgress,
     cluster,
   };
@@ -230,6 +241,16 @@ export function engineOptions(settings: Settings): object {
     clock: { ...clockStart(settings.clock), isPaced: settings.clock === 'real' },
     cluster,
   };
+}
+
+const CACHE_BYTES = 32 * 1024 * 1024;
+
+/** The options for an engine that is stored. A virtual clock advances synchronously, so its database cannot wait for blocks by default. */
+export function storedEngineOptions(settings: Settings): object {
+  const { cacheBytes, clock, memoryLimitBytes = isWorkerd ? ISOLATE_BYTES : MEMORY_BYTES_MAX } = settings;
+  // Checkpoints and merges need room beside the cache.
+  const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitBytes / 8);
+  return { ...engineOptions(settings), cacheBytes: cacheBytes ?? usual };
 }
 
 /** Expands each secret to a `KeySecret`. */

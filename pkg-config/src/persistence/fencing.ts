@@ -16,7 +16,7 @@ const POLLS_MAX = 20;
 const POLL_MS = 50;
 
 /** What an owner has found in the storage when it opened the database. */
-export type Opened = Omit<Found<unknown>, 'engine' | 'refused'>;
+export type Opened = Omit<Found<unknown>, 'engine'>;
 
 /** One process's ownership of a stored database. */
 export class Fencing {

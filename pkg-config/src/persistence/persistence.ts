@@ -3,17 +3,19 @@
 // The changes since the last group are stored as the next one. One group is under way at a time; whoever writes meanwhile shares the next.
 // Between groups, checkpoints are made.
 
-import { isTrap } from '../base/errors.js';
+import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../base/host-timers.js';
 import { beforePageLeft, onPageLeft } from '../base/page-lifecycle.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
+import { Loader, loaders } from '../engine/loader.js';
 import type { ResponseKind } from '../engine/session.js';
-import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { CheckpointMode, Loss, StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { Checkpoints } from './checkpoints.js';
 import { Fencing, type Opened } from './fencing.js';
 import { type Group, Journal } from './journal.js';
+import { Segments } from './segments.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
 
@@ -73,6 +75,8 @@ export class Persistence<Engine extends StoredEngine> {
   readonly #fencing: Fencing;
   readonly #journal: Journal;
   readonly #checkpoints: Checkpoints<Engine>;
+  readonly #segments: Segments;
+  readonly #loader: Loader;
   readonly #isStrict: boolean;
   readonly #tell: (event: StorageEvent) => void;
   /** Set by whoever owns the engine. */
@@ -88,6 +92,12 @@ export class Persistence<Engine extends StoredEngine> {
   #seen: number;
   /** True while no group can follow on what is stored: the next change stores the whole database. */
   #needsAll: boolean;
+  /** The mode of the checkpoint that does so. */
+  #mode: CheckpointMode = 'routine';
+  /** Resolves when the last call of {@link compact} has ended. */
+  #compacted: Promise<void> = Promise.resolve();
+  /** True if a backfill is waiting for a checkpoint. */
+  #isCheckpointDue = false;
   /** The group on its way, and the revision that it brings. */
   #underWay: { readonly revision: number; readonly group: Group; readonly end: Deferred } | undefined;
   /** Who waits for the next group. */
@@ -124,21 +134,28 @@ export class Persistence<Engine extends StoredEngine> {
     database: string,
     engine: Engine,
     found: Opened,
-    durability: Durability,
+    { durability, isEncrypted }: { durability: Durability; isEncrypted: boolean },
     tell: (event: StorageEvent) => void,
   ) {
     this.#storage = storage;
     this.#engine = engine;
     this.#fencing = new Fencing(format, storage, database, found);
     this.#journal = new Journal(storage, database, this.#fencing, found, format.valueHeaderBytes());
-    this.#checkpoints = new Checkpoints(format, storage, database, engine, this.#journal, found.checkpoint, () =>
+    const segments = new Segments(storage, database);
+    // A later owner deletes the segments that this process still reads.
+    segments.onMissing = () => (this.#fencing.isNeeded ? this.#verifyOwnership() : undefined);
+    this.#segments = segments;
+    this.#loader = new Loader(engine, segments);
+    loaders.set(engine, this.#loader);
+    const stored = { format, storage, database, segments, isEncrypted };
+    this.#checkpoints = new Checkpoints(stored, engine, this.#loader, this.#journal, found.checkpoint, () =>
       this.#refuseIfFailed(),
     );
     this.#needsAll = found.isSnapshot;
-    this.#isInDoubt = found.term > found.writtenTerm && found.journalValues > 0;
+    this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
     this.#isStrict = durability === 'strict';
     // Relaxed writes are acknowledged before they are stored, so hiding them would break read-your-writes.
-    engine.beginJournal(this.#isStrict);
+    engine.beginJournal(this.#isStrict, !this.#fencing.isNeeded && found.refused.length === 0);
     this.#seen = engine.revision();
     this.#stored = this.#seen;
     this.#tell = tell;
@@ -149,23 +166,48 @@ export class Persistence<Engine extends StoredEngine> {
     };
   }
 
-  /** Makes the checkpoints of a small database more frequent, so that it opens faster. */
-  limitJournal(bytes: number): void {
-    this.#checkpoints.journalBytesMin = bytes;
+  /** Commits the whole database by a checkpoint, and deletes all earlier ones. */
+  async storeAll(mode: CheckpointMode = 'routine'): Promise<void> {
+    this.#refuseIfFailed();
+    if (this.#trouble?.isFinal === true) throw this.#trouble.error;
+    this.#needsAll = true;
+    this.#mode = mode;
+    await this.#nextGroup();
+    await this.save();
   }
 
-  /** Stores a database that comes from elsewhere, whole. */
-  storeAll(): Promise<void> {
-    this.#needsAll = true;
-    this.#stored = undefined;
-    return this.save();
+  /** Takes checkpoints until no merge, and no plaintext in an encrypted database, is left. They commit nothing, so writes continue during them, and also if they fail. */
+  compact(): Promise<void> {
+    const compacted = this.#compacted.then(async () => {
+      do {
+        this.#refuseIfFailed();
+        if (this.#trouble !== undefined) throw this.#trouble.error;
+        if (this.#closing !== undefined) throw new DatabaseClosedError();
+        const done = this.#checkpoints.requestCompaction();
+        this.#wake();
+        await done;
+      } while (this.#checkpoints.isUnfinished && this.#closing === undefined);
+    });
+    this.#compacted = compacted.catch(() => {});
+    return compacted;
+  }
+
+  /** Replaces the stored data by what is readable of it, and returns the rest. The engine must be abandoned afterwards. */
+  async salvage(): Promise<Loss[]> {
+    await this.storeAll('salvage');
+    return this.#checkpoints.losses;
   }
 
   /**
    * To be called after anything that may have changed the state. A timer runs only while relaxed writes are not stored: any timer keeps a
    * Durable Object from hibernating.
    */
-  touch(): void {
+  touch(needsCheckpoint = false): void {
+    // A process that has only read must not take the database over for that.
+    if (needsCheckpoint && !this.#checkpoints.isRunning && (!this.#fencing.isNeeded || this.#fencing.term !== undefined)) {
+      this.#isCheckpointDue = true;
+      this.#wake();
+    }
     if (this.#trouble?.isFinal === false && Date.now() >= this.#retryAt) {
       this.#retryAt = Number.POSITIVE_INFINITY;
       void this.#nextGroup();
@@ -187,7 +229,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#trouble !== undefined) return this.#whileFailing(kind, this.#trouble.error);
     const isStored = revision === this.#stored;
     // A page that is left can store its last changes, but no whole database.
-    const waits = !isStored && (this.#isStrict || this.#needsAll || this.#isBehind());
+    const waits = !isStored && (this.#isStrict || this.#needsAll || this.#checkpoints.isCommitting || this.#isBehind());
     let stored = waits ? this.#storing(revision) : undefined;
     // A group is followed by an ownership check, which counts for this response if the group is yet to be written.
     const isChecked = (waits && stored === this.#next?.promise) || (!this.#isStrict && kind === 'write' && !isStored);
@@ -214,6 +256,10 @@ export class Persistence<Engine extends StoredEngine> {
       if (this.#trouble !== undefined) throw this.#trouble.error;
       return this.#nextGroup();
     }
+    return this.#verifyOwnership();
+  }
+
+  async #verifyOwnership(): Promise<void> {
     try {
       await this.#fencing.verify();
     } catch (error) {
@@ -280,6 +326,7 @@ export class Persistence<Engine extends StoredEngine> {
   /** To be called when the engine has failed or is not needed: gives the storage up, so that the database can be opened again. */
   abandon(failure: unknown): Promise<void> {
     this.#failure = failure;
+    this.#loader.stop(failure as Error);
     this.#next?.reject(failure);
     this.#next = undefined;
     this.#closing ??= this.#giveUp(async () => {});
@@ -298,7 +345,9 @@ export class Persistence<Engine extends StoredEngine> {
       clearHostTimeout(this.#retry);
       await this.#working?.promise;
       await this.#fencing.checked;
+      this.#checkpoints.failCompaction(this.#failure ?? new DatabaseClosedError());
       this.#checkpoints.abandon(this.#failure === undefined);
+      this.#segments.close();
       await release(this.#storage);
     }
   }
@@ -337,7 +386,9 @@ export class Persistence<Engine extends StoredEngine> {
   }
 
   #isAllStored(): boolean {
-    return this.#next === undefined && this.#refused === undefined && this.#engine.revision() === this.#stored;
+    const isDue =
+      this.#next !== undefined || this.#refused !== undefined || this.#isCheckpointDue || this.#checkpoints.isCompactionDue;
+    return !isDue && this.#engine.revision() === this.#stored;
   }
 
   /** Lets callers whom one group has answered write again, so that they share the next one, too. */
@@ -355,13 +406,15 @@ export class Persistence<Engine extends StoredEngine> {
   async #storeGroup(): Promise<void> {
     const end = this.#next ?? deferred();
     this.#next = undefined;
+    const isCheckpointDue = this.#isCheckpointDue || this.#checkpoints.isCompactionDue;
+    this.#isCheckpointDue = false;
     try {
       // The page has come back. Nothing may follow on a group that is not there.
       await this.#leaving;
       const beginning = this.#fencing.begin();
       if (beginning !== undefined) await beginning;
       if (this.#needsAll) await this.#storeWhole();
-      else await this.#storeChanges(end);
+      else await this.#storeChanges(end, isCheckpointDue);
       if (this.#checkpoints.isOverdue) await this.#checkpoint(() => this.#checkpoints.complete());
       if (this.#trouble?.isFinal === true) throw this.#trouble.error;
       this.#settle();
@@ -374,27 +427,38 @@ export class Persistence<Engine extends StoredEngine> {
   }
 
   async #storeWhole(): Promise<void> {
+    if (this.#checkpoints.hasPendingRoot) {
+      this.#needsAll = true;
+      await this.#checkpoints.complete();
+    }
     this.#refuseIfFailed();
     const revision = this.#engine.revision();
-    await this.#checkpoints.storeAll();
+    const mode = this.#mode;
+    this.#mode = 'routine';
     this.#needsAll = false;
+    await this.#checkpoints.storeAll(mode).catch((error) => {
+      this.#needsAll = true;
+      throw error;
+    });
     this.#refused = undefined;
-    this.#markStored(revision);
+    if (!this.#needsAll) this.#markStored(revision);
   }
 
-  async #storeChanges(end: Deferred): Promise<void> {
+  async #storeChanges(end: Deferred, isCheckpointDue: boolean): Promise<void> {
     if (this.#refused !== undefined) {
       await this.#journal.write(this.#refused);
       await this.#fencing.refuseIfOvertaken();
       this.#refused = undefined;
     }
     this.#refuseIfFailed();
+    if (this.#engine.needsCheckpoint()) return this.#storeWhole();
     const revision = this.#engine.revision();
     const group = this.#take();
+    if (group === undefined && isCheckpointDue) this.#checkpoints.noteGroup(0, true);
     if (group !== undefined) {
       this.#underWay = { revision, group, end };
       const written = this.#journal.write(group);
-      this.#checkpoints.noteGroup(group.bytes.length);
+      this.#checkpoints.noteGroup(group.bytes.length, isCheckpointDue);
       await written;
     }
     await this.#fencing.refuseIfOvertaken();
@@ -429,11 +493,16 @@ export class Persistence<Engine extends StoredEngine> {
       return await work();
     } catch (error) {
       if (isTrap(error)) this.onTrap(error);
-      this.#checkpoints.abandon(this.#failure === undefined);
+      this.#checkpoints.failCompaction(this.#failure ?? error);
+      this.#checkpoints.noteFailure(this.#failure === undefined);
       if (this.#failure !== undefined) return false;
-      if (isFinal(error)) this.#fail(error);
+      if (isFinal(error)) {
+        this.#fail(error);
+        return false;
+      }
       // Nobody waits for it, and nothing is lost: the journal goes on, and the next checkpoint has everything.
-      else this.#tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      this.#tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      if (reasonOf(error) === 'full') await this.#checkpoints.removeAbandoned().catch(() => this.#checkpoints.abandon(false));
       return false;
     }
   }
@@ -455,6 +524,7 @@ export class Persistence<Engine extends StoredEngine> {
   /** What follows on a storage that fails: writes are rejected, reads continue unless the database is taken, and the write is retried. */
   #fail(error: unknown): void {
     if (isTrap(error)) this.onTrap(error);
+    this.#checkpoints.failCompaction(this.#failure ?? error);
     if (this.#failure !== undefined) return;
     if (this.#trouble?.isFinal === true) {
       this.#next?.reject(this.#trouble.error);
@@ -484,7 +554,7 @@ export class Persistence<Engine extends StoredEngine> {
   #leave(): void {
     if (this.#failure !== undefined || this.#needsAll || this.#fencing.isNeeded || this.#trouble?.isFinal === true) return;
     const revision = this.#engine.revision();
-    if (revision === this.#stored) return;
+    if (revision === this.#stored || this.#checkpoints.isCommitting || this.#engine.needsCheckpoint()) return;
     this.#fencing.begin();
     const taken = this.#take();
     if (taken === undefined && this.#refused === undefined) return;

@@ -3,6 +3,7 @@
 import { joined } from '../base/bytes.js';
 import { breather } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
+import { Loader } from '../engine/loader.js';
 import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';
 import type { ProgressHandler } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
@@ -20,9 +21,13 @@ import {
   termPrefix,
 } from '../storage/keys.js';
 import { getValue, getWhole, storedKeys } from '../storage/values.js';
+import { Segments } from './segments.js';
 
 const SNAPSHOT_FORMAT = 2;
 const JOURNAL_FORMAT = 3;
+const SEGMENT_FORMAT = 10;
+/** The journal values that are read concurrently. */
+const CONCURRENT_VALUES = 16;
 /** How often an opening starts over because another process has deleted values that it was reading. */
 const ATTEMPTS_MAX = 5;
 
@@ -31,10 +36,8 @@ export interface Checkpoint {
   readonly generation: number;
   /** The last group whose changes are in it. */
   readonly group: number;
-  /** The keys of its pages. */
+  /** The keys of its pages, in formats 3 to 9. */
   readonly pages: ReadonlySet<string>;
-  /** The length of its pages. */
-  readonly bytes: number;
 }
 
 /** What was found in a storage. */
@@ -145,6 +148,7 @@ async function recoverFrom<Engine>(
   for (const { generation, key } of roots.sort((a, b) => b.generation - a.generation)) {
     try {
       const state = await reader.read(generation, key);
+      if (state === undefined) continue;
       const others = roots.filter((root) => root.key !== key);
       return { ...found, ...state, isSnapshot: state.isSnapshot || (await reader.hasSnapshot(others)) };
     } catch (reason) {
@@ -191,6 +195,7 @@ type State<Engine> = Omit<Found<Engine>, 'term' | 'writtenTerm' | 'keys' | 'refu
 /** Reads one of the states that a storage has. */
 class Reader<Engine> {
   private readonly breath = breather();
+  private readonly segments: Segments;
 
   constructor(
     private readonly format: StoredFormat<Engine>,
@@ -200,10 +205,12 @@ class Reader<Engine> {
     private readonly values: readonly JournalValue[],
     private readonly keys: ReadonlySet<string>,
     private readonly onProgress: ProgressHandler,
-  ) {}
+  ) {
+    this.segments = new Segments(storage, database);
+  }
 
-  /** The state of a root. @throws StorageError `damaged` if it is not whole, `newer` */
-  async read(generation: number, key: string): Promise<State<Engine>> {
+  /** The state of a root; undefined if it is void. @throws StorageError `damaged` if it is not whole, `newer` */
+  async read(generation: number, key: string): Promise<State<Engine> | undefined> {
     const root = await getValue(this.storage, key);
     if (root === undefined) throw new StorageError('damaged', 'the checkpoint root is missing');
     this.refuseIfEncrypted(root);
@@ -214,9 +221,21 @@ class Reader<Engine> {
         return this.snapshot(generation, root);
       case JOURNAL_FORMAT:
         return this.replay(root, generation);
+      case SEGMENT_FORMAT:
+        return this.isVoid(root, generation) ? undefined : this.replay(root, generation);
       default:
         throw this.newer('its storage format is unknown');
     }
+  }
+
+  /** Whether a fenced owner has stored this root: a later one has continued from a state without all of its changes. */
+  private isVoid(root: Uint8Array, generation: number): boolean {
+    const later = this.values.filter(({ term }) => term > termOfGeneration(generation));
+    if (later.length === 0) return false;
+    const job = this.checked(() => new this.format.ReplayJob(root, generation, this.options()));
+    const { group } = job;
+    job.free();
+    return later.some(({ first }) => first <= group);
   }
 
   /** Whether one of these roots is a manifest of version 2. */
@@ -256,7 +275,7 @@ class Reader<Engine> {
     let journal: { readonly journalBytes: number; readonly journalValues: number };
     let group: number;
     try {
-      checkpoint = root === undefined ? undefined : await this.pages(job, generation);
+      checkpoint = root === undefined ? undefined : await this.checkpoint(job, generation);
       journal = await this.journal(job);
       let last = this.checked(() => job.replay());
       while (last === undefined) {
@@ -264,12 +283,36 @@ class Reader<Engine> {
         last = this.checked(() => job.replay());
       }
       group = last;
+      await this.preload(job);
     } catch (error) {
       job.free();
       throw error;
     }
     const engine = this.checked(() => job.finish());
     return { engine, checkpoint, isSnapshot: false, group, ...journal };
+  }
+
+  private async checkpoint(job: ReplayJob<Engine>, generation: number): Promise<Checkpoint> {
+    const place = job.cataloguePlace;
+    const [, , , bytes] = place;
+    if (bytes === undefined) return this.pages(job, generation);
+    const catalogue = await this.segments.read(Float64Array.of(...place, 0, bytes));
+    this.checked(() => job.catalogue(catalogue));
+    return { generation, group: job.group, pages: new Set() };
+  }
+
+  /** Loads all segments, if the database is resident. */
+  private async preload(job: ReplayJob<Engine>): Promise<void> {
+    const loader = new Loader(job, this.segments);
+    const catalogueBytes = job.cataloguePlace[3] ?? 0;
+    let total = 0;
+    const isDone = (): true | undefined => {
+      const left = job.preload();
+      total = Math.max(total, catalogueBytes + left);
+      if (total > 0) this.onProgress({ done: total - left, total });
+      return left === 0 || undefined;
+    };
+    await loader.until(isDone);
   }
 
   private async pages(job: ReplayJob<Engine>, generation: number): Promise<Checkpoint> {
@@ -284,7 +327,7 @@ class Reader<Engine> {
       return page;
     };
     const { group } = job;
-    const catalogue = await read(triples(job.cataloguePage)[0]!);
+    const catalogue = await read(triples(job.cataloguePlace)[0]!);
     const rest = triples(this.checked(() => job.catalogue(catalogue)));
     const total = rest.reduce((sum, [, , length]) => sum + length, bytes);
     let done = bytes;
@@ -300,29 +343,38 @@ class Reader<Engine> {
       this.onProgress({ done, total });
       await this.breath();
     }
-    return { generation, group, pages, bytes };
+    return { generation, group, pages };
   }
 
   private async journal(job: ReplayJob<Engine>): Promise<{ journalBytes: number; journalValues: number }> {
     let journalBytes = 0;
     let journalValues = 0;
-    for (const { term, first, key } of this.values) {
-      // A checkpoint begins where a journal value ends.
-      if (first <= job.group) continue;
-      const parts: Uint8Array[] = [];
-      for (let name = key; this.keys.has(name); name = partKey(key, parts.length)) {
-        const part = await getValue(this.storage, name);
-        if (part === undefined) break;
-        parts.push(part);
+    // A checkpoint begins where a journal value ends.
+    const values = this.values.filter(({ first }) => first > job.group);
+    for (let start = 0; start < values.length; start += CONCURRENT_VALUES) {
+      const window = values.slice(start, start + CONCURRENT_VALUES);
+      // All reads end before a failure closes the storage.
+      const reads = await Promise.allSettled(window.map(({ key }) => this.journalValue(key)));
+      for (const [at, read] of reads.entries()) {
+        if (read.status === 'rejected') throw read.reason;
+        this.refuseIfEncrypted(read.value);
+        journalBytes += read.value.length;
+        journalValues += 1;
+        this.checked(() => job.journal(window[at]!.term, window[at]!.first, read.value));
+        await this.breath(read.value.length);
       }
-      const value = joined(parts);
-      this.refuseIfEncrypted(value);
-      journalBytes += value.length;
-      journalValues += 1;
-      this.checked(() => job.journal(term, first, value));
-      await this.breath(value.length);
     }
     return { journalBytes, journalValues };
+  }
+
+  private async journalValue(key: string): Promise<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    for (let name = key; this.keys.has(name); name = partKey(key, parts.length)) {
+      const part = await getValue(this.storage, name);
+      if (part === undefined) break;
+      parts.push(part);
+    }
+    return joined(parts);
   }
 
   /** Has the engine read stored bytes. @throws StorageError if it refuses them */
@@ -352,7 +404,7 @@ class Reader<Engine> {
 }
 
 /** Term, number and length of each page. */
-export function triples(figures: Float64Array): [number, number, number][] {
+function triples(figures: Float64Array): [number, number, number][] {
   return Array.from(
     { length: figures.length / 3 },
     (_, at) => [...figures.subarray(3 * at, 3 * at + 3)] as [number, number, number],

@@ -53,7 +53,8 @@ export async function openRegions<Database extends Closable>(
       // No two regions draw the same ids.
       const seed = (given.seed + index) % Number.MAX_SAFE_INTEGER;
       const settings = settingsOf({ ...options, storage, seed, region: name, name: `${given.name}@${name}` });
-      const local = await openAlone(settings);
+      // Replication reads rows synchronously.
+      const local = await openAlone({ ...settings, cacheBytes: Number.POSITIVE_INFINITY });
       clock.goOn(local.engine.now());
       members.push(join(local, settings, clock.member()));
       if (local.encryption !== undefined) encrypted.push(local.encryption);

@@ -2,6 +2,7 @@
 import { StorageError } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, SessionPersistence } from '../engine/session.js';
+import type { Loss } from '../engine/stored-format.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
@@ -29,9 +30,9 @@ class FencedPersistence implements SessionPersistence {
     local.persistence.onSettled = () => this.onSettled();
   }
 
-  touch(): void {
+  touch(needsCheckpoint: boolean): void {
     this.#writesBefore = this.local.ownership.writes;
-    this.local.persistence.touch();
+    this.local.persistence.touch(needsCheckpoint);
   }
 
   whenStored(kind: ResponseKind): Promise<void> | undefined {
@@ -52,6 +53,14 @@ class FencedPersistence implements SessionPersistence {
 
   state(): StorageState {
     return this.local.persistence.state();
+  }
+
+  compact(): Promise<void> {
+    return this.local.persistence.compact();
+  }
+
+  salvage(): Promise<Loss[]> {
+    return this.local.persistence.salvage();
   }
 
   save(): Promise<void> {

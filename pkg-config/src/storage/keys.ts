@@ -3,7 +3,8 @@
 // | Key, after the database name | Value |
 // |---|---|
 // | `manifest/{generation}` | the root of a checkpoint, or the manifest of a version 2 snapshot |
-// | `page/{epoch}-{number}` | rows, stream records, or a catalog |
+// | `segment/{checkpoint}-{epoch}-{number}` | a part of a sorted run, or a catalog |
+// | `page/{epoch}-{number}` | in formats 3 to 9: rows, stream records, or a catalog |
 // | `journal/{epoch}-{first batch}-{attempt}{predecessor}` | commit batches; the predecessor appears only if writer epochs were skipped |
 // | `key` | the wrapped data key of an encrypted database |
 // | `next-key` | the same data key, wrapped with the application's next key, during a key rotation across regions |
@@ -22,6 +23,18 @@ export const termKey = (database: string, term: number, owner: number): string =
   `${termPrefix(database)}${hex(term, 8)}-${hex(owner, 8)}`;
 export const pageKey = (database: string, term: number, number: number): string =>
   `${pagePrefix(database)}${hex(term, 8)}-${hex(number, 12)}`;
+export const segmentPrefix = (database: string, checkpoint: number): string => `${database}/segment/${hex(checkpoint, 8)}-`;
+export const segmentKey = (database: string, checkpoint: number, term: number, number: number): string =>
+  `${segmentPrefix(database, checkpoint)}${hex(term, 8)}-${hex(number, 8)}`;
+
+/** Parses the key of a segment, or of one of its parts. Returns undefined for unrelated keys. */
+export function segmentName(database: string, key: string): { name: number[]; part: number } | undefined {
+  const found = /^\/segment\/([0-9a-f]+)-([0-9a-f]+)-([0-9a-f]+)(?:\.(\d+))?$/.exec(key.slice(database.length));
+  return found === null
+    ? undefined
+    : { name: found.slice(1, 4).map((digits) => Number.parseInt(digits, 16)), part: Number(found[4] ?? 0) };
+}
+
 export const groupPrefix = (database: string, term: number, first: number): string =>
   `${journalPrefix(database)}${hex(term, 8)}-${hex(first, 12)}-`;
 /** With a predecessor, both numbers have eight digits. Earlier releases parse them as a single attempt number. */

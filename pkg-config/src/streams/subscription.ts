@@ -3,6 +3,7 @@
 
 import { DatabaseClosedError, EngineFailedError } from '../base/errors.js';
 import { hostMicrotask, hostTimeout } from '../base/host-timers.js';
+import type { StorageError } from '../base/storage-error.js';
 import type { Caller, Operation } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import { type Feed, positionOf } from '../types/feed.js';
@@ -343,8 +344,10 @@ export class StreamSubscription {
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && backend.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
       const { name, cause } = error as Error;
-      // The storage could not confirm ownership. That passes, unless the database is taken, and nothing wakes the subscription then.
-      if (name === 'ServiceUnavailable' && cause !== undefined && state?.isTaken === false) {
+      // The storage could not confirm ownership or read a block. That passes, unless the database is taken, and nothing wakes the subscription then.
+      const isUnconfirmed = name === 'ServiceUnavailable' && cause !== undefined;
+      const isUnread = name === 'InternalServerError' && cause !== undefined && (cause as StorageError).reason !== 'damaged';
+      if ((isUnconfirmed || isUnread) && state?.isTaken === false) {
         return (await this.pause(STORAGE_RETRY_MS)) ? this.page(reading, limit) : { Records: [] };
       }
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;

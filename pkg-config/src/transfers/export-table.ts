@@ -5,7 +5,7 @@ import type { ExportLines } from '../engine/engine.js';
 import { gzip } from '../formats/compression.js';
 import type { Bucket } from '../storage/bucket.js';
 import type { ExportDescription } from '../types/api.js';
-import type { Serialized, UseEngine } from './host.js';
+import type { Serialized, TransferHost, UseEngine } from './host.js';
 import { collect, toJsonLines } from './objects.js';
 
 /** The approximate size of a data file before compression. */
@@ -21,12 +21,12 @@ export interface ExportResult {
 const encoder = new TextEncoder();
 
 export async function exportTable(
-  use: UseEngine,
-  now: () => number,
+  host: TransferHost,
   id: string,
   job: Serialized<ExportDescription>,
   bucket: Bucket,
 ): Promise<ExportResult> {
+  const { use } = host;
   const lines = use((engine) => engine.startExport(id));
   if (lines === undefined) throw new Error('The export has already started');
   const manifest = use(() => lines.manifest());
@@ -44,9 +44,9 @@ export async function exportTable(
       let read = 0;
       const chunks = async function* (): AsyncGenerator<Uint8Array> {
         while (read < FILE_BYTES) {
-          const chunk = use(() => lines.nextPiece());
-          isDone = chunk === undefined;
-          if (chunk === undefined) return;
+          const chunk = await host.useLoaded(() => lines.nextPiece());
+          isDone = chunk.length === 0;
+          if (isDone) return;
           read += chunk.length;
           yield chunk;
         }
@@ -67,7 +67,7 @@ export async function exportTable(
     }
     const items = use(() => lines.items());
     const billedBytes = isIncremental ? Math.max(bytes, BILLED_BYTES_MIN) : bytes - (bytes % BILLED_BYTES_MIN);
-    const summary = manifestSummary(job, { items, billedBytes }, `${root}/manifest-files.json`, now());
+    const summary = manifestSummary(job, { items, billedBytes }, `${root}/manifest-files.json`, host.now());
     await putManifest(bucket, `${root}/manifest-files`, toJsonLines(files));
     await putManifest(bucket, `${root}/manifest-summary`, encoder.encode(JSON.stringify(summary)));
     return { items, billedBytes };

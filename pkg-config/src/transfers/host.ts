@@ -7,6 +7,8 @@ export type UseEngine = <Result>(use: (engine: Engine) => Result) => Result;
 export interface TransferHost {
   /** Calls the engine. @throws DatabaseClosedError once the database is closed */
   use: UseEngine;
+  /** Like `use`, repeated for as long as it returns undefined because it needs blocks. */
+  useLoaded<Result>(use: (engine: Engine) => Result | undefined): Promise<Result>;
   /** Like `use`, for calls that change the database. */
   change: UseEngine;
   /** Puts the item in one line of a bulk operation. Returns the error, if any, or a promise of it. */

@@ -33,7 +33,7 @@ async function runJob(host: TransferHost, id: string, job: Job): Promise<void> {
   try {
     if (job.ExportDescription !== undefined) {
       const bucket = await openBucket(host.buckets, job.ExportDescription.S3Bucket as string);
-      const done = await exportTable(host.use, () => host.now(), id, job.ExportDescription, bucket);
+      const done = await exportTable(host, id, job.ExportDescription, bucket);
       host.change((engine) => engine.endTransfer(id, engine.now(), done.items, 0, done.billedBytes, []));
     } else if (job.BulkOperationDescription !== undefined) {
       await bulkPut(host, id, job.BulkOperationDescription);

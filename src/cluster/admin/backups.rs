@@ -290,6 +290,7 @@ impl Admin {
         }
         let id = table.id;
         self.publish(table, out);
+        self.begin_builds(id, out);
         if self.options.transient_states {
             out.set_timer(CREATING, Step::Restored(id));
         } else {
@@ -300,7 +301,7 @@ impl Admin {
     /// Lets a table that was made of rows be used, once everything of it is there.
     pub(super) fn finish_restore(&mut self, id: TableId, out: &mut Output<'_>) {
         let Some(table) = self.table(id).cloned() else { return };
-        if table.status == TableStatus::Creating && !self.is_filling(id) {
+        if table.status == TableStatus::Creating && !self.is_filling(id) && !self.building.contains_key(&id) {
             self.settle_streams(id);
             self.publish(settled(&table), out);
             self.begin_history(id, out);

@@ -30,6 +30,7 @@ impl Admin {
             }
         }
         self.publish(next, out);
+        self.begin_builds(updating.id, out);
     }
 
     /// Whether an index of a table is being filled.
@@ -48,6 +49,13 @@ impl Admin {
         if propagators.any(|id| self.copying.contains(&ActorId::Propagator(*id))) {
             return;
         }
+        match self.building.get_mut(&table) {
+            Some(building) => building.indexes.push(index),
+            None => self.on_index_complete(table, index, out),
+        }
+    }
+
+    pub(super) fn on_index_complete(&mut self, table: TableId, index: IndexId, out: &mut Output<'_>) {
         if self.options.transient_states {
             out.set_timer(BACKFILLING, Step::Filled(table, index));
         } else {

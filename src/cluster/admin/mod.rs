@@ -6,6 +6,7 @@
 //! transient states are shown.
 
 mod backups;
+mod builds;
 mod growth;
 mod indexes;
 mod leaders;
@@ -113,6 +114,8 @@ pub struct Admin {
     lost_zones: OrderedSet<u8>,
     /// Who reads the log of each partition.
     readers: OrderedMap<PartitionId, Vec<ActorId>>,
+    /// The tables whose stored rows are being backfilled.
+    building: OrderedMap<TableId, builds::Building>,
     next: Next,
 }
 
@@ -162,6 +165,7 @@ impl Admin {
             closing: Vec::new(),
             lost_zones: OrderedSet::default(),
             readers: OrderedMap::new(),
+            building: OrderedMap::new(),
             next: Next::default(),
         }
     }
@@ -281,6 +285,7 @@ impl Admin {
                     self.publish(settled(&table), out);
                 }
             }
+            Step::Build(table) => self.on_build(table, out),
             Step::Restored(table) => self.finish_restore(table, out),
             Step::Updated(table) => {
                 if let Some(table) = self.table(table).cloned() {

@@ -3,8 +3,10 @@
 use super::{Admin, Effect, Output, REPLICAS, take};
 use crate::cluster::message::{ActorId, Ballot, ControlMessage, PartitionId, PropagatorId, ReplicaId};
 use crate::cluster::message::{IndexPartition, PropagatorConfig};
+use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{Partition, Partitions, TableOrIndex, even_shares};
 use crate::replica::{Member, Replica, Seat, State};
+use crate::rows::{Base, Derivation, Derived, TableSnapshot};
 use crate::table::{IndexId, Table, TableId};
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
@@ -12,28 +14,34 @@ use std::rc::Rc;
 impl Admin {
     /// Makes the partitions of a new table, holding `states` where it is restored, and those of its indexes.
     pub(super) fn build(&mut self, table: &Table, shares: &[(PartitionHash, State)], out: &mut Output<'_>) {
-        let place = TableOrIndex::table(table.id);
-        self.add_partitions(place, table.local_indexes.len(), shares, out);
+        let empty;
+        let mut shares = shares;
+        if shares.is_empty() {
+            empty = self.empty_states(table, out.runtime);
+            shares = &empty;
+        }
+        let base = shares.first().and_then(|(_, state)| state.rows.base());
+        if let Some((paging, base)) = out.runtime.paging.as_mut().zip(base) {
+            paging.bases.insert(table.id, Rc::clone(base));
+        }
+        self.add_partitions(TableOrIndex::table(table.id), shares, out);
         for index in table.fed_indexes() {
             self.add_index(table, index.id, out);
         }
     }
 
-    /// Makes the partitions of a table or index; `states` are what they hold at first, empty where absent.
-    pub(super) fn add_partitions(
-        &mut self,
-        place: TableOrIndex,
-        local_indexes: usize,
-        shares: &[(PartitionHash, State)],
-        out: &mut Output<'_>,
-    ) {
+    /// The initial partitions of a table without rows.
+    pub(in crate::cluster) fn empty_states(&self, table: &Table, runtime: &Runtime) -> Vec<(PartitionHash, State)> {
+        let base = runtime.paging.as_ref().map(|paging| Base::empty(&paging.pager));
+        State::of_partitions(
+            table,
+            TableSnapshot::on(base.as_ref(), even_shares(self.options.partitions)),
+        )
+    }
+
+    /// Makes the partitions of a table or index, with their initial states.
+    fn add_partitions(&mut self, place: TableOrIndex, shares: &[(PartitionHash, State)], out: &mut Output<'_>) {
         let mut partitions = Vec::new();
-        if shares.is_empty() {
-            let empty = State::new(local_indexes);
-            for first in even_shares(self.options.partitions) {
-                partitions.extend(self.new_partition(first, &empty, out));
-            }
-        }
         for (first, state) in shares {
             partitions.extend(self.new_partition(*first, state, out));
         }
@@ -95,8 +103,14 @@ impl Admin {
             unreachable!("the table has the index");
         };
         let place = TableOrIndex::index(table.id, id);
-        self.add_partitions(place, 0, &[], out);
         let table = Rc::new(table.clone());
+        let stored = out.runtime.base(table.id).cloned();
+        let entries = (stored.as_ref()).map(|base| base.derived(&Derivation::new(&table, Derived::Fed(index.clone()))));
+        let entries = TableSnapshot::on(entries.as_ref(), even_shares(self.options.partitions)).into_partitions();
+        let states: Vec<_> = entries
+            .map(|(first, rows)| (first, State { rows, ..State::new(0) }))
+            .collect();
+        self.add_partitions(place, &states, out);
         let targets = self.targets(place);
         let base = self.layout.get(TableOrIndex::table(table.id)).cloned();
         for partition in base.iter().flat_map(|base| base.all()) {
@@ -106,6 +120,7 @@ impl Admin {
                 table: Rc::clone(&table),
                 index: index.clone(),
                 targets: targets.clone(),
+                indexed: TableSnapshot::on(stored.as_ref(), [PartitionHash(0)]),
             };
             self.start_propagator(id, start, out);
         }
@@ -173,6 +188,9 @@ impl Admin {
                 Some(index) => self.drop_index(id, index, out),
                 None => self.drop_partitions(place, out),
             }
+        }
+        if let Some(paging) = &mut out.runtime.paging {
+            paging.bases.remove(&id);
         }
         self.tell_router(out);
     }

@@ -2,7 +2,6 @@
 
 use super::{Admin, Next, Output};
 use crate::cluster::runtime::random::{Purpose, Random};
-use crate::cluster::topology::even_shares;
 use crate::replica::State;
 use crate::table::{Table, insights_settled, settled};
 use crate::value::key::PartitionHash;
@@ -10,15 +9,15 @@ use crate::value::key::PartitionHash;
 impl Admin {
     /// Takes in a table as it was stored, with the states of its partitions: restoring, before anything is served.
     ///
-    /// A table that was being made, changed or filled is at rest.
+    /// A table that was being made, changed or filled is at rest, unless a large backfill is incomplete.
     pub(in crate::cluster) fn restore(
         &mut self,
-        table: &Table,
+        stored: &Table,
         shares: &[(PartitionHash, State)],
         out: &mut Output<'_>,
     ) {
-        assert!(!self.names.contains_key(&table.id), "a table is restored once");
-        let mut table = insights_settled(&settled(table));
+        assert!(!self.names.contains_key(&stored.id), "a table is restored once");
+        let mut table = insights_settled(&settled(stored));
         if let Some(setting) = &mut table.time_to_live {
             setting.status = setting.status.settled();
         }
@@ -28,8 +27,10 @@ impl Admin {
             self.next.index = self.next.index.max(index.id.0 + 1);
         }
         self.build(&table, shares, out);
+        self.keep_creating(stored, &mut table, out.runtime);
         let id = table.id;
         self.publish(table, out);
+        self.resume_table_builds(id, out);
         self.begin_sweepers(id, out);
         self.follow_capacity(id, out.runtime);
         self.begin_history(id, out);
@@ -49,10 +50,5 @@ impl Admin {
         self.next.table = self.next.table.max(table);
         self.next.index = self.next.index.max(index);
         self.next.stream = self.next.stream.max(stream);
-    }
-
-    /// The shares that a restored table's rows are to be sorted into.
-    pub(in crate::cluster) fn shares(&self) -> Vec<PartitionHash> {
-        even_shares(self.options.partitions).collect()
     }
 }

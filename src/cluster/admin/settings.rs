@@ -50,6 +50,7 @@ impl Admin {
             self.sweepers.push((id, actor));
             self.add_reader(partition.id, ActorId::Sweeper(actor));
         }
+        self.resume_table_builds(id, out);
     }
 
     /// Stops or resumes TTL deletions in all tables. A view of an earlier time must not change; a fork of it may.

@@ -12,6 +12,7 @@ use crate::cluster::topology::split_points::SplitPoints;
 use crate::cluster::topology::{Partition, PartitionSplit, TableOrIndex};
 use crate::limits;
 use crate::replica::{Member, Replica, State, ToLeader};
+use crate::rows::TableSnapshot;
 use crate::table::{IndexId, TableId, WarmThroughput};
 use crate::value::key::PartitionHash;
 use std::rc::Rc;
@@ -210,6 +211,11 @@ impl Admin {
         }
     }
 
+    /// Whether the consumers of a split partition have yet to move to its halves.
+    pub(in crate::cluster) fn is_splitting(&self) -> bool {
+        !self.closing.is_empty()
+    }
+
     /// True for half a partition as long as somebody reads the log of the whole.
     pub(super) fn is_half(&self, partition: PartitionId) -> bool {
         let halves = self.closing.iter().flat_map(|closing| &closing.halves.routes);
@@ -242,6 +248,7 @@ impl Admin {
                 table: Rc::clone(&table),
                 index: fed.clone(),
                 targets: self.targets(TableOrIndex::index(table.id, index)),
+                indexed: TableSnapshot::default(),
             };
             self.start_propagator(index, start, out);
         }

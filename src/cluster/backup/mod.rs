@@ -4,17 +4,20 @@
 //! pointer per partition, and later the space of the rows that have changed since. Restoring one is as cheap.
 
 pub mod jobs;
+mod net_changes;
 mod pitr;
 mod store;
 
-pub use pitr::{BeforeImage, NetChange, PitrHistory, UndoBatch};
+pub use net_changes::{NetChange, NetChanges};
+pub use pitr::{PitrHistory, UndoBatch};
 pub use store::{BackupStore, ExportRows};
 
 use super::admin::BackupEffect;
 use super::{Cluster, TableBuilder};
 use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
-use crate::table::{Backup, Counts, Recovery, Table, TableId};
+use crate::runs::Log;
+use crate::table::{Backup, Recovery, Table, TableId};
 use std::rc::Rc;
 
 impl BackupEffect {
@@ -22,10 +25,7 @@ impl BackupEffect {
         match self {
             BackupEffect::Create(request) => {
                 let rows = cluster.snapshot(&request.table, Source::Table);
-                let counts = Counts {
-                    items: rows.count() as u64,
-                    bytes: rows.size_bytes(),
-                };
+                let counts = rows.counts();
                 let id = cluster.with_admin(|admin, out| admin.enter_backup(*request, counts, out));
                 cluster.backups.backups.insert(id, rows);
             }
@@ -38,7 +38,8 @@ impl BackupEffect {
                 let rows = with_store(cluster, |store, cluster| store.restore_source(cluster, &restore.source));
                 cluster.with_admin(|admin, out| {
                     let table = admin.restored_table(*restore, out);
-                    let (table, states) = TableBuilder::with_rows(table, rows.unwrap_or_default()).into_parts();
+                    let (table, states) =
+                        TableBuilder::with_rows(table, rows.unwrap_or_default().detached()).into_parts();
                     admin.make_restored(request, table, &states, out);
                 });
             }
@@ -70,6 +71,32 @@ pub fn list(cluster: &Cluster) -> impl Iterator<Item = (&Rc<Backup>, &TableSnaps
     backups.filter_map(|backup| Some((backup, cluster.backups.backups.get(&backup.rows)?)))
 }
 
+/// Prepares for a checkpoint of the committed state: each PITR history records its open second so far, and each backup gets a base of its own.
+pub fn begin_checkpoint(cluster: &mut Cluster) {
+    with_store(cluster, |store, cluster| {
+        for (id, history) in store.histories.iter_mut() {
+            if let Some(table) = cluster.admin.table(*id) {
+                history.record(0, cluster.snapshot(table, Source::Table));
+            }
+        }
+        for (_, rows) in store.backups.iter_mut() {
+            *rows = std::mem::take(rows).detached();
+        }
+    });
+}
+
+/// Replaces the stored part of a PITR history, unless PITR was disabled since that history had this epoch.
+pub fn set_history_log(cluster: &mut Cluster, table: TableId, epoch: u64, log: Log) {
+    if let Some(history) = cluster
+        .backups
+        .histories
+        .get_mut(&table)
+        .filter(|history| history.epoch() == epoch)
+    {
+        history.set_log(log);
+    }
+}
+
 /// Adds a backup that was read from storage.
 pub fn load_backup(cluster: &mut Cluster, backup: Rc<Backup>, rows: TableSnapshot) {
     cluster.backups.backups.insert(backup.rows, rows);
@@ -93,7 +120,7 @@ pub fn rewind(cluster: &mut Cluster, second: u64) -> bool {
         let is_retained = recovery.is_some_and(|recovery| recovery.earliest(now_ms) <= second);
         let history = cluster.backups.history(table.id).filter(|_| is_retained);
         let rows = history.map(|history| match history.is_closed(second) {
-            true => history.at(second, &table),
+            true => history.at(second),
             false => cluster.snapshot(&table, Source::Table),
         });
         cluster.with_admin(|admin, out| admin.discard(table.id, out));

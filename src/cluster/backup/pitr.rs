@@ -1,11 +1,12 @@
-//! The PITR history of a table: its current rows, and an undo log with one batch of before-images per second.
+//! The PITR history of a table: its current rows, and an undo log with one batch of changes per second.
+//!
+//! A checkpoint moves the batches to a stored [`Log`]. Its keys are a batch's number, its second and a row's key. Each entry is the change
+//! reversed: its value is the row before, and it replaces the row after.
 
-use crate::rows::{Row, TableSnapshot};
-use crate::sort;
-use crate::table::Table;
-use crate::value::Item;
-use crate::value::key::OrderedBytes;
+use crate::rows::{Build, ChangedRow, Rebase, Row, TableSnapshot};
+use crate::runs::Log;
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 /// The PITR history of a table. Current rows are shared with the table, so it costs only the rows that were replaced or deleted.
 ///
@@ -13,43 +14,49 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug)]
 pub struct PitrHistory {
     epoch: u64,
-    /// The rows at the end of the last recorded second.
+    /// The rows at the end of the last batch.
     rows: TableSnapshot,
-    /// The open second, whose changes are not recorded yet.
+    /// The open second, whose changes may not all be recorded yet.
     current: u64,
-    /// Oldest first. A second without changes has no batch.
-    undo_log: VecDeque<UndoBatch>,
-    /// The number of batches that have left the retention period.
-    expired: usize,
+    /// The batches that lead to the base of `rows`.
+    pub(super) stored: Log,
+    /// The later ones, oldest first. A second without changes has none, and one that spans a checkpoint has several.
+    pub(super) undo_log: VecDeque<UndoBatch>,
+    next_number: u64,
 }
 
-/// The before-images of the rows that changed in one second.
+/// Changes of one second.
 #[derive(Clone, Debug)]
 pub struct UndoBatch {
+    /// Counts the batches of a history.
+    pub number: u64,
     /// When the changes happened.
     pub second: u64,
-    /// In the order of the changes: a second may have been stored in parts.
-    pub images: Vec<BeforeImage>,
+    /// The image before and after each change, in key order.
+    changes: Rc<[(Option<Row>, Option<Row>)]>,
 }
 
-/// A row before a change.
-#[derive(Clone, Debug)]
-pub enum BeforeImage {
-    /// The row that was replaced or deleted.
-    Row(Row),
-    /// The key attributes of a row that did not exist.
-    Absent(Item),
-}
+impl UndoBatch {
+    /// Its changes, each reversed.
+    pub fn reversed(&self) -> impl Iterator<Item = ChangedRow<'_>> {
+        (0..).map_while(|at| self.reversed_at(at))
+    }
 
-/// The net change of a row over a period, for incremental exports.
-#[derive(Clone, Debug)]
-pub struct NetChange {
-    /// The second of its last write.
-    pub second: u64,
-    /// The old image.
-    pub before: Option<Row>,
-    /// The new image.
-    pub after: Option<Row>,
+    /// One of [`UndoBatch::reversed`].
+    pub fn reversed_at(&self, at: usize) -> Option<ChangedRow<'_>> {
+        let (before, after) = self.changes.get(at)?;
+        Some(ChangedRow {
+            before: after.as_ref(),
+            after: before.as_ref(),
+            row: before.as_ref().or(after.as_ref())?,
+        })
+    }
+
+    fn undo(&self, rows: &mut TableSnapshot) {
+        for change in self.reversed() {
+            rows.apply(change.row.key(), change.before, change.after);
+        }
+    }
 }
 
 impl PitrHistory {
@@ -60,50 +67,62 @@ impl PitrHistory {
             epoch,
             rows,
             current: second + 1,
+            stored: Log::default(),
             undo_log: VecDeque::new(),
-            expired: 0,
+            next_number: 1,
         }
     }
 
     /// Closes the open second and opens `second`, at whose start the table has `rows`.
-    pub fn advance(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
+    pub fn advance(&mut self, second: u64, rows: TableSnapshot) {
         if second > self.current {
-            self.record(self.current, table, rows);
+            self.record(self.current, rows);
             self.current = second;
         }
     }
 
     /// Records the changes that lead to `rows`, dated to `second` or to the open second if that is later.
-    pub fn record(&mut self, second: u64, table: &Table, rows: TableSnapshot) {
+    pub fn record(&mut self, second: u64, rows: TableSnapshot) {
         self.current = self.current.max(second);
-        self.undo_log.extend(self.pending(table, &rows));
+        let changes = rows.changes_since(&self.rows);
+        let changes = changes
+            .iter()
+            .map(|change| (change.before.cloned(), change.after.cloned()))
+            .collect();
+        self.push(self.current, changes);
         self.rows = rows;
     }
 
-    /// The batch of the open second so far, given the table's present `rows`.
-    pub fn pending(&self, table: &Table, rows: &TableSnapshot) -> Option<UndoBatch> {
-        let changes = rows.changes_since(&self.rows);
-        let images = changes.iter().map(|change| match change.before {
-            Some(row) => BeforeImage::Row(row.clone()),
-            None => BeforeImage::Absent(table.key_of(change.row.item().attributes())),
-        });
-        let (second, images): (_, Vec<_>) = (self.current, images.collect());
-        (!images.is_empty()).then_some(UndoBatch { second, images })
-    }
-
-    /// Appends a stored before-image. `second` must not be earlier than the last batch.
-    pub fn push(&mut self, second: u64, image: BeforeImage) {
-        match self.undo_log.back_mut().filter(|last| last.second == second) {
-            Some(last) => last.images.push(image),
-            None => self.undo_log.push_back(UndoBatch {
+    fn push(&mut self, second: u64, changes: Vec<(Option<Row>, Option<Row>)>) {
+        if !changes.is_empty() {
+            let (number, changes) = (self.next_number, changes.into());
+            self.undo_log.push_back(UndoBatch {
+                number,
                 second,
-                images: vec![image],
-            }),
+                changes,
+            });
+            self.next_number += 1;
         }
     }
 
-    /// Continues from `rows` and `second` once the stored history is loaded.
-    pub fn resume(&mut self, second: u64, rows: TableSnapshot) {
+    /// Continues from `rows` and `second` once a checkpoint is loaded. `images` is the history in the pages of formats 4 to 9, oldest first:
+    /// each change's second, its row's key, and the row before it.
+    pub fn resume(&mut self, second: u64, rows: TableSnapshot, images: Vec<(u64, Box<[u8]>, Option<Row>)>) {
+        let mut earlier = rows.clone();
+        let mut changes: Vec<_> = (images.into_iter().rev())
+            .filter_map(|(second, key, before)| {
+                let after = earlier.get(&key).ok().flatten();
+                earlier.apply(&key, after.as_ref(), before.as_ref());
+                (before != after).then_some((second, key, before, after))
+            })
+            .collect();
+        changes.reverse();
+        for batch in changes.chunk_by(|a, b| a.0 == b.0 && a.1 < b.1) {
+            let images = batch
+                .iter()
+                .map(|(_, _, before, after)| (before.clone(), after.clone()));
+            self.push(batch.first().map_or(0, |(second, ..)| *second), images.collect());
+        }
         self.rows = rows;
         self.current = self.current.max(second);
     }
@@ -111,14 +130,9 @@ impl PitrHistory {
     /// Dates all later changes to `second`, and reopens it: the clock was set back.
     pub fn set_back(&mut self, second: u64) {
         self.current = self.current.min(second);
-        let later = self.undo_log.partition_point(|batch| batch.second <= second);
-        for image in self
-            .undo_log
-            .split_off(later)
-            .into_iter()
-            .flat_map(|batch| batch.images)
-        {
-            self.push(second, image);
+        self.stored.set_back(second);
+        for batch in &mut self.undo_log {
+            batch.second = batch.second.min(second);
         }
     }
 
@@ -132,14 +146,21 @@ impl PitrHistory {
         self.current
     }
 
-    /// The number of batches ever recorded, including expired ones.
-    pub fn batch_count(&self) -> usize {
-        self.expired + self.undo_log.len()
+    /// The stored log, and the batches after it.
+    pub fn parts(&self) -> (&Log, &VecDeque<UndoBatch>) {
+        (&self.stored, &self.undo_log)
     }
 
-    /// The retained batches after the first `count` ever recorded.
-    pub fn batches_after(&self, count: usize) -> impl Iterator<Item = &UndoBatch> {
-        self.undo_log.iter().skip(count.saturating_sub(self.expired))
+    /// Replaces the stored log, and drops the batches that it has or that it has expired.
+    pub fn set_log(&mut self, log: Log) {
+        let last = log.last().map_or(0, |(number, _)| number).max(log.expired);
+        self.undo_log.retain(|batch| batch.number > last);
+        self.next_number = self.next_number.max(last.saturating_add(1));
+        self.stored = log;
+    }
+
+    pub(super) fn rebase(&mut self, rebase: &Rebase) {
+        rebase.snapshot(&mut self.rows);
     }
 
     /// Whether `second` has ended and all its changes are recorded.
@@ -147,25 +168,35 @@ impl PitrHistory {
         second < self.current
     }
 
-    /// Drops the batches that are only needed to restore seconds before `second`.
+    /// Drops the batches in memory that are only needed to restore seconds before `second`.
     pub fn expire_before(&mut self, second: u64) {
-        while self.undo_log.front().is_some_and(|oldest| oldest.second <= second) {
-            self.undo_log.pop_front();
-            self.expired += 1;
+        while self.undo_log.pop_front_if(|oldest| oldest.second <= second).is_some() {}
+    }
+
+    /// The rows at the end of `second`. It reads nothing: stored history is undone by a backfill.
+    pub fn at(&self, second: u64) -> TableSnapshot {
+        match self
+            .rows
+            .base()
+            .filter(|_| self.stored.last().is_some_and(|(_, last)| last > second))
+        {
+            Some(base) => TableSnapshot::on(
+                Some(&Build::undo(base, self.stored.clone(), second)),
+                self.rows.boundaries(),
+            ),
+            None => self.undone_after(second),
         }
     }
 
-    /// The rows at the end of `second`.
-    pub fn at(&self, second: u64, table: &Table) -> TableSnapshot {
+    fn undone_after(&self, second: u64) -> TableSnapshot {
         let mut rows = self.rows.clone();
-        for batch in self.undo_order(second) {
-            batch.undo(&mut rows, table);
-        }
+        self.undo_order(second).for_each(|batch| batch.undo(&mut rows));
         rows
     }
 
-    /// The rows at the end of second `first` and of each later second with changes, oldest first. Only closed seconds are included.
-    pub fn snapshots_from(&self, first: u64, table: &Table) -> Vec<(u64, TableSnapshot)> {
+    /// The rows at the end of second `first` and of each later second with changes, oldest first. Only closed seconds are included. `first`
+    /// must not precede the last checkpoint.
+    pub fn snapshots_from(&self, first: u64) -> Vec<(u64, TableSnapshot)> {
         if !self.is_closed(first) {
             return Vec::new();
         }
@@ -173,14 +204,14 @@ impl PitrHistory {
         let mut snapshots = Vec::new();
         for batch in self.undo_order(first) {
             snapshots.push((batch.second, rows.clone()));
-            batch.undo(&mut rows, table);
+            batch.undo(&mut rows);
         }
         snapshots.push((first, rows));
         snapshots.reverse();
         snapshots
     }
 
-    /// The batches after `second`, newest first.
+    /// The batches in memory after `second`, newest first.
     fn undo_order(&self, second: u64) -> impl Iterator<Item = &UndoBatch> {
         self.undo_log
             .iter()
@@ -188,62 +219,18 @@ impl PitrHistory {
             .take_while(move |batch| batch.second > second)
     }
 
-    /// The history without the changes of `second` and later ones.
-    pub fn truncated(&self, second: u64, table: &Table) -> PitrHistory {
+    /// The history without the changes of `second` and later ones, as far as they are after the last checkpoint.
+    pub fn truncated(&self, second: u64) -> PitrHistory {
         if !self.is_closed(second) {
             return self.clone();
         }
         let earlier = self.undo_log.iter().take_while(|batch| batch.second < second);
         PitrHistory {
-            rows: self.at(second.saturating_sub(1), table),
+            rows: self.undone_after(second.saturating_sub(1)),
             current: second,
+            stored: self.stored.clone(),
             undo_log: earlier.cloned().collect(),
             ..*self
-        }
-    }
-
-    /// The net changes from the start of second `from` to the start of second `to`, in key order.
-    pub fn changes_between(&self, from: u64, to: u64, table: &Table) -> Vec<NetChange> {
-        let before = self.at(from.saturating_sub(1), table);
-        let after = self.at(to.saturating_sub(1), table);
-        let batches = self.undo_log.iter().filter(|batch| (from..to).contains(&batch.second));
-        let mut writes: Vec<(OrderedBytes, u64)> = batches
-            .flat_map(|batch| batch.images.iter().map(|image| (image.key(table), batch.second)))
-            .collect();
-        sort::by(&mut writes, |a, b| a.cmp(b));
-        let last_write = |key: &[u8]| {
-            let end = writes.partition_point(|(written, _)| written.as_bytes() <= key);
-            writes.get(end.saturating_sub(1)).map_or(from, |(_, second)| *second)
-        };
-        let changes = after.changes_since(&before);
-        let changes = changes.iter().map(|change| NetChange {
-            second: last_write(change.row.key()),
-            before: change.before.cloned(),
-            after: change.after.cloned(),
-        });
-        changes.collect()
-    }
-}
-
-impl UndoBatch {
-    fn undo(&self, rows: &mut TableSnapshot, table: &Table) {
-        for image in self.images.iter().rev() {
-            match image {
-                BeforeImage::Row(row) => rows.set(row.key(), Some(row)),
-                BeforeImage::Absent(_) => rows.set(image.key(table).as_bytes(), None),
-            }
-        }
-    }
-}
-
-impl BeforeImage {
-    fn key(&self, table: &Table) -> OrderedBytes {
-        match self {
-            BeforeImage::Row(row) => OrderedBytes::new(row.key()),
-            BeforeImage::Absent(key) => match table.row_key(key.attributes()) {
-                Some(key) => key.bytes,
-                None => unreachable!("a row has its table's key"),
-            },
         }
     }
 }

@@ -1,13 +1,14 @@
 //! The state behind backups, PITR and exports. It reads the cluster's rows and never changes the cluster.
 
-use super::{NetChange, PitrHistory};
+use super::PitrHistory;
 use crate::cluster::Cluster;
 use crate::cluster::admin::Exported;
 use crate::ordered::OrderedMap;
 use crate::request::plan::{RestoreSource, Source};
-use crate::rows::TableSnapshot;
+use crate::rows::{Rebase, TableSnapshot};
 use crate::table::{Table, TableId, TransferId};
 use crate::time::Time;
+use std::ops::Range;
 use std::rc::Rc;
 
 /// The rows of backups, PITR histories and pending exports. Their definitions are in the catalogue.
@@ -31,8 +32,8 @@ pub struct BackupStore {
 pub enum ExportRows {
     /// A full export.
     Full(TableSnapshot),
-    /// An incremental export.
-    Incremental(Vec<NetChange>),
+    /// An incremental export of these seconds.
+    Incremental(PitrHistory, Range<u64>),
 }
 
 impl BackupStore {
@@ -45,6 +46,17 @@ impl BackupStore {
     #[inline]
     pub(in crate::cluster) fn is_due(&self, now: Time) -> bool {
         self.second.is_some_and(|second| now.whole_ms() / 1000 > second)
+    }
+
+    /// Moves the backups and histories to a new checkpoint.
+    pub(in crate::cluster) fn rebase(&mut self, rebase: &Rebase) {
+        self.backups.iter_mut().for_each(|(_, rows)| rebase.snapshot(rows));
+        self.histories
+            .iter_mut()
+            .for_each(|(_, history)| history.rebase(rebase));
+        // They would keep obsolete segments stored for the whole retention period.
+        self.first_seconds
+            .retain(|_, rows| rows.base().is_none_or(|base| base.is_empty()));
     }
 
     /// Starts or drops a table's history, to match its PITR setting.
@@ -78,7 +90,7 @@ impl BackupStore {
         for (id, history) in self.histories.iter_mut() {
             let rows = cluster.admin.table(*id).map(|table| {
                 let rows = cluster.snapshot(table, Source::Table);
-                history.advance(now_ms / 1000, table, rows.clone());
+                history.advance(now_ms / 1000, rows.clone());
                 rows
             });
             if let Some(recovery) = cluster.latest_catalog().recovery(*id) {
@@ -99,7 +111,7 @@ impl BackupStore {
         self.advance(cluster);
         match source {
             RestoreSource::Backup(backup) => self.backups.get(&backup.rows).cloned(),
-            RestoreSource::Table(table, second) => Some(self.history(table.id)?.at(second.unwrap_or_default(), table)),
+            RestoreSource::Table(table, second) => Some(self.history(table.id)?.at(second.unwrap_or_default())),
         }
     }
 
@@ -113,7 +125,7 @@ impl BackupStore {
         let recovery = cluster.latest_catalog().recovery(table.id);
         let present = || cluster.snapshot(&table, Source::Table);
         let at = |second| match second < now {
-            true => history.at(second, &table),
+            true => history.at(second),
             false => present(),
         };
         let rows = match period {
@@ -125,10 +137,10 @@ impl BackupStore {
             Exported::At(second) => ExportRows::Full(at(second)),
             Exported::Between(from, to) if to > now => {
                 let mut history = history.clone();
-                history.record(now, &table, present());
-                ExportRows::Incremental(history.changes_between(from, to, &table))
+                history.record(now, present());
+                ExportRows::Incremental(history, from..to)
             }
-            Exported::Between(from, to) => ExportRows::Incremental(history.changes_between(from, to, &table)),
+            Exported::Between(from, to) => ExportRows::Incremental(history.clone(), from..to),
         };
         self.exports.insert(id, (table, rows));
     }

@@ -1,15 +1,15 @@
 //! Backfill: reads, in batches, the rows that existed when a consumer subscribed to a log.
 
 use crate::cluster::runtime::budget::{UNBUDGETED_ROWS, WorkBudget};
-use crate::rows::{Row, TableSnapshot};
+use crate::rows::{Row, Rows};
 use crate::value::key::OrderedBytes;
 
 const BATCH_ROWS: usize = 128;
 
-/// A cursor over a snapshot.
+/// A cursor over the rows in memory. The admin actor backfills the stored ones.
 #[derive(Clone, Debug)]
 pub struct Backfill {
-    rows: TableSnapshot,
+    rows: Rows,
     /// Key of the last row read.
     after: Option<OrderedBytes>,
     step: u32,
@@ -18,9 +18,9 @@ pub struct Backfill {
 }
 
 impl Backfill {
-    pub fn new(rows: impl Into<TableSnapshot>) -> Self {
+    pub fn new(rows: Rows) -> Self {
         Backfill {
-            rows: rows.into(),
+            rows,
             after: None,
             step: 0,
             unbudgeted: UNBUDGETED_ROWS,
@@ -40,12 +40,15 @@ impl Backfill {
         unbudgeted.is_some() || budget.try_take(BATCH_ROWS)
     }
 
-    /// The next batch; empty at the end.
-    pub fn next_rows(&mut self) -> Vec<Row> {
-        let rows: Vec<Row> = self.rows.after(self.after.as_ref()).take(BATCH_ROWS).cloned().collect();
-        if let Some(last) = rows.last() {
-            self.after = Some(OrderedBytes::new(last.key()));
+    /// The next batch, as each row's stored image and its current one; empty at the end.
+    pub fn next_changes(&mut self) -> Vec<(Option<Row>, Option<Row>)> {
+        let changes: Vec<_> = self.rows.overlay(self.after.as_ref()).take(BATCH_ROWS).collect();
+        if let Some(last) = changes.last() {
+            self.after = Some(OrderedBytes::new(last.row.key()));
         }
-        rows
+        changes
+            .iter()
+            .map(|change| (change.before.cloned(), change.after.cloned()))
+            .collect()
     }
 }

@@ -13,7 +13,8 @@ use super::runtime::Runtime;
 use super::runtime::trace::EventKind;
 use super::slots::{SlotId, Slots};
 use crate::replica::{Replica, Reply};
-use crate::table::{Shard, StreamId};
+use crate::rows::Rebase;
+use crate::table::{Shard, StreamId, TableId};
 use crate::time::Time;
 use propagator::Propagator;
 use stream::ShardChain;
@@ -59,6 +60,20 @@ impl Consumers {
         sweepers.filter_map(|sweeper| sweeper.expedite(out)).min()
     }
 
+    /// A second before which no row of a table expires, as far as its sweepers have read the log. `None` if they cannot tell.
+    pub fn earliest_expiry(&self, table: TableId, now: Time) -> Option<u64> {
+        let sweepers = self.sweepers.iter().filter(|sweeper| sweeper.table() == table);
+        sweepers.map(|sweeper| sweeper.earliest_stated(now)).min().flatten()
+    }
+
+    /// Moves the consumers' rows to a new checkpoint.
+    pub fn rebase(&mut self, rebase: &Rebase, now: Time) {
+        self.propagators
+            .iter_mut()
+            .for_each(|propagator| propagator.rebase(rebase));
+        self.sweepers.iter_mut().for_each(|sweeper| sweeper.rebase(rebase, now));
+    }
+
     /// Ends a shard chain after the last entry that `source` has committed. Returns its stream and its final shards.
     pub fn end_shard_chain(
         &mut self,
@@ -87,7 +102,7 @@ impl Consumers {
     #[inline(never)]
     pub fn deliver_to_shard_chain(&mut self, id: ShardChainId, from: ActorId, message: Message, out: &mut Runtime) {
         if let Some(chain) = self.shard_chains.get_mut(id) {
-            self.recorded = self.recorded.wrapping_add(chain.handle(message, out) as u32);
+            self.recorded = self.recorded.wrapping_add(chain.handle(from, message, out) as u32);
             return;
         }
         let (actor, kind) = (ActorId::ShardChain(id), message.kind());

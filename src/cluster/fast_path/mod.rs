@@ -30,7 +30,12 @@ impl Cluster {
         if let Likeness::Mirror(leader) = replica.likeness() {
             replica = self.replicas.get(leader)?;
         }
-        let item = replica.read(get, &mut self.runtime.outbox(id))?;
+        let Ok(item) = replica.read(get, &mut self.runtime.outbox(id))? else {
+            // Choosing the replica has drawn a random number, so the message goes to the same one.
+            let ticket = self.router.submit_get_to(id, Box::new(get.clone()), &mut self.runtime);
+            self.drain(self.now());
+            return Some(ticket);
+        };
         Some(self.router.take_in(Ok(Outcome::Got(item)), self.runtime.now()))
     }
 

@@ -6,7 +6,7 @@ use crate::cluster::admin::REPLICAS;
 use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId};
 use crate::cluster::runtime::trace::{Cut, DownReason, EventKind};
 use crate::cluster::topology::{SplitReason, Target};
-use crate::replica::{Replica, split_hash};
+use crate::replica::Replica;
 use crate::time::Span;
 use std::collections::VecDeque;
 
@@ -250,7 +250,7 @@ impl Cluster {
     pub fn split(&mut self, id: PartitionId) -> Result<(), SplitError> {
         let partition = self.layout().partition(id).ok_or(SplitError::Unknown)?;
         let rows = self.most_advanced(partition).map(Replica::rows);
-        let at = rows.and_then(split_hash).ok_or(SplitError::OneHash)?;
+        let at = rows.and_then(|rows| rows.split_hash(true)).ok_or(SplitError::OneHash)?;
         self.with_admin(|admin, out| admin.split(id, at, SplitReason::Manual, out));
         self.drain(self.now());
         Ok(())

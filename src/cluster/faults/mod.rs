@@ -88,6 +88,15 @@ impl Faults {
         })
     }
 
+    /// The messages that are queued for paused replicas.
+    pub fn queued_messages(&mut self) -> impl Iterator<Item = &mut Message> {
+        let queues = self.outages.iter_mut().filter_map(|(_, outage)| match outage {
+            Outage::Paused(queue) => Some(queue),
+            Outage::Crashed | Outage::DiskLost => None,
+        });
+        queues.flatten().map(|queued| &mut queued.message)
+    }
+
     /// Ends a replica's outage, and returns the messages that were queued for it.
     fn end_outage(&mut self, id: ReplicaId) -> VecDeque<Queued> {
         match self.outages.remove(&id) {

@@ -165,6 +165,18 @@ impl Router {
         let Some(replica) = self.reader_of(&get) else {
             return self.complete(ticket, Err(not_found()), out);
         };
+        self.send_get(ticket, replica, get, out);
+    }
+
+    /// Submits a read to a replica that [`Router::reader_of`] has chosen.
+    #[cold]
+    pub fn submit_get_to(&mut self, replica: ReplicaId, get: Box<Get>, out: &mut Runtime) -> Ticket {
+        self.tickets = self.tickets.wrapping_add(1);
+        self.send_get(Ticket(self.tickets), replica, get, out);
+        Ticket(self.tickets)
+    }
+
+    fn send_get(&mut self, ticket: Ticket, replica: ReplicaId, get: Box<Get>, out: &mut Runtime) {
         let request = self.requests.open(ticket, out.now(), Gathered::Got);
         send(out, replica, replica::Message::Get { request, part: 0, get });
     }

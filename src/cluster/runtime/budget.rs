@@ -26,6 +26,8 @@ pub struct WorkBudget {
     is_bounded: bool,
     rows: usize,
     postponed: Vec<Envelope>,
+    /// Work that may stall, which a request should not wait for.
+    postponed_to_step: Vec<Envelope>,
 }
 
 impl WorkBudget {
@@ -34,6 +36,7 @@ impl WorkBudget {
             is_bounded,
             rows: 0,
             postponed: Vec::new(),
+            postponed_to_step: Vec::new(),
         }
     }
 
@@ -47,6 +50,9 @@ impl WorkBudget {
             CallKind::Request => ROWS_PER_REQUEST,
             CallKind::Step => ROWS_PER_STEP,
         };
+        if kind == CallKind::Step {
+            self.postponed.append(&mut self.postponed_to_step);
+        }
         std::mem::take(&mut self.postponed)
     }
 
@@ -68,7 +74,22 @@ impl WorkBudget {
         });
     }
 
+    /// The same, at the start of the next [`CallKind::Step`].
+    pub fn postpone_to_step(&mut self, actor: ActorId, message: Message) {
+        self.postpone(actor, message);
+        self.postponed_to_step.extend(self.postponed.pop());
+    }
+
+    pub fn is_bounded(&self) -> bool {
+        self.is_bounded
+    }
+
     pub fn has_postponed(&self) -> bool {
+        self.has_postponed_rows() || !self.postponed_to_step.is_empty()
+    }
+
+    /// Whether a log consumer has yet to complete its backfill.
+    pub fn has_postponed_rows(&self) -> bool {
         !self.postponed.is_empty()
     }
 }

@@ -8,6 +8,7 @@ pub mod link_faults;
 pub mod network;
 mod outbox;
 pub mod random;
+pub mod stall;
 pub mod trace;
 pub mod traffic;
 
@@ -53,6 +54,7 @@ pub struct Runtime {
     trace: Trace,
     metrics: Metrics,
     budget: WorkBudget,
+    pub paging: Option<Box<stall::Paging>>,
 }
 
 /// A message that is delivered before time advances.
@@ -127,6 +129,7 @@ impl Runtime {
             trace: Trace::default(),
             metrics: Metrics::default(),
             budget: WorkBudget::new(is_paced),
+            paging: None,
         }
     }
 
@@ -177,7 +180,7 @@ impl Runtime {
     /// True if messages arrive without delay, none is in flight, and none is logged or traced.
     #[inline]
     pub fn allows_fast_path(&self) -> bool {
-        self.is_direct && self.due.is_empty() && self.trace.level == TraceLevel::Events
+        self.is_direct && self.due.is_empty() && self.trace.level == TraceLevel::Events && !self.is_stalled()
     }
     fn refresh_flags(&mut self) {
         self.is_instant = self.network.is_instant() && self.links.len() == 0 && self.faults.is_none();
@@ -404,7 +407,11 @@ impl Runtime {
         }
     }
 
+    /// When the next message is due; `None` while the region is stalled.
     pub fn next_arrival(&self) -> Option<Time> {
+        if self.is_stalled() {
+            return None;
+        }
         if self.budget.has_postponed() || !self.due.is_empty() {
             return Some(self.now);
         }

@@ -41,7 +41,8 @@ pub fn ledger_state(tokens: Vec<StoredToken>, now: Time) -> State {
         };
         let item = ledger::row(&token.name, Some(&record));
         if let Some(key) = table.row_key(item.attributes()).filter(|_| !record.is_expired(now)) {
-            state.load(&table, Row::stored(&table, key.bytes.as_bytes(), item));
+            let key = key.bytes.as_bytes();
+            state.load(&table, key, None, Some(Row::stored(&table, key, item)));
         }
     }
     state

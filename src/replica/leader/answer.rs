@@ -33,7 +33,7 @@ impl Leader {
     ) {
         let is_settled = core.applied == core.log.last();
         if is_settled && self.may_read(out) {
-            measure_collections(core, &mut answer, &collections);
+            measure_collections(core, &mut answer, &collections, out.collection_bytes_max());
             out.reply(to, answer);
             return;
         }
@@ -127,18 +127,23 @@ pub(super) fn collection(part: Part, write: &Write) -> Collections {
 }
 
 fn give(core: &Core, mut waiting: Waiting, out: &mut impl Outbox) {
-    measure_collections(core, &mut waiting.answer, &waiting.collections);
+    measure_collections(
+        core,
+        &mut waiting.answer,
+        &waiting.collections,
+        out.collection_bytes_max(),
+    );
     out.reply(waiting.to, waiting.answer);
 }
 
-fn measure_collections(core: &Core, answer: &mut Reply, ranges: &[(Part, KeyRange)]) {
+fn measure_collections(core: &Core, answer: &mut Reply, ranges: &[(Part, KeyRange)], bytes_max: u64) {
     match (answer, ranges) {
         (_, []) => {}
         (Reply::Wrote { written, .. }, [(_, range), ..]) => {
-            written.collection_bytes = Some(core.state.range_bytes(range));
+            written.collection_bytes = Some(core.state.collection_bytes(range, bytes_max));
         }
         (Reply::Decided { collections, .. }, ranges) => {
-            let measure = |(part, range): &(Part, KeyRange)| (*part, core.state.range_bytes(range));
+            let measure = |(part, range): &(Part, KeyRange)| (*part, core.state.collection_bytes(range, bytes_max));
             *collections = ranges.iter().map(measure).collect();
         }
         _ => unreachable!("no other answer has collections"),

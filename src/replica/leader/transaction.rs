@@ -73,8 +73,11 @@ impl Leader {
         gets: &[(Part, Get)],
         out: &mut impl Outbox,
     ) {
-        let look = |(part, get): &(Part, Get)| (*part, core.state.look(get.key.bytes.as_bytes()));
-        let seen = Ok(gets.iter().map(look).collect());
+        let look = |(part, get): &(Part, Get)| match core.state.look(get.key.bytes.as_bytes()) {
+            Ok(seen) => Ok((*part, seen)),
+            Err(_) => Err(Box::new(Error::unreadable(&get.table.name))),
+        };
+        let seen = gets.iter().map(look).collect();
         out.reply(from, Reply::Looked { transaction, seen });
     }
 

@@ -11,6 +11,7 @@ use crate::replica::sessions::Known;
 use crate::replica::state::local_changes;
 use crate::replica::{ActorId, Ballot, Event, LOG_ENTRIES_MAX, Origin, Outbox, Part, Reply, RequestId, Row};
 use crate::request::plan::{self, Action, Write, Written};
+use crate::runs::Unread;
 use std::rc::Rc;
 
 /// What a write came to.
@@ -84,7 +85,7 @@ impl Leader {
         }
     }
 
-    /// Decides a write and commits what it comes to. None if others have a part in it.
+    /// Decides a write and commits what it comes to. None if others have a part in it, or if its row is not in memory.
     pub(in crate::replica) fn write_at_once(
         &mut self,
         core: &mut Core,
@@ -99,16 +100,17 @@ impl Leader {
         if self.held.holds(write.key.bytes.as_bytes()) {
             return Some(Err(Error::TransactionConflictException));
         }
+        core.state.probe_limit(write, out.collection_bytes_max()).ok()?;
+        let found = self.newest_row(core, write).ok()?;
         Some(
-            self.decide(core, write, out.collection_bytes_max())
-                .map(|outcome| match outcome {
-                    Outcome::Change(change, written) => {
-                        self.append(core, None, Change::Row(change));
-                        self.commit_alone(core);
-                        written
-                    }
-                    Outcome::Nothing(written) => written,
-                }),
+            decide(core, write, found, out.collection_bytes_max()).map(|outcome| match outcome {
+                Outcome::Change(change, written) => {
+                    self.append(core, None, Change::Row(change));
+                    self.commit_alone(core);
+                    written
+                }
+                Outcome::Nothing(written) => written,
+            }),
         )
     }
 
@@ -160,46 +162,55 @@ impl Leader {
 
     /// What a write comes to, on the newest appended state.
     pub(super) fn decide(&self, core: &Core, write: &Write, collection_bytes_max: u64) -> Result<Outcome, Error> {
-        let key = write.key.bytes.as_bytes();
-        let (before, place): (Option<Row>, Option<RowHint>) = match self.newest.get(key) {
-            Some(change) => (change.after.clone(), None),
-            None => core
-                .state
-                .rows
-                .find(key)
-                .map(|(row, place)| (row.clone(), place))
-                .unzip(),
-        };
-        let author = write.action.author();
-        let evaluated = plan::evaluate(write, before.as_ref().map(Row::item))?;
-        if let Some(closed) = &write.closed
-            && let Some(refusal) = closed.refusal(write, before.as_ref().map(Row::item), evaluated.after.as_ref())
-        {
-            return Err(refusal);
-        }
-        let written = Box::new(Written {
-            before: before.as_ref().map(|row| row.item().clone()),
-            after: evaluated.after.clone(),
-            updated: evaluated.updated,
-            collection_bytes: None,
-        });
-        let after = evaluated
-            .after
-            .map(|item| Row::stored(&write.table, write.key.bytes.as_bytes(), item));
-        if matches!(write.action, Action::Check) || (before.is_none() && after.is_none()) {
-            return Ok(Outcome::Nothing(written));
-        }
-        check_collection(core, write, before.as_ref(), after.as_ref(), collection_bytes_max)?;
-        let locals = local_changes(&write.table, key, written.before.as_ref(), written.after.as_ref());
-        let change = RowChange {
-            before,
-            after,
-            place,
-            locals,
-            author,
-        };
-        Ok(Outcome::Change(change, written))
+        let found = self
+            .newest_row(core, write)
+            .map_err(|_| Error::unreadable(&write.table.name))?;
+        decide(core, write, found, collection_bytes_max)
     }
+
+    #[inline]
+    fn newest_row(&self, core: &Core, write: &Write) -> Result<Found, Unread> {
+        let key = write.key.bytes.as_bytes();
+        match self.newest.get(key) {
+            Some(change) => Ok((change.after.clone(), None)),
+            None => core.state.rows.find(key),
+        }
+    }
+}
+
+/// The row that a write replaces, and its place in the tree.
+type Found = (Option<Row>, Option<RowHint>);
+
+fn decide(core: &Core, write: &Write, (before, place): Found, collection_bytes_max: u64) -> Result<Outcome, Error> {
+    let author = write.action.author();
+    let evaluated = plan::evaluate(write, before.as_ref().map(Row::item))?;
+    if let Some(closed) = &write.closed
+        && let Some(refusal) = closed.refusal(write, before.as_ref().map(Row::item), evaluated.after.as_ref())
+    {
+        return Err(refusal);
+    }
+    let written = Box::new(Written {
+        before: before.as_ref().map(|row| row.item().clone()),
+        after: evaluated.after.clone(),
+        updated: evaluated.updated,
+        collection_bytes: None,
+    });
+    let after = evaluated
+        .after
+        .map(|item| Row::stored(&write.table, write.key.bytes.as_bytes(), item));
+    if matches!(write.action, Action::Check) || (before.is_none() && after.is_none()) {
+        return Ok(Outcome::Nothing(written));
+    }
+    check_collection(core, write, before.as_ref(), after.as_ref(), collection_bytes_max)?;
+    let locals = local_changes(&write.table, before.as_ref(), after.as_ref());
+    let change = RowChange {
+        before,
+        after,
+        place,
+        locals,
+        author,
+    };
+    Ok(Outcome::Change(change, written))
 }
 
 /// Refuses to let an item collection grow beyond its limit. Only tables with local indexes have one: the collection lies in one partition there.
@@ -216,7 +227,7 @@ fn check_collection(
     let bytes = |row: Option<&Row>| row.map_or(0, Row::size_bytes) as u64;
     let growth = bytes(after).saturating_sub(bytes(before));
     match write.table.collection(&write.key.bytes) {
-        Some(range) if growth > 0 && core.state.range_bytes(&range) + growth > bytes_max => {
+        Some(range) if growth > 0 && core.state.collection_bytes(&range, bytes_max) + growth > bytes_max => {
             Err(Error::ItemCollectionSizeLimitExceededException)
         }
         Some(_) | None => Ok(()),

@@ -240,7 +240,9 @@ impl<'r, 's> Audit<'r, 's> {
     fn check_view(&mut self, table: TableNumber, second: u64, window: PitrWindow) -> Checked {
         let name = self.run.model.tables[table].name;
         let view = self.probe.region.at(second);
-        let mut view = Probe::new(view.ok_or_else(|| finding!("the PITR window is too short", "{name} at {second}"))?);
+        let mut view = self
+            .probe
+            .sibling(view.ok_or_else(|| finding!("the PITR window is too short", "{name} at {second}"))?);
         let items = Item::parse_all(&view.scan(name, None)?)?;
         let then = point_in_time(self.run, second, window);
         (self.run.model).check_state("PITR returns wrong items", (table, then), &items, &self.run.timeline)?;
@@ -395,7 +397,7 @@ pub(super) fn adopt_restored(run: &mut Run<'_>, probe: &mut Probe, number: Table
     Ok(())
 }
 
-/// After all retention periods and two checkpoints, the storage holds little more than the live items.
+/// After all retention periods and two checkpoints, the storage holds little more than the live items and their indexes.
 pub(super) fn check_storage_size(run: &mut Run<'_>, mut probe: Probe) -> Checked {
     /// Definitions, shard lists and page entries of a table, a backup or an import.
     const OVERHEAD_BYTES: usize = 1_000;
@@ -405,7 +407,9 @@ pub(super) fn check_storage_size(run: &mut Run<'_>, mut probe: Probe) -> Checked
         + (cluster.catalog().len() + cluster.latest_catalog().transfers().len()) * OVERHEAD_BYTES;
     for number in run.model.existing() {
         let table = &run.model.tables[number];
-        live += json!(probe.scan(table.name, None)?).to_string().len();
+        let definition = probe.region.catalog().get(table.name);
+        let indexes = definition.map_or(0, |own| own.local_indexes.len() + own.fed_indexes().count());
+        live += (1 + indexes) * json!(probe.scan(table.name, None)?).to_string().len();
         // An item that has expired within the last day is in the stream and in the PITR history.
         let items = table.items.iter().filter_map(|item| item.known().flatten());
         let expiring = items.filter(|item| item.expires.is_some());

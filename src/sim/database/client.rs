@@ -1,13 +1,16 @@
 //! Sends JSON requests to a region, and reads a private copy of a region for the checks.
 
 use super::report::{Checked, ensure, finding};
+use super::storage::Disk;
 use crate::cluster::{Network, Ticket};
 use crate::error::Error;
 use crate::executor;
 use crate::region::Region;
 use crate::request::{Operation, tree, wire};
+use crate::runs::Pager;
 use crate::time::{Span, Time};
 use serde_json::{Value, json};
+use std::rc::Rc;
 
 pub(super) type Response = Result<Value, Error>;
 
@@ -55,37 +58,53 @@ pub(super) const REQUEST_TIMEOUT: Span = Span::from_ms(120_000);
 /// A private copy of a region without latency. Its clock stands still while it is read, and reading it does not change the run.
 pub(super) struct Probe {
     pub region: Region,
+    disk: Disk,
+    pager: Option<Rc<Pager>>,
 }
 
 impl Probe {
-    pub fn new(mut region: Region) -> Self {
+    pub fn new(mut region: Region, disk: &Disk, pager: Option<Rc<Pager>>) -> Self {
+        disk.unstall(&mut region, pager.as_ref());
         region.cluster_mut().set_network(Network::default());
-        Probe { region }
+        let disk = disk.clone();
+        Probe { region, disk, pager }
+    }
+
+    /// A probe of a copy of this region.
+    pub fn sibling(&self, region: Region) -> Probe {
+        Probe::new(region, &self.disk, self.pager.clone())
+    }
+
+    fn step(&mut self, now: Time) {
+        self.region.step(now);
+        self.disk.unstall(&mut self.region, self.pager.as_ref());
     }
 
     pub fn wait(&mut self, span: Span) {
-        self.region.step(self.region.now() + span);
+        self.step(self.region.now() + span);
     }
 
     pub fn call(&mut self, operation: Operation, body: &Value) -> Checked<Response> {
         let start = self.region.now();
-        let ticket = match send(&mut self.region, start, operation, body) {
+        let sent = send(&mut self.region, start, operation, body);
+        self.disk.unstall(&mut self.region, self.pager.as_ref());
+        let ticket = match sent {
             Sent::Done(response) => return Ok(response),
             Sent::Pending(ticket) => ticket,
         };
         loop {
+            while let Some((completed, result)) = self.region.next_completion() {
+                if completed == ticket {
+                    return Ok(decode(result));
+                }
+            }
             let next = self.region.next_deadline().unwrap_or(Time::MAX);
             ensure!(
                 next < start + REQUEST_TIMEOUT,
                 "a request hangs",
                 "{operation:?} {body}"
             );
-            self.region.step(next);
-            while let Some((completed, result)) = self.region.next_completion() {
-                if completed == ticket {
-                    return Ok(decode(result));
-                }
-            }
+            self.step(next);
         }
     }
 

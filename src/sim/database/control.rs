@@ -1,7 +1,7 @@
 //! The control-plane workload: tables, indexes, streams, TTL, PITR, auto scaling, backups, restores and imports.
 
 use super::audit::{self, adopt_restored};
-use super::client::{Probe, Response};
+use super::client::Response;
 use super::item::{CAPACITY_UNITS, Index, Item, KEYS, table_definition};
 use super::model::{BackupModel, PointInTime, Setting, Source, StreamModel, TABLE_NAMES, TableModel, TableNumber};
 use super::register::{Outcome, Register, WriteId};
@@ -227,7 +227,7 @@ pub(super) fn restore(run: &mut Run<'_>) -> Checked {
             let Some((origin, name, false)) = draw_toggle(run, Setting::Pitr) else {
                 return Ok(());
             };
-            let Some(pitr) = audit::pitr_window(&mut Probe::new(run.node.region.fork()), name)? else {
+            let Some(pitr) = audit::pitr_window(&mut run.node.probe(), name)? else {
                 return Ok(());
             };
             let second = pitr.earliest + run.dice.below(pitr.latest - pitr.earliest + 1);
@@ -330,7 +330,7 @@ pub(super) fn receive(run: &mut Run<'_>, request: ControlRequest, window: Window
                 model.streams.insert(id, stream);
             }
             if model.source.is_some() {
-                let mut probe = Probe::new(run.node.region.fork());
+                let mut probe = run.node.probe();
                 // Index replicas that a fault has left behind catch up.
                 probe.wait(Span::from_ms(60_000));
                 adopt_restored(run, &mut probe, table)?;

@@ -1,16 +1,18 @@
 //! A region with its journal and its storage. It makes the calls that `pkg-config/src/persistence` makes, one storage write at a time, so
 //! that a crash can fall between any two.
 
+use super::client::Probe;
 use super::dice::Dice;
-use super::report::{Checked, Coverage, Finding, finding};
+use super::report::{Checked, Coverage, Finding, ensure, finding};
 use super::storage::{Storage, StoredCheckpoint};
 use super::timeline::Tick;
-use crate::cluster::ImageVersion;
-use crate::persistence::{Checkpoint, Fallback, Journal};
+use crate::cluster::{ImageVersion, paging};
+use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Fallback, Journal, Mode, Verification};
 use crate::region::{Region, RegionOptions};
-use crate::store::records::RecordWriter;
+use crate::runs::{Pager, Unread};
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use crate::store::{Corrupt, group};
+use std::rc::Rc;
 
 pub(super) struct Node {
     pub region: Region,
@@ -24,6 +26,8 @@ pub(super) struct Node {
     pub is_failing: bool,
     /// True if a checkpoint is to start with the next group.
     pub wants_checkpoint: bool,
+    /// What the next checkpoint does with existing runs.
+    pub mode: Mode,
 }
 
 /// The state of one process's writer.
@@ -37,7 +41,7 @@ struct Writer {
     in_flight: Option<Group>,
     /// With the last group that it contains.
     checkpoint: Option<(Checkpoint, u64)>,
-    next_page: u64,
+    has_found_leftovers: bool,
     roots: u64,
 }
 
@@ -45,7 +49,8 @@ struct Writer {
 type Revision = (ImageVersion, u64);
 
 struct Group {
-    value: Vec<u8>,
+    /// `None` if a checkpoint commits the changes instead.
+    value: Option<Vec<u8>>,
     tick: Tick,
     /// True if a write of it was reported as failed but reached the storage.
     has_landed: bool,
@@ -66,6 +71,7 @@ impl Node {
             stored: 0,
             is_failing: false,
             wants_checkpoint: false,
+            mode: Mode::Routine,
         };
         node.begin_term(0);
         node
@@ -88,12 +94,43 @@ impl Node {
     }
 
     /// A copy of the region that serves reads during an outage. None without an outage, or if the failed write has reached the storage.
-    pub fn outage_view(&mut self) -> Option<Region> {
+    pub fn outage_view(&mut self) -> Option<Probe> {
         let group = self.writer.in_flight.as_ref()?;
         if group.has_landed || !self.fallback.is_active() {
             return None;
         }
-        Some(self.fallback.readable(&mut self.region).ok()?.fork())
+        let view = self.fallback.readable(&mut self.region).ok()?.fork();
+        Some(Probe::new(view, &self.storage.disk, self.pager()))
+    }
+
+    fn pager(&self) -> Option<Rc<Pager>> {
+        paging::pager(self.region.cluster()).cloned()
+    }
+
+    /// A private copy of the region.
+    pub fn probe(&self) -> Probe {
+        self.probe_of(self.region.fork())
+    }
+
+    /// A probe of another region on this storage.
+    pub fn probe_of(&self, region: Region) -> Probe {
+        self.storage.probe(region)
+    }
+
+    /// Loads blocks until the region is no longer stalled. Returns whether it was.
+    pub fn unstall(&mut self) -> bool {
+        let pager = self.pager();
+        self.storage.disk.unstall(&mut self.region, pager.as_ref())
+    }
+
+    /// Checks every stored block, and compares the stored indexes with their tables.
+    pub fn verify(&self) -> Checked {
+        let mut verification = Verification::new(&self.region);
+        let run = || verification.run().then_some(()).ok_or(Unread::Miss);
+        self.storage.disk.read(self.pager().as_ref(), run).map_err(corrupt)?;
+        let problems = verification.problems;
+        ensure!(problems.is_empty(), "verification fails", "{problems:?}");
+        Ok(())
     }
 
     pub fn is_writing(&self) -> bool {
@@ -112,8 +149,14 @@ impl Node {
         }
         let version = self.revision();
         let writer = &mut self.writer;
-        if std::mem::replace(&mut writer.taken, version) != version {
-            let mut records = RecordWriter::behind(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
+        let has_backlog = writer.checkpoint.is_none() && Journal::has_backlog(&self.region);
+        if std::mem::replace(&mut writer.taken, version) != version || has_backlog {
+            if self.journal.needs_checkpoint(&self.region) {
+                return self.commit_by_checkpoint(tick);
+            }
+            let mut records = self
+                .journal
+                .writer(group::ROOM_BYTES, self.region.executor.unpersisted_bytes());
             if !writer.has_taken_group {
                 records.opened(writer.last_group);
             }
@@ -126,25 +169,43 @@ impl Node {
                 self.fallback
                     .capture(&self.journal, &self.region, writer.last_group as u32);
                 writer.in_flight = Some(Group {
-                    value: group::seal(writer.term, writer.last_group, records).map_err(corrupt)?,
+                    value: Some(group::seal(writer.term, writer.last_group, records).map_err(corrupt)?),
                     tick,
                     has_landed: false,
                 });
-                if writer.checkpoint.is_none() && std::mem::take(&mut self.wants_checkpoint) {
+                if writer.checkpoint.is_none() && (std::mem::take(&mut self.wants_checkpoint) || has_backlog) {
                     self.start_checkpoint()?;
                 }
                 return Ok(());
             }
+            if has_backlog {
+                self.start_checkpoint()?;
+            }
         }
         // What the options of this process add, such as `history`, is stored only with its first group.
-        if writer.has_taken_group {
+        if self.writer.has_taken_group {
             self.stored = tick;
         }
         Ok(())
     }
 
+    fn commit_by_checkpoint(&mut self, tick: Tick) -> Checked {
+        self.region.global.track_changes(&mut self.region.executor);
+        self.journal.mark_persisted(&self.region);
+        self.region.executor.mark_persisted();
+        self.writer.last_group += 1;
+        self.fallback
+            .capture(&self.journal, &self.region, self.writer.last_group as u32);
+        self.writer.in_flight = Some(Group {
+            value: None,
+            tick,
+            has_landed: false,
+        });
+        self.start_checkpoint()
+    }
+
     /// Completes the write of the group in flight. If the storage fails, the region rejects writes until a retry succeeds.
-    pub fn finish_commit(&mut self, dice: &mut Dice, coverage: &mut Coverage) {
+    pub fn finish_commit(&mut self, dice: &mut Dice, coverage: &mut Coverage) -> Checked {
         if self.is_failing && self.writer.in_flight.is_some() {
             self.interrupt_write(dice, coverage);
             self.fallback
@@ -152,35 +213,46 @@ impl Node {
             coverage.hit("failed storage write");
         } else if let Some(group) = self.writer.in_flight.take() {
             let key = (self.writer.term, self.writer.last_group);
-            self.storage.put_group(key, &group.value);
+            match &group.value {
+                Some(value) => self.storage.put_group(key, value),
+                None => {
+                    while self.write_checkpoint(false, coverage)? {}
+                    coverage.hit("commit by checkpoint");
+                }
+            }
             self.stored = group.tick;
             self.fallback.mark_stored(self.writer.last_group as u32);
             self.fallback.set_failure(&mut self.region, None);
         }
+        Ok(())
     }
 
     /// Stores all changes. The storage must work.
     pub fn flush(&mut self, tick: Tick, dice: &mut Dice, coverage: &mut Coverage) -> Checked {
-        self.finish_commit(dice, coverage);
+        self.finish_commit(dice, coverage)?;
         self.begin_commit(tick)?;
-        self.finish_commit(dice, coverage);
-        Ok(())
+        self.finish_commit(dice, coverage)
     }
 
     /// Leaves nothing, a prefix or all of the group in flight in the storage.
     fn interrupt_write(&mut self, dice: &mut Dice, coverage: &mut Coverage) {
         let key = (self.writer.term, self.writer.last_group);
-        let Some(group) = &mut self.writer.in_flight else {
+        let Some(Group {
+            value: Some(value),
+            has_landed,
+            ..
+        }) = &mut self.writer.in_flight
+        else {
             return;
         };
         match dice.below(4) {
             0 => {
-                group.has_landed = true;
-                self.storage.put_group(key, &group.value);
+                *has_landed = true;
+                self.storage.put_group(key, value);
             }
             1 => {
-                let length = dice.below(group.value.len() as u64) as usize;
-                self.storage.put_group(key, &group.value[..length]);
+                let length = dice.below(value.len() as u64) as usize;
+                self.storage.put_group(key, &value[..length]);
                 coverage.hit("torn group");
             }
             _ => {}
@@ -189,41 +261,73 @@ impl Node {
 
     fn start_checkpoint(&mut self) -> Checked {
         let writer = &mut self.writer;
-        let checkpoint = self
-            .journal
-            .begin_checkpoint(&self.region, writer.term, writer.next_page);
+        writer.checkpoint = None;
+        if !std::mem::replace(&mut writer.has_found_leftovers, true) {
+            self.storage.find_leftovers(&mut self.journal.inventory);
+        }
+        self.storage.delete_garbage(&mut self.journal.inventory);
+        let options = CheckpointOptions {
+            epoch: writer.term,
+            mode: std::mem::take(&mut self.mode),
+            ..CheckpointOptions::default()
+        };
+        let checkpoint = self.journal.begin_checkpoint(&mut self.region, options);
         writer.checkpoint = Some((checkpoint.map_err(corrupt)?, writer.last_group));
         Ok(())
     }
 
-    /// Writes the next page or the root of a checkpoint, between two groups. Returns false if there was nothing to write.
+    /// Writes the next segment or the root of a checkpoint, between two groups. Returns false if there was nothing to write.
     pub fn step_checkpoint(&mut self, coverage: &mut Coverage) -> Checked<bool> {
-        let writer = &mut self.writer;
-        if writer.in_flight.is_some() {
+        if self.writer.in_flight.is_some() {
             return Ok(false);
         }
+        if self.is_failing && self.writer.checkpoint.take().is_some() {
+            coverage.hit("checkpoint abandoned");
+            return Ok(true);
+        }
+        self.write_checkpoint(true, coverage)
+    }
+
+    fn write_checkpoint(&mut self, keeps_previous: bool, coverage: &mut Coverage) -> Checked<bool> {
+        let pager = self.pager();
+        let writer = &mut self.writer;
         let Some((mut checkpoint, group)) = writer.checkpoint.take() else {
             return Ok(false);
         };
-        if self.is_failing {
-            coverage.hit("checkpoint abandoned");
-        } else if let Some((number, page)) = checkpoint.next_page().map_err(corrupt)? {
-            self.storage.put_page((writer.term, number), page);
-            writer.next_page = number + 1;
-            writer.checkpoint = Some((checkpoint, group));
-        } else {
-            let generation = (writer.term << 20) + writer.roots;
-            writer.roots += 1;
-            self.storage.put_root(StoredCheckpoint {
-                generation,
-                root: checkpoint.root(generation, group).map_err(corrupt)?,
-                group,
-                pages: checkpoint.pages().map(|page| (page.term, page.number)).collect(),
+        let inventory = &mut self.journal.inventory;
+        let step = self
+            .storage
+            .disk
+            .read(pager.as_ref(), || match checkpoint.step(inventory) {
+                Ok(CheckpointStep::Load) => Err(Unread::Miss),
+                step => Ok(step),
             });
-            self.journal.finish_checkpoint(checkpoint);
-            coverage.hit("checkpoint");
-            coverage.hit_if(writer.last_group > group, "checkpoint during writes");
+        if let CheckpointStep::Write(location, value) = step.flatten().map_err(corrupt)? {
+            self.storage.put_segment(location, value);
+            writer.checkpoint = Some((checkpoint, group));
+            return Ok(true);
         }
+        let generation = (writer.term << 20) + writer.roots;
+        writer.roots += 1;
+        let root = checkpoint.root(generation, group, inventory).map_err(corrupt)?;
+        self.storage.put_root(
+            StoredCheckpoint {
+                generation,
+                root,
+                group,
+            },
+            keeps_previous,
+        );
+        coverage.hit("checkpoint");
+        coverage.hit_if(writer.last_group > group, "checkpoint during writes");
+        coverage.hit_if(self.region.cluster().is_stalled(), "checkpoint during a stall");
+        coverage.hit_if(
+            paging::is_building(self.region.cluster()),
+            "checkpoint during a backfill",
+        );
+        self.journal
+            .finish_checkpoint(checkpoint, keeps_previous, &mut self.region, &mut self.fallback);
+        self.storage.delete_garbage(&mut self.journal.inventory);
         Ok(true)
     }
 
@@ -249,7 +353,17 @@ impl Node {
 
     /// Replaces the database by a snapshot of it, restored into an empty storage.
     pub fn restore_snapshot(&mut self, options: RegionOptions, tick: Tick, coverage: &mut Coverage) -> Checked {
-        let snapshot = SnapshotWriter::new(self.region.image()).write_all().map_err(corrupt)?;
+        let (mut writer, mut snapshot) = (SnapshotWriter::new(self.region.image()), Vec::new());
+        let mut write_all = || loop {
+            writer.prepare()?;
+            if writer.write_next(&mut snapshot) != Ok(true) {
+                return Ok(());
+            }
+        };
+        self.storage
+            .disk
+            .read(self.pager().as_ref(), &mut write_all)
+            .map_err(corrupt)?;
         let mut restore = Region::restore(options);
         let mut reader = SnapshotReader::new();
         reader.feed(&snapshot, &mut restore).map_err(corrupt)?;
@@ -260,7 +374,7 @@ impl Node {
         self.journal.mark_persisted(&self.region);
         self.begin_term(1);
         self.start_checkpoint()?;
-        while self.step_checkpoint(coverage)? {}
+        while self.write_checkpoint(false, coverage)? {}
         self.stored = tick;
         Ok(())
     }

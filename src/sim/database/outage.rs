@@ -7,10 +7,10 @@ use super::run::Run;
 use serde_json::Value;
 
 pub(super) fn check(run: &mut Run<'_>) -> Checked {
-    let Some(view) = run.node.outage_view() else {
+    let Some(mut view) = run.node.outage_view() else {
         return Ok(());
     };
-    let (mut view, mut stored) = (Probe::new(view), Probe::new(run.recover()?.region));
+    let mut stored = run.node.probe_of(run.recover()?.region);
     for table in TABLE_NAMES {
         let (read, expected) = (contents(&mut view, table)?, contents(&mut stored, table)?);
         ensure!(

@@ -13,6 +13,8 @@ pub struct Scenario {
     pub seed: u64,
     /// The steps to execute.
     pub steps: Steps,
+    /// The size of the block cache, with loads that complete at once. `None` lets the seed decide both.
+    pub cache_bytes: Option<usize>,
     /// Receives a line for each request, response and fault.
     pub print: Option<fn(&str)>,
 }

@@ -1,7 +1,7 @@
 //! One run of the one-region simulator: it draws the steps, moves the clock, injects faults, and crashes and reopens the database.
 
 use super::audit::Audit;
-use super::client::{self, Probe, REQUEST_TIMEOUT, Response, Sent};
+use super::client::{self, REQUEST_TIMEOUT, Response, Sent};
 use super::control::{self, ControlRequest};
 use super::data::{self, DataRequest};
 use super::dice::Dice;
@@ -13,8 +13,10 @@ use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
 use super::{outage, subscriptions};
 use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket};
+use crate::persistence::Mode;
 use crate::region::{ClockStart, RegionOptions};
 use crate::request::Operation;
+use crate::runs::{Cache, Sizes};
 use crate::sim::blows;
 use crate::sim::plan::{Blow, NETWORKS};
 use crate::time::{Span, Time};
@@ -42,11 +44,24 @@ pub fn run(scenario: &Scenario) -> Checked<Coverage> {
         if dice.one_in(4) {
             subscriptions::consume(&mut run, &mut dice)?;
         }
+        if dice.one_in(run.profile.checkpoint_interval) {
+            run.node.wants_checkpoint = true;
+            run.node.mode = if dice.one_in(16) { Mode::Compact } else { Mode::Routine };
+            while !dice.one_in(8) && run.node.step_checkpoint(&mut run.coverage)? {}
+        }
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.next_id = WriteId::from(u32::MAX);
     run.finish()?;
     Ok(run.coverage)
+}
+
+/// The log of a run must not depend on its cache.
+fn without_cache(options: &RegionOptions) -> RegionOptions {
+    RegionOptions {
+        cache: None,
+        ..options.clone()
+    }
 }
 
 type Action = fn(&mut Run<'_>) -> Checked;
@@ -86,10 +101,19 @@ pub(super) struct Profile {
     has_latency: bool,
     /// True if tables span several pages.
     pub has_large_items: bool,
+    sizes: Sizes,
+    cache_bytes: usize,
+    /// True if a stall may last while the storage and the clients continue.
+    has_slow_loads: bool,
+    /// A checkpoint is requested after one in so many steps, besides those that are drawn as steps.
+    checkpoint_interval: u64,
 }
 
 impl Profile {
-    fn draw(dice: &mut Dice) -> Self {
+    fn draw(scenario: &Scenario, dice: &mut Dice) -> Self {
+        let mut paging = Dice::new(!scenario.seed, 0);
+        let (block_bytes, segment_bytes) = paging.pick([(1, 256), (128, 1_024), (512, 8_192), (8_192, 2 << 20)]);
+        let (cache_bytes, has_slow_loads) = (paging.pick([0, 0, 4_000, usize::MAX]), paging.one_in(2));
         let mut actions = dice.vary(&ACTIONS);
         actions.push((data::write, WRITE_WEIGHT));
         Profile {
@@ -98,6 +122,13 @@ impl Profile {
             storage_slowness: dice.pick([1, 1, 2, 6]),
             has_latency: !dice.one_in(3),
             has_large_items: dice.one_in(24),
+            sizes: Sizes {
+                block_bytes,
+                segment_bytes,
+            },
+            cache_bytes: scenario.cache_bytes.unwrap_or(cache_bytes),
+            has_slow_loads: has_slow_loads && scenario.cache_bytes.is_none(),
+            checkpoint_interval: paging.pick([2, 5, 1_000]),
         }
     }
 
@@ -119,6 +150,7 @@ impl Profile {
                 goes_on: false,
                 ..ClockStart::default()
             },
+            cache: Some(Cache::new(self.cache_bytes, self.sizes)),
             ..RegionOptions::default()
         }
     }
@@ -153,9 +185,9 @@ impl<'s> Run<'s> {
     fn new(scenario: &'s Scenario) -> Self {
         let mut dice = Dice::new(scenario.seed, 0);
         let timeline = Timeline::new();
-        let profile = Profile::draw(&mut dice);
+        let profile = Profile::draw(scenario, &mut dice);
         let options = profile.options(scenario.seed, timeline.now(), &mut dice);
-        scenario.log(|| format!("open {options:?}"));
+        scenario.log(|| format!("open {:?}", without_cache(&options)));
         Run {
             scenario,
             profile,
@@ -222,7 +254,18 @@ impl<'s> Run<'s> {
         }
     }
 
+    /// Completes a stall.
+    fn load(&mut self) {
+        let was_stalled = self.node.unstall();
+        self.coverage.hit_if(was_stalled, "stall");
+    }
+
     fn collect(&mut self) -> Checked {
+        if !self.profile.has_slow_loads {
+            self.load();
+        }
+        self.coverage
+            .hit_if(!self.node.region.queue.is_empty(), "request during a stall");
         while let Some((ticket, result)) = self.node.region.next_completion() {
             if let Some((request, invoked)) = self.in_flight.remove(&ticket) {
                 self.receive(request, invoked, client::decode(result))?;
@@ -239,7 +282,7 @@ impl<'s> Run<'s> {
         }
         if self.dice.one_in(slowness) {
             let was_writing = self.node.is_writing();
-            self.node.finish_commit(&mut self.dice, &mut self.coverage);
+            self.node.finish_commit(&mut self.dice, &mut self.coverage)?;
             if was_writing && !self.node.is_writing() && self.trial_recoveries > 0 {
                 self.trial_recoveries -= 1;
                 self.try_recovery()?;
@@ -270,8 +313,17 @@ impl<'s> Run<'s> {
     }
 
     fn advance_to(&mut self, time: Time) -> Checked {
+        // The model dates each request by the timeline, so the region's clock must not fall behind it.
+        let moves = time > self.timeline.now();
+        if moves {
+            self.load();
+            self.collect()?;
+        }
         self.timeline.advance_to(time);
         self.node.region.step(self.timeline.now());
+        if moves {
+            self.load();
+        }
         self.collect()?;
         self.drive_storage()
     }
@@ -279,10 +331,18 @@ impl<'s> Run<'s> {
     /// Lets time pass: event by event while requests are in flight, then in one jump.
     fn pass(&mut self, span: Span) -> Checked {
         let end = self.timeline.now() + span;
-        while !self.in_flight.is_empty()
-            && let Some(next) = self.node.region.next_deadline().filter(|next| *next < end)
-        {
-            self.advance_to(next)?;
+        while (span > Span::ZERO || !self.node.region.cluster().is_stalled()) && !self.in_flight.is_empty() {
+            self.load();
+            self.collect()?;
+            match self
+                .node
+                .region
+                .next_deadline()
+                .filter(|next| *next < end && !self.in_flight.is_empty())
+            {
+                Some(next) => self.advance_to(next)?,
+                None => break,
+            }
         }
         self.advance_to(end)
     }
@@ -292,6 +352,11 @@ impl<'s> Run<'s> {
         let start = self.timeline.now();
         let mut heal_at = Some(start + Span::from_ms(20_000));
         while self.in_flight.len() > in_flight_max {
+            if self.node.region.cluster().is_stalled() {
+                self.load();
+                self.collect()?;
+                continue;
+            }
             let next = self.node.region.next_deadline().unwrap_or(Time::MAX);
             if heal_at.take_if(|at| next > *at).is_some() {
                 self.heal()?;
@@ -421,7 +486,12 @@ impl<'s> Run<'s> {
             self.node.reopen(self.options.clone())?;
         }
         let stored = self.node.stored;
-        self.log(|| format!("reopen at tick {stored}, snapshot: {is_snapshot}, {:?}", self.options));
+        self.log(|| {
+            format!(
+                "reopen at tick {stored}, snapshot: {is_snapshot}, {:?}",
+                without_cache(&self.options)
+            )
+        });
         self.model.crash(stored);
         if is_snapshot {
             self.model.restore_snapshot(stored);
@@ -440,10 +510,11 @@ impl<'s> Run<'s> {
         let recovered = self.recover()?;
         subscriptions::check(
             self,
-            &mut Probe::new(recovered.region.fork()),
+            &mut self.node.probe_of(recovered.region.fork()),
             &recovered.journal.subscriptions,
         )?;
-        Audit::after_reopen(self, Probe::new(recovered.region), stored).check()
+        let probe = self.node.probe_of(recovered.region);
+        Audit::after_reopen(self, probe, stored).check()
     }
 
     /// Opens a copy of the storage, without latency.
@@ -470,7 +541,8 @@ impl<'s> Run<'s> {
             self.pass(SWEEP_STEP)?;
         }
         self.log(|| "audit".to_owned());
-        let (probe, tick) = (Probe::new(self.node.region.fork()), self.timeline.tick());
+        self.node.verify()?;
+        let (probe, tick) = (self.node.probe(), self.timeline.tick());
         Audit::at_rest(self, probe, tick).check()
     }
 
@@ -486,13 +558,14 @@ impl<'s> Run<'s> {
         for _ in 0..3 {
             self.flush()?;
             while self.node.step_checkpoint(&mut self.coverage)? {}
-            self.node.wants_checkpoint = true;
+            (self.node.wants_checkpoint, self.node.mode) = (true, Mode::Compact);
             control::touch(self)?;
             self.drain()?;
         }
         self.flush()?;
         while self.node.step_checkpoint(&mut self.coverage)? {}
-        let probe = Probe::new(self.node.region.fork());
+        self.node.storage.check_leaks(&self.node.journal.inventory)?;
+        let probe = self.node.probe();
         super::audit::check_storage_size(self, probe)
     }
 }

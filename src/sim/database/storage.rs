@@ -1,11 +1,16 @@
-//! The simulated storage: journal values, pages and roots in memory, and recovery from them.
+//! The simulated storage: journal values, segments and roots in memory, and recovery from them.
 
-use crate::persistence::{BatchSequencer, Journal, Replay};
+use super::client::Probe;
+use super::report::{Checked, ensure};
+use crate::cluster::paging;
+use crate::persistence::{BatchSequencer, Inventory, Journal, Replay};
 use crate::region::{Region, RegionOptions};
+use crate::runs::{Location, Pager, SegmentName, Unread};
 use crate::store::Corrupt;
-use crate::store::page::PagePlace;
-use crate::store::root::Root;
-use std::collections::{BTreeMap, BTreeSet};
+use crate::store::root::{CataloguePlace, Root};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
 /// The writer's term and a number within it.
 pub(super) type ValueKey = (u64, u64);
@@ -17,14 +22,57 @@ pub(super) struct StoredCheckpoint {
     pub root: Vec<u8>,
     /// The last group that it contains.
     pub group: u64,
-    pub pages: BTreeSet<ValueKey>,
+}
+
+/// The stored segments. Clones share them, so that forks can read them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Disk(Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>);
+
+impl Disk {
+    /// Performs one round of reads, and calls `retry` within it.
+    pub fn round<T>(&self, pager: &Pager, retry: impl FnOnce() -> T) -> T {
+        for read in &pager.begin_round() {
+            let segments = self.0.borrow();
+            let range = read.range.start as usize..read.range.end as usize;
+            let bytes = segments.get(&read.location.name).and_then(|bytes| bytes.get(range));
+            assert!(
+                pager.supply(read, bytes.unwrap_or_default()),
+                "a segment that is read is stored"
+            );
+        }
+        let result = retry();
+        pager.end_round();
+        result
+    }
+
+    /// Repeats a read until it has no miss.
+    pub fn read<T>(
+        &self,
+        pager: Option<&Rc<Pager>>,
+        mut read: impl FnMut() -> Result<T, Unread>,
+    ) -> Result<T, Corrupt> {
+        let mut result = read();
+        while let (Err(Unread::Miss), Some(pager)) = (&result, pager) {
+            result = self.round(pager, &mut read);
+        }
+        result.map_err(|_| Corrupt::Unreadable)
+    }
+
+    /// Loads blocks until a region is no longer stalled. Returns whether it was. `pager` is that of its rows.
+    pub fn unstall(&self, region: &mut Region, pager: Option<&Rc<Pager>>) -> bool {
+        let was_stalled = region.cluster().is_stalled();
+        while let Some(pager) = pager.filter(|_| region.cluster().is_stalled()) {
+            self.round(pager, || region.resume());
+        }
+        was_stalled
+    }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Storage {
     /// Values with one group each. A group that was retried is there more than once.
     journal: Vec<(ValueKey, Vec<u8>)>,
-    pages: BTreeMap<ValueKey, Vec<u8>>,
+    pub disk: Disk,
     current: Option<StoredCheckpoint>,
     /// The checkpoint before the current one, which recovery falls back to.
     spare: Option<StoredCheckpoint>,
@@ -38,22 +86,64 @@ pub(super) struct Recovered {
 }
 
 impl Storage {
+    /// A probe of a region on this storage.
+    pub fn probe(&self, region: Region) -> Probe {
+        let pager = paging::pager(region.cluster()).cloned();
+        Probe::new(region, &self.disk, pager)
+    }
+
     pub fn put_group(&mut self, key: ValueKey, value: &[u8]) {
         self.journal.push((key, value.to_vec()));
     }
 
-    pub fn put_page(&mut self, key: ValueKey, value: Vec<u8>) {
-        let replaced = self.pages.insert(key, value);
-        assert!(replaced.is_none(), "a page is never overwritten");
+    pub fn put_segment(&mut self, location: Location, value: Vec<u8>) {
+        let replaced = self.disk.0.borrow_mut().insert(location.name, value);
+        assert!(replaced.is_none(), "a segment is never overwritten");
     }
 
-    /// Makes a checkpoint current, and deletes what neither it nor the spare needs.
-    pub fn put_root(&mut self, checkpoint: StoredCheckpoint) {
-        self.spare = self.current.replace(checkpoint);
-        let kept = || self.current.iter().chain(&self.spare);
-        self.pages.retain(|key, _| kept().any(|kept| kept.pages.contains(key)));
-        let covered = self.spare.as_ref().map_or(0, |spare| spare.group);
+    /// Makes a checkpoint current, and deletes the journal that neither it nor the spare needs.
+    pub fn put_root(&mut self, checkpoint: StoredCheckpoint, keeps_previous: bool) {
+        let group = checkpoint.group;
+        self.spare = self.current.replace(checkpoint).filter(|_| keeps_previous);
+        let covered = self
+            .spare
+            .as_ref()
+            .map_or(if keeps_previous { 0 } else { group }, |spare| spare.group);
         self.journal.retain(|((_, group), _)| *group > covered);
+    }
+
+    /// Before an owner's first checkpoint: drops the spare, and finds the segments of interrupted checkpoints.
+    pub fn find_leftovers(&mut self, inventory: &mut Inventory) {
+        self.spare = None;
+        let first = inventory.next_checkpoint();
+        for name in self.disk.0.borrow().keys().filter(|name| name.checkpoint >= first) {
+            let name = *name;
+            inventory.add(
+                Location {
+                    name,
+                    ..Location::default()
+                },
+                None,
+                false,
+            );
+        }
+    }
+
+    pub fn delete_garbage(&mut self, inventory: &mut Inventory) {
+        let mut garbage: Vec<SegmentName> = inventory.garbage().map(|location| location.name).collect();
+        self.disk.0.borrow_mut().retain(|name, _| !garbage.contains(name));
+        inventory.forget(&mut garbage);
+    }
+
+    /// Checks that no segment is stored without the owner's knowledge.
+    pub fn check_leaks(&self, inventory: &Inventory) -> Checked {
+        let (stored, known) = (self.segment_bytes() as u64, inventory.bytes());
+        ensure!(
+            stored == known,
+            "a segment leaks",
+            "{stored} bytes are stored, and {known} are known"
+        );
+        Ok(())
     }
 
     /// Damages the current checkpoint if there is a spare. Returns whether it did.
@@ -65,9 +155,12 @@ impl Storage {
         has_spare
     }
 
+    fn segment_bytes(&self) -> usize {
+        self.disk.0.borrow().values().map(Vec::len).sum()
+    }
+
     pub fn bytes(&self) -> usize {
-        let values = self.journal.iter().map(|(_, value)| value).chain(self.pages.values());
-        values.map(Vec::len).sum()
+        self.journal.iter().map(|(_, value)| value.len()).sum::<usize>() + self.segment_bytes()
     }
 
     pub fn recover(&self, options: RegionOptions) -> Result<Recovered, Corrupt> {
@@ -75,22 +168,29 @@ impl Storage {
         let mut after = 0;
         if let Some(checkpoint) = &self.current {
             let root = Root::decode(checkpoint.generation, &checkpoint.root)?;
-            let page = |place: PagePlace| self.pages.get(&(place.term, place.number)).ok_or(Corrupt::Torn);
-            replay.catalogue(&root.catalogue, page(root.catalogue)?)?;
-            for place in replay.pages().collect::<Vec<_>>() {
-                replay.page(page(place)?)?;
-            }
+            let CataloguePlace::Segment(location, _) = root.catalogue else {
+                return Err(Corrupt::Undecodable);
+            };
+            replay.catalogue(
+                &root.catalogue,
+                self.disk.0.borrow().get(&location.name).ok_or(Corrupt::Torn)?,
+            )?;
             after = root.group;
         }
         let mut groups = BatchSequencer::default();
         for ((term, number), value) in self.journal.iter().filter(|((_, number), _)| *number > after) {
             groups.add(*term, *number, value)?;
         }
-        let (contents, last_group) = groups.order(after)?;
-        for content in contents {
-            replay.batch(&content)?;
+        let (batches, last_group) = groups.order(after)?;
+        for batch in batches {
+            replay.batch(&batch)?;
         }
+        let mut preload = replay.preload();
+        self.disk.read(Some(replay.pager()), || preload.run())?;
         let (region, journal) = replay.finish()?;
+        let has_read =
+            paging::pager(region.cluster()).is_some_and(|pager| !pager.is_resident() && pager.has_requests());
+        assert!(!has_read, "opening reads no segment");
         Ok(Recovered {
             region,
             journal,

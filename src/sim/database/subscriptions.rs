@@ -51,7 +51,7 @@ pub(super) fn consume(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
     } else {
         subscriptions.register(&key(table), std::iter::empty());
         let own = positions.entry(table).or_default();
-        let mut probe = Probe::new(run.node.region.fork());
+        let mut probe = run.node.storage.probe(run.node.region.fork());
         let committed = shards(&run.node.region.executor, table);
         if let Some((shard, oldest)) = dice.choose(committed)
             && let Some(handled) = dice.choose(read(&mut probe, &oldest)?)

@@ -15,9 +15,10 @@ pub use chunked::ChunkedRecovery;
 pub use reader::SnapshotReader;
 pub use writer::SnapshotWriter;
 
+use crate::rows::TableSnapshot;
 use crate::table::{ChangeStream, History, Scaling, StreamRecord, Table};
+use crate::time::Time;
 use crate::value::Item;
-use crate::value::key::OrderedBytes;
 use std::rc::Rc;
 
 /// What a region keeps besides its tables: identity and the counters that make generated names unique.
@@ -37,19 +38,12 @@ pub struct RegionRecord {
     pub now_ms: u64,
 }
 
-/// Rows in key order, unaffected by later writes.
-pub trait RowSource {
-    /// Hands rows after `position` to `row` in key order until they pass `budget_bytes`, moves `position` to the last of
-    /// them, and says whether there may be more.
-    fn read(&self, position: &mut Option<OrderedBytes>, budget_bytes: usize, row: &mut dyn FnMut(&Item)) -> bool;
-}
-
 /// One table of an image.
 pub struct TableImage {
     /// The schema.
     pub table: Rc<Table>,
     /// The rows.
-    pub rows: Box<dyn RowSource>,
+    pub rows: TableSnapshot,
 }
 
 /// A region at one instant.
@@ -60,6 +54,8 @@ pub struct RegionImage {
     pub tables: Vec<TableImage>,
     /// All streams, those of tables that are gone included.
     pub streams: Vec<StreamImage>,
+    /// Stream records before this time have expired.
+    pub retained_from: Time,
 }
 
 /// One stream of an image.

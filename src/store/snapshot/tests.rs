@@ -3,6 +3,7 @@
 use super::*;
 use crate::checksum;
 use crate::error::throttling::Access;
+use crate::rows::{Row, Rows, TableSnapshot};
 use crate::store::manifest::{Generation, Manifest};
 use crate::store::{Corrupt, chunk, value};
 use crate::table::*;
@@ -11,25 +12,15 @@ use crate::value::flat::{Tag, Writer};
 use crate::value::key::{KeyType, PartitionHash};
 use std::collections::VecDeque;
 
-/// Rows by position, standing in for a tree: the position is a row's number as key bytes.
-struct Rows(Vec<Item>);
-
-impl RowSource for Rows {
-    fn read(&self, position: &mut Option<OrderedBytes>, budget_bytes: usize, row: &mut dyn FnMut(&Item)) -> bool {
-        let start = position.as_ref().map_or(0, |key| {
-            usize::from_str_radix(&String::from_utf8_lossy(key.as_bytes()), 16).unwrap()
-        });
-        let mut spent = 0;
-        for (number, item) in self.0.iter().enumerate().skip(start) {
-            row(item);
-            spent += item.bytes().len();
-            *position = Some(OrderedBytes::from(format!("{:x}", number + 1).into_bytes()));
-            if spent > budget_bytes {
-                return true;
-            }
-        }
-        false
+fn rows(count: usize) -> TableSnapshot {
+    let mut rows = Rows::default();
+    for number in 0..count {
+        rows.replace(
+            None,
+            Some(Row::new(&(number as u64).to_be_bytes(), item(number, number % 500))),
+        );
     }
+    rows.into()
 }
 
 fn item(number: usize, bytes: usize) -> Item {
@@ -149,14 +140,15 @@ const REGION: RegionRecord = RegionRecord {
 
 fn image() -> RegionImage {
     let tables = [("first", 700), ("empty", 0), ("last", 3)];
-    let tables = tables.map(|(name, rows)| TableImage {
+    let tables = tables.map(|(name, count)| TableImage {
         table: Rc::new(table(name)),
-        rows: Box::new(Rows((0..rows).map(|number| item(number, number % 500)).collect())),
+        rows: rows(count),
     });
     RegionImage {
         region: REGION,
         tables: tables.into(),
         streams: vec![stream()],
+        retained_from: Time::from_micros(0),
     }
 }
 

@@ -1,29 +1,61 @@
 //! Writes a region as a stream, one frame at a time.
 
 use super::{RegionImage, RegionRecord, StreamImage, TableImage};
+use crate::rows::TableSnapshot;
+use crate::runs::Unread;
 use crate::store::stored::v2::{Record, Stored};
 use crate::store::stored::v8;
-use crate::store::{Corrupt, change, frame};
-use crate::table::{ChangeStream, History, Scaling, Table};
-use crate::value::key::OrderedBytes;
+use crate::store::{Corrupt, change, frame, stream_log};
+use crate::table::{ChangeStream, History, RecordNumber, Scaling, Table};
+use crate::time::Time;
+use crate::value::key::KeyRange;
 use std::collections::VecDeque;
+use std::ops::ControlFlow;
 
 /// Produces a snapshot's stream, a frame at a time.
 pub struct SnapshotWriter {
     version: u16,
     region: Option<RegionRecord>,
     waiting: VecDeque<TableImage>,
-    current: Option<(TableImage, Option<OrderedBytes>)>,
+    /// The rows or records that are being written.
+    body: Option<Body>,
+    /// The next frame of the body.
+    frame: Frame,
+    retained_from: Time,
     /// Of the last table written.
     scaling: Option<Scaling>,
     streams: VecDeque<StreamImage>,
     /// Shard chains of the last stream written.
     histories: VecDeque<History>,
-    /// The last shard chain written, and how many of its records have been.
-    changes: Option<(History, usize)>,
     tables_written: u32,
     rows_written: u64,
     ended: bool,
+}
+
+enum Body {
+    /// With the keys that are not read yet.
+    Rows(TableSnapshot, KeyRange),
+    /// With the number of the next record.
+    Changes(History, RecordNumber),
+}
+
+#[derive(Default)]
+struct Frame {
+    bytes: Vec<u8>,
+    /// Present once the frame is complete: the start of the next one, which is empty after the last.
+    overflow: Option<Vec<u8>>,
+}
+
+impl Frame {
+    /// Adds a row or a record. Breaks if that belongs to the next frame.
+    fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> ControlFlow<()> {
+        if self.bytes.len() > frame::ROWS_FRAME_BYTES {
+            write(self.overflow.insert(Vec::new()));
+            return ControlFlow::Break(());
+        }
+        write(&mut self.bytes);
+        ControlFlow::Continue(())
+    }
 }
 
 impl SnapshotWriter {
@@ -37,22 +69,49 @@ impl SnapshotWriter {
             },
             region: Some(image.region),
             waiting: image.tables.into(),
-            current: None,
+            body: None,
+            frame: Frame::default(),
+            retained_from: image.retained_from,
             scaling: None,
             streams: image.streams.into(),
             histories: VecDeque::new(),
-            changes: None,
             tables_written: 0,
             rows_written: 0,
             ended: false,
         }
     }
 
+    /// Reads the content of the next frame.
+    ///
+    /// # Errors
+    /// [`Unread`]. The call can be repeated.
+    pub fn prepare(&mut self) -> Result<(), Unread> {
+        let (frame, count) = (&mut self.frame, &mut self.rows_written);
+        match &mut self.body {
+            _ if frame.overflow.is_some() => {}
+            Some(Body::Rows(rows, rest)) => drop(rows.scan(rest, true, &mut |row| {
+                *count += 1;
+                frame.push(|bytes| bytes.extend_from_slice(row.item().bytes()))
+            })?),
+            Some(Body::Changes(history, next)) => stream_log::scan(history, *next, usize::MAX, &mut |record| {
+                (*count, *next) = (*count + 1, record.number.next());
+                frame.push(|bytes| change::write(&record, bytes))
+            })?,
+            None => {
+                let history = self.histories.front_mut();
+                return history.map_or(Ok(()), |history| stream_log::trim(history, self.retained_from));
+            }
+        }
+        frame.overflow.get_or_insert_default();
+        Ok(())
+    }
+
     /// Appends the next frame to `out`; false once the stream is complete and nothing was appended.
     ///
     /// # Errors
-    /// None that data can cause; see [`frame::write_frame`].
+    /// [`Corrupt::Unreadable`] if [`SnapshotWriter::prepare`] fails.
     pub fn write_next(&mut self, out: &mut Vec<u8>) -> Result<bool, Corrupt> {
+        self.prepare().map_err(|_| Corrupt::Unreadable)?;
         if let Some(scaling) = self.scaling.take() {
             frame::write_frame(out, &v8::Record::Scaling(Stored::of(scaling)))?;
             return Ok(true);
@@ -60,19 +119,25 @@ impl SnapshotWriter {
         let record = if let Some(region) = self.region.take() {
             frame::write_header(out, self.version);
             Record::Region(Stored::of(region))
-        } else if let Some((image, position)) = self.current.take() {
-            self.next_rows(image, position)
+        } else if let Some(body) = self.body.take() {
+            let next = self.frame.overflow.take().unwrap_or_default();
+            let bytes = std::mem::replace(&mut self.frame.bytes, next);
+            let record = match body {
+                Body::Rows(..) => Record::Rows(bytes),
+                Body::Changes(..) => Record::Changes(bytes),
+            };
+            self.body = (!self.frame.bytes.is_empty()).then_some(body);
+            record
         } else if let Some(image) = self.waiting.pop_front() {
             self.tables_written += 1;
             let record = Record::Table(Box::new(Stored::of(Table::clone(&image.table))));
             self.scaling = scaling_of(&image.table);
-            self.current = Some((image, None));
+            self.body = Some(Body::Rows(image.rows, KeyRange::all()));
             record
-        } else if let Some((history, written)) = self.changes.take() {
-            self.next_changes(history, written)
         } else if let Some(history) = self.histories.pop_front() {
             let record = Record::ShardChain(Stored::of(history.clone()));
-            self.changes = (!history.records.is_empty()).then_some((history, 0));
+            let has_records = !history.records.is_empty() || stream_log::has_stored(&history, RecordNumber::ZERO);
+            self.body = has_records.then_some(Body::Changes(history, RecordNumber::ZERO));
             record
         } else if let Some(image) = self.streams.pop_front() {
             self.histories = image.histories.into();
@@ -101,34 +166,6 @@ impl SnapshotWriter {
         let mut out = Vec::new();
         while self.write_next(&mut out)? {}
         Ok(out)
-    }
-
-    fn next_rows(&mut self, image: TableImage, mut position: Option<OrderedBytes>) -> Record {
-        let mut bytes = Vec::new();
-        let mut rows = 0u64;
-        let more = image.rows.read(&mut position, frame::ROWS_FRAME_BYTES, &mut |item| {
-            bytes.extend_from_slice(item.bytes());
-            rows += 1;
-        });
-        self.rows_written += rows;
-        if more {
-            self.current = Some((image, position));
-        }
-        Record::Rows(bytes)
-    }
-
-    fn next_changes(&mut self, history: History, mut written: usize) -> Record {
-        let mut bytes = Vec::new();
-        for record in history.records.range(written..) {
-            change::write(record, &mut bytes);
-            written += 1;
-            self.rows_written += 1;
-            if bytes.len() > frame::ROWS_FRAME_BYTES {
-                break;
-            }
-        }
-        self.changes = (written < history.records.len()).then_some((history, written));
-        Record::Changes(bytes)
     }
 }
 

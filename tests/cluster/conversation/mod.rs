@@ -75,7 +75,7 @@ fn what_is_decided_on_uncommitted_ground_waits_for_it() {
             "replica 2: commit under 1, committed to 2, trimmed to 0",
         ]
     );
-    assert!(leader.rows().is_empty());
+    assert_eq!(leader.rows().counts().items, 0);
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn entries_in_any_order_and_number_are_appended_once_and_in_order() {
             follower.handle(LEADER, append(Ballot::FIRST, entries[*at].clone(), 3), &mut out);
         }
         assert_eq!((follower.appended().0, follower.applied().0), (3, 3), "{order:?}");
-        assert_eq!(follower.rows().len(), 3);
+        assert_eq!(follower.rows().counts().items, 3);
         let gaps = out.lines.iter().filter(|line| line.ends_with("gap")).count();
         assert!(gaps <= 2, "a gap is asked for once: {order:?}");
     }

@@ -125,7 +125,7 @@ pub(super) fn replied(reply: &Reply) -> String {
         Reply::Failed { part, error, .. } => format!("part {part} failed, {}", error.name()),
         Reply::Feed(Feed::Entries(entries)) => format!("feed {}", entries.as_slice().len()),
         Reply::Feed(Feed::Subscribed(from)) => {
-            format!("subscribed at {} with {} rows", from.position, from.rows.len())
+            format!("subscribed at {} with {} rows", from.position, from.rows.counts().items)
         }
         Reply::NotServed(message) => format!("not served: {}", message.kind()),
         other => format!("{other:?}"),

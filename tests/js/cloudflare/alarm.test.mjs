@@ -321,3 +321,36 @@ for (const isBusy of [true, false]) {
     assert.deepEqual((await object.request(({ instance }) => instance.db.listTables())).TableNames, ['More', TableName]);
   });
 }
+
+/** Writes 6,000 items of 1 KB, nearly all of which end up in segments. */
+async function fill(object, attributes) {
+  for (let first = 0; first < 6_000; first += 1_000) {
+    const items = Array.from({ length: 1_000 }, (_, at) => ({ id: first + at, text: 'x'.repeat(1_000), ...attributes }));
+    await object.request(({ instance }) => Promise.all(items.map((Item) => instance.doc.put({ TableName, Item }))));
+  }
+  assert.ok([...object.disk.values.keys()].some((name) => name.includes('/segment/')));
+}
+
+test('stored items expire on the alarm, and then the alarms end', async () => {
+  const object = objectOf();
+  await fill(object, { ttl: inSeconds(3_600) });
+  await object.advance(2 * HOUR_MS);
+  assert.equal(object.disk.alarm, undefined);
+  assert.ok(object.alarmRuns <= 6, `${object.alarmRuns} alarms`);
+  assert.equal(await count(object), 0);
+  assert.deepEqual(messages, []);
+});
+
+test('the backfill of stored items completes on the alarm, across evictions', async () => {
+  const object = objectOf();
+  await fill(object, { kind: 'k' });
+  const Create = { IndexName: 'byKind', KeySchema: [key('kind')], Projection: { ProjectionType: 'ALL' } };
+  const change = { TableName, AttributeDefinitions: [attribute('kind', 'S')], GlobalSecondaryIndexUpdates: [{ Create }] };
+  await object.request(({ instance }) => instance.db.updateTable(change));
+  object.reset();
+  await object.advance(HOUR_MS);
+  assert.equal(object.disk.alarm, undefined);
+  const { Table } = await object.request(({ instance }) => instance.db.describeTable({ TableName }));
+  assert.deepEqual([Table.GlobalSecondaryIndexes[0].IndexStatus, Table.GlobalSecondaryIndexes[0].ItemCount], ['ACTIVE', 6_000]);
+  assert.deepEqual(messages, []);
+});

@@ -33,6 +33,10 @@ export async function audit(world) {
     if (table.isArchived) await auditArchive(world, instance, table, home);
   }
   await world.flush(instance);
+  for (const [region, db] of instance.databases) {
+    const problems = await instance.must(`${region} verify`, () => db.verify());
+    world.check(problems.length === 0, `verify() in ${region} finds ${JSON.stringify(problems)}`);
+  }
   if (world.isAlwaysEncrypted) world.check(!world.disk.contains(PLAINTEXT), 'an encrypted database has stored plaintext');
 }
 

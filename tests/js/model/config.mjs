@@ -32,6 +32,7 @@ const FEATURES = {
   manyItems: 0.08,
   steadyWrites: 0.05,
   shortOpenings: 0.05,
+  smallCache: 0.6,
 };
 
 /** `without` names features that are switched off, to narrow a failure down. */

@@ -39,6 +39,8 @@ class LiveScan {
     };
     instance.doc(region).live({ TableName: table.name }, update, (error) => {
       this.hasEnded = true;
+      // Like a request, it fails if the storage cannot read a block.
+      if (instance.isDisturbed && error.name === 'InternalServerError' && error.cause?.reason !== 'damaged') return;
       if (instance.isAlive && !instance.needsReopening) world.report(`a live query failed: ${error.message}`, error);
     });
   }

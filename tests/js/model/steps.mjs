@@ -7,7 +7,7 @@ import { Client } from './requests.mjs';
 import { addReplica, toggle } from './schema.mjs';
 
 const MB = 1024 * 1024;
-/** `Blobs` has so many items of this size: eight pages. */
+/** `Blobs` has so many items of this size. */
 const BLOBS = 40;
 const BLOB_BYTES = 50_000;
 
@@ -263,6 +263,14 @@ export const STEPS = {
   },
   addReplica: { weight: 2, needs: 'regions', run: (world, instance) => addReplica(world, instance, world.table('Carts')) },
   fillJournal: { weight: 4, needs: 'checkpoints', run: fillJournal },
+  compact: {
+    weight: 6,
+    needs: 'smallCache',
+    run(world, instance) {
+      const db = world.random.pick([...instance.databases.values()]);
+      world.spawn(() => instance.request('compact', () => db.compact(), ['StorageError']));
+    },
+  },
   manyItems: { weight: 1, needs: 'manyItems', run: manyItems },
   steadyWrites: {
     weight: 6,

@@ -121,6 +121,7 @@ export class World {
       name: 'db',
       seed: this.#seed,
       durability: has.relaxed ? 'relaxed' : 'strict',
+      ...(has.smallCache && { cacheBytes: random.pick([0, 30_000]) }),
       ...(latencyMs && { cluster: { network: { latencyMs } } }),
       ...(this.history && { history: this.history }),
     };

@@ -173,6 +173,11 @@ const scenarios = {
     await past.close();
     return outcome;
   },
+  'Snowglobe.verify Snowglobe.compact Snowglobe.storageStats': async (db) => [
+    await db.compact(),
+    await db.verify(),
+    Object.keys(await db.storageStats()),
+  ],
   'Snowglobe.fork Snowglobe.snapshot': async (db) => {
     const copies = [await db.fork(), await Snowglobe.restore(await db.snapshot())];
     copies[0].cluster.advance(1_000);

@@ -32,8 +32,12 @@ const put = (db, id, version, bytes) => db.documentClient().put({ TableName, Ite
 const versionOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.version;
 const keysOf = (storage, kind) => storage.list(`snowglobe/${kind}/`);
 
-for (const together of [3, 100]) {
-  test(`steady overwrites, ${together} at a time, keep the storage within five times the data`, async () => {
+// A checkpoint merges in proportion to the journal that it absorbs, and the previous one is retained. Large groups therefore need more room.
+for (const [together, factor] of [
+  [3, 2.5],
+  [100, 3.5],
+]) {
+  test(`steady overwrites, ${together} at a time, keep the storage within ${factor} times the data`, async () => {
     const [items, itemBytes, passes] = [600, 32_000, 5];
     const storage = new MeasuredStorage();
     const db = await Snowglobe.open({ storage });
@@ -43,39 +47,38 @@ for (const together of [3, 100]) {
         await Promise.all(Array.from({ length: together }, (_, at) => put(db, first + at, pass, itemBytes)));
       }
     }
-    assert.ok(storage.peak < 5 * items * itemBytes, `${storage.peak / MB} MB`);
+    assert.ok(storage.peak < factor * items * itemBytes, `${storage.peak / MB} MB`);
     const again = await Snowglobe.open({ storage: storage.recover() });
     for (let id = 0; id < items; id += 1) assert.equal(await versionOf(again, id), passes);
     await Promise.all([db.close(), again.close()]);
   });
 }
 
-/** A storage whose journal of 4 MB is just short of a checkpoint. */
-async function almostDue() {
+/** A storage with 4 MB of items. */
+async function filled() {
   const storage = new MeasuredStorage();
   const db = await Snowglobe.open({ storage });
   await db.createTable(ID_TABLE);
   for (let id = 0; id < 100; id += 1) await put(db, id, 0, 41_800);
   await db.close();
-  assert.deepEqual(await keysOf(storage, 'page'), []);
   return storage;
 }
 
-test('close() completes a checkpoint, so short openings leave no pages behind', async () => {
-  const storage = await almostDue();
+test('close() completes a checkpoint, so short openings leave no segments behind', async () => {
+  const storage = await filled();
   for (let opening = 1; opening <= 30; opening += 1) {
     const db = await Snowglobe.open({ storage });
-    await put(db, 0, opening, 8_000);
+    await put(db, 0, opening, 80_000);
     await db.close();
   }
-  assert.equal((await keysOf(storage, 'manifest')).length, 1);
-  assert.ok(storage.peak < 9 * MB, `${storage.peak / MB} MB`);
+  assert.ok((await keysOf(storage, 'manifest')).length <= 2);
+  assert.ok(storage.peak < 11 * MB, `${storage.peak / MB} MB`);
 });
 
 for (const changes of [1, 2, 4, 9]) {
   test(`owners that crash ${changes} changes after their first write leave a bounded storage`, async (t) => {
     t.mock.method(console, 'error', () => {});
-    let storage = await almostDue();
+    let storage = await filled();
     for (let opening = 1; opening <= 60; opening += 1) {
       const db = await Snowglobe.open({ storage });
       assert.equal(await versionOf(db, 0), opening - 1);
@@ -88,8 +91,8 @@ for (const changes of [1, 2, 4, 9]) {
   });
 }
 
-test('checkpoints that fail at their root do not pile up pages', async () => {
-  const storage = await almostDue();
+test('checkpoints that fail at their root do not pile up segments', async () => {
+  const storage = await filled();
   const { put: store } = storage;
   storage.put = async (key, value) => {
     if (key.includes('/manifest/')) throw new Error('no roots');
@@ -101,7 +104,12 @@ test('checkpoints that fail at their root do not pile up pages', async () => {
     if (state === 'growing') failures += 1;
   });
   for (let version = 1; failures < 4; version += 1) await put(db, 0, version, 390_000);
+  const segments = [...storage.entries].filter(([key]) => key.includes('/segment/'));
+  const bytes = segments.reduce((sum, [, value]) => sum + value.length, 0);
+  assert.ok(bytes < 12 * MB, `${bytes / MB} MB`);
+  storage.put = store;
+  const roots = await keysOf(storage, 'manifest');
+  for (let version = 0; version < 4; version += 1) await put(db, 0, version, 390_000);
   await db.close();
-  const pages = await keysOf(storage, 'page');
-  assert.ok(pages.length < 25, `${pages.length} pages`);
+  assert.ok((await keysOf(storage, 'manifest')).at(-1) > roots.at(-1), 'checkpoints resume');
 });

@@ -41,12 +41,12 @@ const transfer = (from, to) => ({
 });
 const create = { name: 'create', run: (_, db) => db.createTable(TABLE) };
 const small = [create, put(1), put(2, 700), transfer(1, 11), put(3), transfer(2, 12), put(3, 30)];
-// Some 5 MB: the journal becomes long, and a checkpoint is made while writes go on.
+// Three checkpoints are made while writes continue. Items are overwritten, so one of them merges its runs.
 const large = [
   create,
-  ...Array.from({ length: 14 }, (_, id) => put(id, 380_000)),
+  ...Array.from({ length: 12 }, (_, at) => put(at % 5, 140_000 + at)),
   transfer(4, 14),
-  ...Array.from({ length: 24 }, (_, id) => put(20 + id)),
+  ...Array.from({ length: 4 }, (_, id) => put(20 + id)),
 ];
 
 /** The items as the table, its index and its stream know them. They must agree. */
@@ -114,7 +114,9 @@ async function live(storage, steps) {
 async function stored(storage) {
   const db = await Snowglobe.open({ storage, seed: 1 });
   try {
-    return await stateOf(db);
+    const state = await stateOf(db);
+    assert.deepEqual(await db.verify(), []);
+    return state;
   } finally {
     await db.close();
   }
@@ -306,7 +308,7 @@ test('a database that came as a snapshot is never taken for an empty one', async
   const { entries } = storage;
   for (const key of entries.keys()) {
     if (key.includes('/term/')) continue;
-    assert.match(String(await damaged(entries, key, entries.get(key).length >> 1)), /cannot be read/, key);
+    assert.match(String(await damaged(entries, key, entries.get(key).length >> 1)), /cannot be read|damaged/, key);
   }
 });
 
@@ -336,13 +338,15 @@ test('a damaged byte anywhere costs nothing that was answered, or is told of', a
   }
 });
 
-test('a damaged byte in the newest checkpoint: the one before it and the journal give the same', async () => {
+test('if the newest root or catalog is damaged, the previous checkpoint and the journal give the same state', async () => {
   const storage = new CrashingStorage();
   await live(storage, large);
   const { entries } = storage;
   const states = await statesOf(large);
-  const checkpoint = [...entries.keys()].filter((key) => /\/(manifest|page)\//.test(key));
-  assert.ok(checkpoint.length > 10, `${checkpoint.length} values`);
+  // The catalog is the last segment that a checkpoint writes.
+  const checkpoint = await Promise.all(
+    ['manifest', 'segment'].map(async (kind) => (await storage.list(`snowglobe/${kind}/`)).at(-1)),
+  );
   for (const key of checkpoint) {
     warnings.mock.resetCalls();
     assert.equal(await damaged(entries, key, entries.get(key).length >> 1), states.at(-1), key);

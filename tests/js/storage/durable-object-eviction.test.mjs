@@ -407,3 +407,22 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     await until(() => liveCount === stored.length);
   });
 }
+
+test('a read that is waiting for a block is repeated after an eviction', async (t) => {
+  const host = hostStorage();
+  const shop = await create(host, { cacheBytes: 0 });
+  await shop.put(1);
+  await shop.db.compact();
+  const { get } = host;
+  let now = Date.now();
+  t.mock.method(Date, 'now', () => now);
+  host.get = async (key) => {
+    if (key.includes('/segment/')) {
+      host.get = get;
+      now += 30_000;
+      while (registry.evict());
+    }
+    return get(key);
+  };
+  assert.deepEqual([await shop.ids(), host.get], [[1], get]);
+});

@@ -58,12 +58,18 @@ test('a wake reads each journal value once', async () => {
   assert.deepEqual(host.journalReads, journalKeys(data));
 });
 
-test('of a long journal, the newest values are read once', async () => {
+test('a wake reads no segment but the catalog, and no journal value twice', async () => {
   const data = new Map();
   await fill(new DurableObjectStorage(hostStorage(data)), 70, 100_000);
   const host = hostStorage(data);
+  const { get } = host;
+  const segments = [];
+  host.get = (key) => {
+    if (key.includes('/segment/')) segments.push(key);
+    return get(key);
+  };
   await wake(new DurableObjectStorage(host), 70);
-  assert.ok(journalKeys(data).length >= 70);
+  assert.equal(segments.length, 1);
   assert.deepEqual(host.journalReads, journalKeys(data));
 });
 
@@ -96,8 +102,8 @@ test('a small SnowglobeObject keeps a short journal', async () => {
 });
 
 for (const [values, hasCheckpoint] of [
-  [500, false],
-  [520, true],
+  [240, false],
+  [260, true],
 ]) {
   test(`a SnowglobeObject with ${values} small journal values makes ${hasCheckpoint ? 'a' : 'no'} checkpoint`, async () => {
     const data = new Map();

@@ -47,25 +47,31 @@ for (const count of [0, 1, 63, 64, 65, 128, 300]) {
   });
 }
 
-test('an awaited put writes at most two rows, and with checkpoints not many more than one on average', async () => {
-  const objects = objectStorage();
-  const db = await Snowglobe.open({ storage: new DurableObjectStorage(objects) });
-  await db.createTable(movieTable);
-  const doc = db.documentClient();
-  const plot = 'x'.repeat(2_000);
-  const puts = 6_000;
-  const before = objects.rows;
-  for (let n = 0; n < puts; n += 1) {
-    const rows = objects.rows;
-    await doc.put({ TableName: movieTable.TableName, Item: { year: n % 1_000, title: 'Rush', n, plot } });
-    const written = objects.rows - rows;
-    // The first checkpoint comes after 4 MB.
-    if (n < 1_000) assert.ok(written === 1 || written === 2, `put ${n} wrote ${written} rows`);
-  }
-  assert.ok([...objects.kept.keys()].some((key) => key.includes('/page/')));
-  await db.close();
-  assert.ok(objects.rows - before < puts * 1.5, String(objects.rows - before));
-});
+// An overwrite of a stored item journals both images, and a small table is merged whole, so large overwrites cost the most.
+for (const [itemBytes, average] of [
+  [300, 1.5],
+  [2_000, 2.4],
+]) {
+  test(`an awaited put of ${itemBytes} bytes writes at most two rows, and with checkpoints ${average} on average`, async () => {
+    const objects = objectStorage();
+    const db = await Snowglobe.open({ storage: new DurableObjectStorage(objects) });
+    await db.createTable(movieTable);
+    const doc = db.documentClient();
+    const plot = 'x'.repeat(itemBytes);
+    const puts = 4_000;
+    const before = objects.rows;
+    for (let n = 0; n < puts; n += 1) {
+      const rows = objects.rows;
+      await doc.put({ TableName: movieTable.TableName, Item: { year: n % 1_000, title: 'Rush', n, plot } });
+      const written = objects.rows - rows;
+      // The first checkpoint comes after 512 KB.
+      if (n < 240) assert.ok(written === 1 || written === 2, `put ${n} wrote ${written} rows`);
+    }
+    assert.ok([...objects.kept.keys()].some((key) => key.includes('/segment/')));
+    await db.close();
+    assert.ok(objects.rows - before < puts * average, String((objects.rows - before) / puts));
+  });
+}
 
 test('flush() and close() wait until the disk has what was put', async () => {
   const objects = objectStorage();

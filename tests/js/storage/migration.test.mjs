@@ -1,28 +1,31 @@
-// A database of format version 2 is stored anew by its first write. The power fails at every change meanwhile.
+// A database of an earlier format is migrated by its first write. The power fails at every change meanwhile.
 
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { OPTIONS, read } from '../../released/program.mjs';
+import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
 import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 
-const FIXTURE = new URL('../../released/fixtures/f818af5/', import.meta.url);
-const { release: _, ...before } = JSON.parse(await readFile(new URL('expected.json', FIXTURE), 'utf8'));
-const entries = new Map(
-  JSON.parse(await readFile(new URL('indexeddb.json', FIXTURE), 'utf8')).map(({ key, value }) => [
-    key,
-    new Uint8Array(Buffer.from(value, 'base64')),
-  ]),
-);
+const FIXTURES = new URL('../../released/fixtures/', import.meta.url);
+/** Formats 2 to 9. Those from 5 on are encrypted. */
+const RELEASES = ['f818af5', '22eaf85', 'fcc2ca9', 'ca6b90c', 'd216dd7', 'f8baf74', '0660215', 'b84d15f'];
+
+async function fixture(release) {
+  const file = async (name) => JSON.parse(await readFile(new URL(`${release}/${name}`, FIXTURES), 'utf8'));
+  const { release: _, isEncrypted, ...before } = await file('expected.json');
+  const values = (await file('indexeddb.json')).map(({ key, value }) => [key, new Uint8Array(Buffer.from(value, 'base64'))]);
+  return { before, entries: new Map(values), options: { ...OPTIONS, ...(isEncrypted && { encryptionKey: ENCRYPTION_KEY }) } };
+}
+
 // A torn root is told of.
 mock.method(console, 'warn', () => {});
 
 const steps = [1, 2, 3].map((n) => (db) => db.documentClient().put({ TableName: 'Readings', Item: { sensor: 70 + n } }));
 
 /** Everything that there is to read after each number of steps. */
-async function statesOf() {
-  const db = await Snowglobe.open({ ...OPTIONS, storage: new CrashingStorage({ entries: new Map(entries) }) });
+async function statesOf({ entries, options }) {
+  const db = await Snowglobe.open({ ...options, storage: new CrashingStorage({ entries: new Map(entries) }) });
   const states = [await read(db)];
   for (const step of steps) {
     await step(db);
@@ -32,9 +35,9 @@ async function statesOf() {
   return states;
 }
 
-async function live(storage, from = 0) {
+async function live(options, storage, from = 0) {
   let answered = from;
-  const db = await Snowglobe.open({ ...OPTIONS, storage });
+  const db = await Snowglobe.open({ ...options, storage });
   try {
     for (const step of steps.slice(from)) {
       await step(db);
@@ -47,9 +50,10 @@ async function live(storage, from = 0) {
   return answered;
 }
 
-async function stored(storage) {
-  const db = await Snowglobe.open({ ...OPTIONS, storage });
+async function stored(options, storage) {
+  const db = await Snowglobe.open({ ...options, storage });
   const found = await read(db);
+  assert.deepEqual(await db.verify(), []);
   await db.close();
   return found;
 }
@@ -62,36 +66,44 @@ function placeOf(found, states, when) {
   return at;
 }
 
-for (const Storage of [CrashingStorage, AppendingStorage]) {
-  for (const tear of ['nothing', 'part', 'all']) {
-    test(`power fails while a database of version 2 is stored anew, leaving ${tear} of a change: ${Storage.name}`, async () => {
-      const states = await statesOf();
+const TEARS = ['nothing', 'part', 'all'];
+
+for (const [at, release] of RELEASES.entries()) {
+  // Format 2 takes another path than the rest, which share theirs.
+  const cases = [CrashingStorage, AppendingStorage].flatMap((Storage, kind) =>
+    (at === 0 ? TEARS : [TEARS[(at + kind) % 3]]).map((tear) => ({ Storage, tear })),
+  );
+  for (const { Storage, tear } of cases) {
+    test(`power fails while format ${at + 2} is migrated, leaving ${tear} of a change: ${Storage.name}`, async () => {
+      const { before, entries, options } = await fixture(release);
+      const legacy = (storage) => [...entries.keys()].filter((key) => !/\/(key$|term\/)/.test(key) && storage.entries.has(key));
+      const states = await statesOf({ entries, options });
       assert.deepEqual(states[0], before);
       const whole = new Storage({ entries: new Map(entries) });
-      assert.equal(await live(whole), steps.length);
-      for (const key of entries.keys()) assert.ok(!whole.entries.has(key), `${key} is gone`);
+      assert.equal(await live(options, whole), steps.length);
+      assert.deepEqual(legacy(whole), []);
       for (let failAt = 1; failAt <= whole.changes; failAt += 1) {
         const storage = new Storage({ entries: new Map(entries), failAt, tear });
-        const answered = await live(storage);
+        const answered = await live(options, storage);
         const next = storage.recover();
-        const found = placeOf(await stored(next), states, `change ${failAt}`);
+        const found = placeOf(await stored(options, next), states, `change ${failAt}`);
         assert.ok(found === answered || found === answered + 1, `change ${failAt}: ${answered} answered, ${found} found`);
-        assert.equal(await live(next, found), steps.length);
+        assert.equal(await live(options, next, found), steps.length);
         // An earlier release would open what it knows, without the writes that were answered since.
-        for (const key of entries.keys())
-          assert.ok(!next.entries.has(key), `change ${failAt}: ${key} is gone after the next write`);
-        assert.deepEqual(await stored(next.recover()), states.at(-1), `change ${failAt}: the life after`);
+        if (found < steps.length || at === 0) assert.deepEqual(legacy(next), [], `change ${failAt}: after the next write`);
+        assert.deepEqual(await stored(options, next.recover()), states.at(-1), `change ${failAt}: the life after`);
       }
     });
   }
 }
 
 test('with relaxed durability too, the first write is answered when everything is stored anew', async () => {
-  const states = await statesOf();
+  const { entries, options } = await fixture(RELEASES[0]);
+  const states = await statesOf({ entries, options });
   const storage = new CrashingStorage({ entries: new Map(entries) });
-  const db = await Snowglobe.open({ ...OPTIONS, storage, durability: 'relaxed' });
+  const db = await Snowglobe.open({ ...options, storage, durability: 'relaxed' });
   await steps[0](db);
   // A page that is left now has no time to store a whole database.
-  assert.deepEqual(await stored(storage.recover()), states[1]);
+  assert.deepEqual(await stored(options, storage.recover()), states[1]);
   await db.close();
 });

@@ -383,15 +383,18 @@ test('an export starts only when its job and its items are stored', async (t) =>
   await until(async () => (await db.listExports({})).ExportSummaries[0].ExportStatus === 'COMPLETED');
 });
 
-test('without memory for the indexes of the stored state, reads fail until the storage recovers', async (t) => {
-  const { doc, fail, recover } = await opened(t, { memoryLimitBytes: 96 * 2 ** 20 });
-  await Promise.all(Array.from({ length: 5_000 }, (_, at) => doc.put({ TableName, Item: { id: 2 + at, kind: 'k' } })));
-  await assert.rejects(async () => {
-    for (let id = -1; ; id -= 1) await doc.put({ TableName, Item: { id, text: 'x'.repeat(390_000) } });
-  }, /Not enough memory/);
+test('while the storage fails, a table and its index that are larger than the cache stay readable', async (t) => {
+  const { doc, fail, recover } = await opened(t, { cacheBytes: 0 });
+  const text = 'x'.repeat(500);
+  await Promise.all(Array.from({ length: 1_500 }, (_, at) => doc.put({ TableName, Item: { id: 2 + at, kind: 'k', text } })));
+  const counts = () =>
+    Promise.all(
+      [undefined, 'byKind'].map(async (IndexName) => (await doc.scan({ TableName, IndexName, Select: 'COUNT' })).Count),
+    );
+  await recover();
   fail();
   await assert.rejects(doc.delete({ TableName, Key }), NOT_STORED);
-  await assert.rejects(doc.get({ TableName, Key }), { name: 'ServiceUnavailable', message: /Not enough memory/ });
+  assert.deepEqual(await counts(), [1_501, 1_501]);
   await recover();
-  assert.equal((await doc.get({ TableName, Key })).Item, undefined);
+  assert.deepEqual(await counts(), [1_500, 1_500]);
 });

@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import {
+  caller,
   ENCRYPTION_KEY,
   OPTIONS,
   REGION_OPTIONS,
@@ -31,12 +32,24 @@ async function stored(file) {
   return storage;
 }
 
+/** Unlike a scan, a read by key depends on the stored Bloom filters and on the encoding of keys. */
+async function assertFoundByKey(db, tables) {
+  for (const [TableName, { Table, rows }] of Object.entries(tables)) {
+    for (const Item of rows.table) {
+      const Key = Object.fromEntries(Table.KeySchema.map(({ AttributeName }) => [AttributeName, Item[AttributeName]]));
+      assert.deepEqual(await caller(db)('GetItem', { TableName, Key }), { Item });
+    }
+  }
+}
+
 /** Opens and closes a database twice: the second time it is read from what this release has written. */
 async function twice(storage, keys) {
   const seen = [];
   for (let life = 0; life < 2; life += 1) {
     const db = await Snowglobe.open({ ...OPTIONS, ...keys, storage });
     seen.push(await read(db));
+    await assertFoundByKey(db, seen.at(-1).tables);
+    assert.deepEqual(await db.verify(), []);
     // Changes what is there, so that it is stored, and leaves it as it was.
     await db.documentClient().put({ TableName: 'Readings', Item: { sensor: 7 } });
     await db.documentClient().delete({ TableName: 'Readings', Key: { sensor: 7 } });
@@ -64,6 +77,7 @@ for (const release of await readdir(FIXTURES)) {
   test(`what IndexedDB holds of ${release}`, async () => {
     const storage = await stored(join(place, 'indexeddb.json'));
     assert.deepEqual(await twice(storage, keys), [expected, expected]);
+    assert.deepEqual(await twice(storage, { ...keys, cacheBytes: 0 }), [expected, expected]);
   });
 
   testFixture('regions.json', `several regions of ${release}`, async () => {

@@ -357,7 +357,7 @@ test('whoever waits for a large database is told how far it is', async () => {
   await (await Snowglobe.restore(await original.snapshot(), { storage })).close();
   await original.close();
   const told = [];
-  const db = await Snowglobe.open({ storage, onProgress: (progress) => told.push(progress) });
+  const db = await Snowglobe.open({ storage, cacheBytes: Infinity, onProgress: (progress) => told.push(progress) });
   await db.close();
   assert.ok(told.length > 1);
   assert.deepEqual(told.at(-1), { done: told[0].total, total: told[0].total });

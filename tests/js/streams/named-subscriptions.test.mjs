@@ -255,9 +255,9 @@ describe('a named subscription', () => {
         await put(db, n, n + 1);
         await subscription.drained();
       }
-      await checkpoint(db);
-      await checkpoint(db);
-      return (await storage.get((await storage.list('snowglobe/page/')).at(-1))).length;
+      await db.compact();
+      await db.compact();
+      return (await storage.get((await storage.list('snowglobe/segment/')).at(-1))).length;
     };
     const before = await catalogueBytes(0, 10);
     const after = await catalogueBytes(10, 110);

@@ -198,7 +198,7 @@ export function fakeModule() {
     }
     startSnapshot() {
       const pieces = [Uint8Array.of(7, ...new TextEncoder().encode(JSON.stringify([...this.items])))];
-      return { nextPiece: () => pieces.pop(), free() {} };
+      return { nextPiece: () => pieces.pop() ?? new Uint8Array(0), free() {} };
     }
     hasPostponed() {
       return false;

@@ -15,8 +15,9 @@ use crate::cluster::message::{
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{PartitionSplit, Route};
 use crate::replica::{Early, Entries, Entry, Feed, IndexChange, Reply, Row, RowChange, Subscribed, ToLeader};
+use crate::rows::{Rebase, TableSnapshot};
 use crate::value::Item;
-use crate::value::key::{OrderedBytes, PartitionHash};
+use crate::value::key::PartitionHash;
 use channel::{Channel, route};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -42,6 +43,8 @@ struct Running {
     /// The last entry converted to index changes.
     received: SequenceNumber,
     early: Early<SequenceNumber, Rc<Entry>>,
+    /// See [`PropagatorConfig::indexed`]. It is dropped when the backfill starts.
+    indexed: TableSnapshot,
     backfill: Option<Backfill>,
     /// Entries that arrived during the backfill, bounded by the leader's send window.
     held: VecDeque<Rc<Entry>>,
@@ -63,6 +66,12 @@ impl Propagator {
         self.id
     }
 
+    pub(super) fn rebase(&mut self, rebase: &Rebase) {
+        if let Some(running) = &mut self.running {
+            rebase.snapshot(&mut running.indexed);
+        }
+    }
+
     pub(super) fn handle(&mut self, from: ActorId, message: Message, out: &mut Runtime) {
         let id = ActorId::Propagator(self.id);
         match (message, &mut self.running) {
@@ -78,8 +87,9 @@ impl Propagator {
 }
 
 impl Running {
-    fn new(config: PropagatorConfig) -> Self {
+    fn new(mut config: PropagatorConfig) -> Self {
         Running {
+            indexed: std::mem::take(&mut config.indexed),
             channels: config.targets.iter().map(Channel::new).collect(),
             base: config.base,
             started_at: config.after,
@@ -126,7 +136,10 @@ impl Running {
         let Subscribed { position, rows, .. } = subscribed;
         self.started_at = Some(position);
         self.received = position;
-        self.backfill = Some(Backfill::new(rows));
+        // The two differ if a checkpoint has completed since the index was created.
+        let indexed = std::mem::take(&mut self.indexed).part(&rows.hashes());
+        let changes = rows.base().map(|base| rows.rebased(&indexed, base));
+        self.backfill = Some(Backfill::new(changes.unwrap_or(rows)));
         self.advance(id, out);
     }
 
@@ -215,8 +228,8 @@ impl Running {
                 }
                 break;
             }
-            let rows = backfill.next_rows();
-            if rows.is_empty() {
+            let changes = backfill.next_changes();
+            if changes.is_empty() {
                 self.backfill = None;
                 break;
             }
@@ -224,10 +237,9 @@ impl Running {
                 sequence: started_at,
                 step: backfill.next_step(),
             };
-            for row in &rows {
-                if let Some((hash, entry)) = entry_of(&self.config, row.item()) {
-                    route(&mut self.channels, started_at, hash, IndexChange::Put(entry));
-                }
+            for (before, after) in &changes {
+                let entry = |row: &Option<Row>| entry_of(&self.config, row.as_ref()?.item());
+                self.queue(started_at, entry(before), entry(after));
             }
             self.flush(id, position, out);
         }
@@ -271,14 +283,22 @@ impl Running {
             return;
         }
         metering::count(&self.config, &self.channels, (&old, &new), out);
-        if let Some((hash, old)) = old
-            && new.as_ref().is_none_or(|(_, new)| new.key() != old.key())
-        {
-            let delete = IndexChange::Delete(OrderedBytes::new(old.key()));
-            route(&mut self.channels, sequence, hash, delete);
+        self.queue(sequence, old, new);
+    }
+
+    /// Queues the replacement of one entry by another, whose key may be in another partition.
+    fn queue(
+        &mut self,
+        sequence: SequenceNumber,
+        mut old: Option<(PartitionHash, Row)>,
+        new: Option<(PartitionHash, Row)>,
+    ) {
+        let mut route = |hash, before, after| route(&mut self.channels, sequence, hash, IndexChange { before, after });
+        if let Some((hash, old)) = old.take_if(|(_, old)| new.as_ref().is_none_or(|(_, new)| new.key() != old.key())) {
+            route(hash, Some(old), None);
         }
         if let Some((hash, new)) = new {
-            route(&mut self.channels, sequence, hash, IndexChange::Put(new));
+            route(hash, old.map(|(_, old)| old), Some(new));
         }
     }
 

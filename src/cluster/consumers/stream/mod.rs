@@ -11,13 +11,19 @@ mod record;
 use crate::cluster::consumers::subscription::Subscription;
 use crate::cluster::message::{ActorId, Ballot, Message, ShardChainId, StreamMessage};
 use crate::cluster::runtime::Runtime;
+use crate::error::Error;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
-use crate::table::{ChangeStream, History, KeySchema, StreamId, StreamRecord, StreamView};
+use crate::runs::{Log, Unread};
+use crate::table::{ChangeStream, History, KeySchema, StreamId, StreamRecord, StreamView, TableName};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
 /// The retention period of stream records.
 pub const RETENTION: Span = Span::from_ms(24 * 60 * 60 * 1000);
+/// The time of the oldest record that is retained at `now`.
+pub fn retained_from(now: Time) -> Time {
+    Time::from_micros((now.micros() + 1).saturating_sub(RETENTION.micros()))
+}
 /// The lifetime of a shard iterator.
 const ITERATOR_LIFE_MS: u64 = 15 * 60 * 1000;
 /// A non-empty shard rolls over after this time.
@@ -28,6 +34,8 @@ const SHARD_LIFE_MS: u64 = 4 * 60 * 60 * 1000;
 pub struct Recording {
     /// The stream.
     pub stream: StreamId,
+    /// The table, for errors.
+    pub table: TableName,
     /// The table's key schema.
     pub schema: KeySchema,
     /// The stream view type.
@@ -39,6 +47,7 @@ impl Recording {
     pub fn of(stream: &ChangeStream) -> Rc<Self> {
         Rc::new(Recording {
             stream: stream.id,
+            table: stream.table_name.clone(),
             schema: stream.schema.clone(),
             view: stream.view,
         })
@@ -81,6 +90,10 @@ impl ShardChain {
     pub fn history(&self) -> &History {
         &self.history
     }
+    /// See [`History::set_log`].
+    pub fn set_log(&mut self, log: Log) {
+        self.history.set_log(log);
+    }
     /// Its position in the log.
     pub fn subscription(&self) -> Option<&Subscription> {
         self.subscription.as_ref()
@@ -108,7 +121,7 @@ impl ShardChain {
     }
 
     /// Returns the number of new records.
-    pub(super) fn handle(&mut self, message: Message, out: &mut Runtime) -> usize {
+    pub(super) fn handle(&mut self, from: ActorId, message: Message, out: &mut Runtime) -> usize {
         let (own, now) = (ActorId::ShardChain(self.id), out.now());
         match (message, &mut self.subscription) {
             (Message::Reply(Reply::Feed(Feed::Entries(entries))), Some(subscription)) => {
@@ -132,7 +145,15 @@ impl ShardChain {
                 if self.history.trim(now) {
                     self.report_shards(out);
                 }
-                let response = match self.history.serve(&read, now) {
+                let served = match self.history.serve(&read, now) {
+                    Ok(served) => served,
+                    Err(Unread::Failed) => Err(Error::unreadable(&self.recording.table)),
+                    Err(Unread::Miss) => {
+                        out.stall(from, own, StreamMessage::Ask { request, read }.into());
+                        return 0;
+                    }
+                };
+                let response = match served {
                     Ok(told) => StreamMessage::Told { request, told }.into(),
                     Err(error) => Reply::failed(request, 0, Ballot::NONE, error).into(),
                 };

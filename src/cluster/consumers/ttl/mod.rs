@@ -1,6 +1,6 @@
 //! TTL: a sweeper deletes the expired items of one partition through its leader.
 //!
-//! It consumes the committed log into an expiry queue, which is derived state and never stored. It has one timer, for
+//! It consumes the committed log into an expiry queue. It has one timer, for
 //! the earliest expiry, or none if nothing expires. It sweeps at multiples of [`SWEEP_STEP`], so an expired item stays
 //! readable for a short time, as on AWS. The leader rechecks the item, so one that was rewritten meanwhile survives.
 
@@ -14,16 +14,14 @@ use crate::cluster::topology::{Route, TableOrIndex};
 use crate::metrics::Metric;
 use crate::replica::{Entry, Feed, Reply, Subscribed, ToLeader};
 use crate::request::plan::{Action, OnFailure, Write};
-use crate::table::{AttributeName, Table};
+use crate::rows::Rebase;
+use crate::table::{AttributeName, Table, TableId};
 use crate::time::{Span, Time};
-use expiry_queue::ExpiryQueue;
+use expiry_queue::{Due, ExpiryQueue};
 use std::rc::Rc;
 
 /// Sweeps run at multiples of this interval.
 pub const SWEEP_STEP: Span = Span::from_ms(5_000);
-
-/// Maximum deletions per sweep. The rest follow one interval later.
-const SWEEP_ROWS_MAX: usize = 1_000;
 
 /// The sweeper actor.
 #[derive(Clone, Debug)]
@@ -56,6 +54,21 @@ impl Sweeper {
         self.id
     }
 
+    pub(super) fn table(&self) -> TableId {
+        self.table.id
+    }
+
+    /// A second before which no TTL attribute in the partition expires; `None` if the queue cannot tell.
+    pub(super) fn earliest_stated(&self, now: Time) -> Option<u64> {
+        let is_complete = self.subscription.received().is_some() && self.backfill.is_none();
+        (is_complete && self.queue.is_unconverted())
+            .then(|| self.queue.earliest(now).map_or(u64::MAX, |expiry| expiry.0))
+    }
+
+    pub(super) fn rebase(&mut self, rebase: &Rebase, now: Time) {
+        self.queue.rebase(rebase, now);
+    }
+
     pub(super) fn handle(&mut self, message: Message, out: &mut Runtime) {
         let own = ActorId::Sweeper(self.id);
         match message {
@@ -65,11 +78,14 @@ impl Sweeper {
             Message::Moved(route) => self.subscription.follow(own, route, out),
             Message::Reply(reply) => self.on_reply(reply, out),
             Message::Control(ControlMessage::GoOn) => self.continue_backfill(out),
+            Message::Control(ControlMessage::Tick) if self.deadline.is_none_or(|deadline| deadline > out.now()) => {}
             Message::Control(ControlMessage::Tick) => {
-                if self.deadline.take_if(|deadline| *deadline <= out.now()).is_some() {
-                    self.sweep(out);
-                    self.arm_timer(out);
-                }
+                let Ok(due) = self.queue.due(out.now()) else {
+                    return out.stall(own, own, message);
+                };
+                self.deadline = None;
+                self.sweep(due, out);
+                self.arm_timer(out);
             }
             other => other.unexpected(),
         }
@@ -84,13 +100,14 @@ impl Sweeper {
                 let mut held = Vec::new();
                 self.subscription
                     .on_subscribed(position, &mut |entry| held.push(Rc::clone(entry)));
+                self.queue.start(&self.table, &rows, clock);
                 self.backfill = Some((Backfill::new(rows), held));
                 return self.continue_backfill(out);
             }
             Reply::Feed(Feed::Entries(entries)) => {
                 let mut deliver = |entry: &Rc<Entry>| match &mut self.backfill {
                     Some((_, held)) => held.push(Rc::clone(entry)),
-                    None => self.queue.apply(entry, now, clock),
+                    None => self.queue.apply(entry, clock),
                 };
                 self.subscription
                     .on_feed(ActorId::Sweeper(self.id), &entries, out, &mut deliver);
@@ -110,20 +127,20 @@ impl Sweeper {
 
     /// Continues the backfill as far as the budget allows, then applies the entries received during it.
     fn continue_backfill(&mut self, out: &mut Runtime) {
-        let (now, clock) = (out.now(), out.callers_clock());
+        let clock = out.callers_clock();
         while let Some((backfill, held)) = &mut self.backfill {
             if !backfill.try_reserve(out.budget()) {
                 out.budget()
                     .postpone(ActorId::Sweeper(self.id), ControlMessage::GoOn.into());
                 return;
             }
-            let rows = backfill.next_rows();
-            for row in &rows {
-                self.queue.add(row, now, clock);
+            let changes = backfill.next_changes();
+            for (before, after) in &changes {
+                self.queue.add(before.as_ref(), after.as_ref(), clock);
             }
-            if rows.is_empty() {
+            if changes.is_empty() {
                 for entry in held {
-                    self.queue.apply(entry, now, clock);
+                    self.queue.apply(entry, clock);
                 }
                 self.backfill = None;
             }
@@ -135,7 +152,7 @@ impl Sweeper {
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
-        let has_expired = self.queue.iter().next().is_some_and(|row| row.at.is_due(now));
+        let has_expired = self.queue.earliest(now).is_some_and(|expiry| expiry.is_due(now));
         out.cancel_maintenance_timers(own);
         self.deadline = has_expired.then_some(now);
         if has_expired {
@@ -147,11 +164,9 @@ impl Sweeper {
     }
 
     /// Sends the leader deletions for the expired rows.
-    fn sweep(&mut self, out: &mut Runtime) {
-        let now = out.now();
+    fn sweep(&mut self, due: Vec<Due>, out: &mut Runtime) {
         let mut writes = Vec::new();
-        let due = self.queue.iter().take_while(|row| row.at.is_due(now));
-        for (part, row) in (0..).zip(due.take(SWEEP_ROWS_MAX)) {
+        for (part, row) in (0..).zip(due) {
             let action = Action::Expire {
                 attribute: self.queue.attribute().clone(),
                 expiry: row.stated,
@@ -183,10 +198,10 @@ impl Sweeper {
 
     /// Sets a timer for the earliest expiry, unless an earlier one is set.
     fn arm_timer(&mut self, out: &mut Runtime) {
-        let Some(first) = self.queue.iter().next() else {
+        let Some(first) = self.queue.earliest(out.now()) else {
             return;
         };
-        let expired = Time::from_whole_ms(first.at.0.saturating_mul(1000)).max(out.now());
+        let expired = Time::from_whole_ms(first.0.saturating_mul(1000)).max(out.now());
         let step = SWEEP_STEP.micros();
         let deadline = Time::from_micros((expired.micros() / step + 1).saturating_mul(step));
         if self.deadline.is_none_or(|set| deadline < set) {

@@ -8,6 +8,7 @@ use super::Run;
 use super::history::{History, State};
 use super::workload::{BULK_TABLE, TOGGLED_INDEX, call};
 use crate::request::Operation;
+use crate::sim::database::storage::Disk;
 use serde_json::json;
 
 pub(super) fn check(run: &mut Run<'_>) -> Checked {
@@ -28,7 +29,7 @@ pub(super) fn check(run: &mut Run<'_>) -> Checked {
 }
 
 fn count_bulk(run: &Run<'_>, region: usize) -> Checked<u64> {
-    let mut probe = Probe::new(run.host.members[region].node.region.fork());
+    let mut probe = run.host.members[region].node.probe();
     let request = json!({"TableName": BULK_TABLE, "Select": "COUNT", "ConsistentRead": true});
     Ok(probe.ok(Operation::Scan, &request)?["Count"].as_u64().unwrap_or(0))
 }
@@ -43,7 +44,7 @@ struct Contents {
 /// Reads the replica in a region; `None` if there is none.
 fn read_replica(run: &Run<'_>, region: usize, name: &str) -> Checked<Option<(Contents, usize)>> {
     let region = &run.host.members[region].node.region;
-    let mut probe = Probe::new(region.fork());
+    let mut probe = Probe::new(region.fork(), &Disk::default(), None);
     let Some(description) = probe.describe(name)? else {
         return Ok(None);
     };

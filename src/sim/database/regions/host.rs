@@ -51,7 +51,7 @@ impl Member {
         }
         let is_due = self.write_due.take_if(|due| *due <= now).is_some();
         if is_due {
-            node.finish_commit(dice, coverage);
+            node.finish_commit(dice, coverage)?;
             while node.step_checkpoint(coverage)? && !dice.one_in(4) {}
         }
         if node.is_writing() {

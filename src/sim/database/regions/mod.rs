@@ -12,6 +12,7 @@ use super::report::{Checked, Coverage, Scenario, ensure};
 use super::timeline::Timeline;
 use crate::cluster::{Network, Purpose, Random};
 use crate::region::{ClockStart, RegionOptions};
+use crate::runs::{Cache, Sizes};
 use crate::sim::blows;
 use crate::sim::plan::Blow;
 use crate::table::Origin;
@@ -111,6 +112,13 @@ impl<'s> Run<'s> {
 
     fn options(&mut self, region: usize) -> RegionOptions {
         RegionOptions {
+            cache: Some(Cache::new(
+                usize::MAX,
+                Sizes {
+                    block_bytes: 128,
+                    segment_bytes: 1_024,
+                },
+            )),
             origin: Origin::new(NAMES[region], "000000000000"),
             seed: self.scenario.seed + region as u64,
             network: self.network,

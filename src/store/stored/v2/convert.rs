@@ -127,7 +127,7 @@ structures! {
     KinesisDestination = table::KinesisDestination { arn, status, precision, stream }
     Stream = table::Stream { view, enabled_ms }
     ChangeStream = table::ChangeStream { id, table, table_name, schema, view, label_ms, status, reader; but shards }
-    ShardChain = table::History { first_hash, shards, next, trimmed; but records }
+    ShardChain = table::History { first_hash, shards, next, trimmed; but stored, records }
     Shard = table::Shard { id, parent, first, end; but shard_chain }
     ShardEnd = table::ShardEnd { last, closed_ms }
 }

@@ -1,0 +1,55 @@
+// Verification, compaction and statistics of a session's stored data.
+import type { Session } from '../engine/session.js';
+
+/** A fault that `db.verify()` has found. */
+export interface StorageProblem {
+  readonly table: string;
+  /** What is affected: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
+  readonly part: string;
+  readonly message: string;
+}
+
+/** The result of `db.storageStats()`. The counters start when the database is loaded. */
+export interface StorageStats {
+  /** The size of all segments, including obsolete ones that are not deleted yet. It excludes the journal. */
+  readonly storedBytes: number;
+  /** The number of segments in use. */
+  readonly segments: number;
+  /** The number of sorted runs, in all tables, indexes and logs. */
+  readonly runs: number;
+  /** The current size of the block cache. */
+  readonly cachedBytes: number;
+  /** Accesses to blocks that were in memory. */
+  readonly cacheHits: number;
+  /** Reads from the storage. */
+  readonly cacheMisses: number;
+  /** The total length of those reads. */
+  readonly readBytes: number;
+}
+
+export async function verify(session: Session): Promise<StorageProblem[]> {
+  const job = session.use((engine) => engine.startVerification());
+  const segments: string[] = [];
+  try {
+    const problems = await session.useLoaded(() => {
+      const found = job.run() as StorageProblem[] | undefined;
+      // A storage that fails to read proves nothing about the data.
+      session.loader?.throwIfUnavailable();
+      const { segment } = (session.loader?.failure ?? {}) as { segment?: string };
+      if (segment !== undefined) segments.push(segment);
+      return found;
+    });
+    // Each part is read up to its first damage. Concurrent requests may add segments, and then their order proves nothing.
+    if (segments.length !== problems.length) return problems;
+    return problems.map((problem, at) => ({ ...problem, message: `${problem.message}, first in ${segments[at]}` }));
+  } finally {
+    if (!session.hasFailed) job.free();
+  }
+}
+
+export async function compact(session: Session): Promise<void> {
+  await session.flush();
+  await session.persistence?.compact();
+}
+
+export const storageStats = (session: Session): StorageStats => session.use((engine) => engine.storageStats()) as StorageStats;

@@ -1,0 +1,126 @@
+// Reads and writes the segments of a database. A segment is divided into small parts, unless the storage can read ranges.
+import { joined } from '../base/bytes.js';
+import { StorageError } from '../base/storage-error.js';
+import type { SegmentSource } from '../engine/loader.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { partKey, segmentKey, segmentName, segmentPrefix } from '../storage/keys.js';
+import { getValue, type RangeReader, rangeReader, storedKeys } from '../storage/values.js';
+
+/** A random read of this size costs little more than one of a single block, and Deno KV accepts it. */
+const PART_BYTES = 60 * 1024;
+/** Deno KV takes 800 KB in one batch. */
+const BATCH_BYTES = 8 * PART_BYTES;
+
+/** The checkpoint, writer epoch and number that name a segment, its length, and the length of its parts or 0. */
+export type Location = readonly [number, number, number, number, number];
+
+const LOCATION_FIGURES = 5;
+
+/** Splits figures into locations. */
+export const locations = (figures: Float64Array): Location[] =>
+  Array.from({ length: figures.length / LOCATION_FIGURES }, (_, at) => locationAt(figures, at * LOCATION_FIGURES));
+
+export const locationAt = (figures: Float64Array, start = 0): Location =>
+  [...figures.subarray(start, start + LOCATION_FIGURES)] as unknown as Location;
+
+/** The segments of one database in one storage. */
+export class Segments implements SegmentSource {
+  /** The length of the parts of new segments; 0 if they are not divided. */
+  readonly partBytes: number;
+  /** Called if a value is missing. It throws if that has another cause than damage. */
+  onMissing: () => Promise<void> | undefined = () => undefined;
+  readonly #readRange: RangeReader | undefined;
+  /** Adjacent blocks are often in the same part. */
+  readonly #reading = new Map<string, Promise<Uint8Array | undefined>>();
+  #isClosed = false;
+
+  constructor(
+    private readonly storage: StorageAdapter,
+    private readonly database: string,
+  ) {
+    this.#readRange = rangeReader(storage);
+    const { maxValueBytes = Number.POSITIVE_INFINITY } = storage;
+    const limit = Math.floor(this.#readRange === undefined ? Math.min(PART_BYTES, maxValueBytes) : maxValueBytes);
+    this.partBytes = limit < 2 ** 32 ? limit : 0;
+  }
+
+  /** The keys of a segment's values. */
+  keys([checkpoint, epoch, number, bytes, partBytes]: Location): string[] {
+    const key = segmentKey(this.database, checkpoint, epoch, number);
+    return Array.from({ length: partBytes === 0 ? 1 : Math.ceil(bytes / partBytes) }, (_, part) => partKey(key, part));
+  }
+
+  async write(location: Location, bytes: Uint8Array): Promise<void> {
+    const partBytes = location[4] || bytes.length;
+    const parts = this.keys(location).map((key, at) => ({ key, value: bytes.subarray(at * partBytes, (at + 1) * partBytes) }));
+    if (parts.length === 1) return this.storage.put(parts[0]!.key, bytes);
+    while (parts.length > 0)
+      await this.storage.batch(parts.splice(0, Math.ceil(BATCH_BYTES / Math.max(partBytes, PART_BYTES))));
+  }
+
+  async read(read: Float64Array): Promise<Uint8Array> {
+    if (this.#isClosed) {
+      throw new StorageError(
+        'failed',
+        `the database "${this.database}" is closed, and this copy of it was not loaded completely`,
+      );
+    }
+    const [checkpoint, epoch, number, bytes, divided, offset, length] = read as unknown as [...Location, number, number];
+    const [key, partBytes] = [segmentKey(this.database, checkpoint, epoch, number), divided || bytes];
+    const pieces: Promise<Uint8Array>[] = [];
+    for (let at = offset; at < offset + length; ) {
+      const start = at % partBytes;
+      const count = Math.min(partBytes - start, offset + length - at);
+      pieces.push(this.#piece(partKey(key, Math.floor(at / partBytes)), start, count));
+      at += count;
+    }
+    return pieces.length === 1 ? pieces[0]! : joined(await Promise.all(pieces));
+  }
+
+  /** A range of one value. Missing bytes are zeros, so that they do not shift the blocks after them. */
+  async #piece(key: string, start: number, length: number): Promise<Uint8Array> {
+    const found = await (this.#readRange?.(key, start, length) ??
+      this.#part(key).then((all) => all?.subarray(start, start + length)));
+    if (found?.length === length) return found;
+    await this.onMissing();
+    const padded = new Uint8Array(length);
+    padded.set(found ?? []);
+    return padded;
+  }
+
+  #part(key: string): Promise<Uint8Array | undefined> {
+    let part = this.#reading.get(key);
+    if (part === undefined) {
+      part = getValue(this.storage, key)
+        // Only the blocks in this part are lost.
+        .catch((error) => (error instanceof StorageError && error.reason === 'damaged' ? undefined : Promise.reject(error)))
+        .finally(() => this.#reading.delete(key));
+      this.#reading.set(key, part);
+    }
+    return part;
+  }
+
+  damage(read: Float64Array): Error {
+    const key = this.keys(locationAt(read))[0];
+    const message = `the segment "${key}" is damaged or missing. Run snowglobe verify to see what is affected`;
+    return Object.assign(new StorageError('damaged', message), { segment: key });
+  }
+
+  /** The segments that interrupted checkpoints have left, from this checkpoint on, each with its number of parts. */
+  async leftovers(first: number): Promise<{ name: Float64Array; parts: number }[]> {
+    const found = new Map<string, { name: Float64Array; parts: number }>();
+    for (let checkpoint = first; ; checkpoint += 1) {
+      const keys = await storedKeys(this.storage, segmentPrefix(this.database, checkpoint));
+      if (keys.length === 0) return [...found.values()];
+      for (const { name, part } of keys.flatMap((key) => segmentName(this.database, key) ?? [])) {
+        const parts = Math.max(found.get(name.join())?.parts ?? 0, part + 1);
+        found.set(name.join(), { name: Float64Array.from(name), parts });
+      }
+    }
+  }
+
+  /** Fails later reads, which come from forks, because the storage is closed. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}

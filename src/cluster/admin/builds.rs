@@ -1,0 +1,160 @@
+//! Advances the backfills of stored rows in the background: new indexes, TTL indexes and restored tables.
+//!
+//! An index or a restored table is not ACTIVE before they are complete. Nothing else depends on this: a read completes the backfill it needs.
+
+use super::{Admin, Output, Step};
+use crate::cluster::message::{ActorId, ControlMessage};
+use crate::cluster::runtime::Runtime;
+use crate::cluster::runtime::budget::UNBUDGETED_ROWS;
+use crate::rows::{Build, Derivation, Derived};
+use crate::runs::Unread;
+use crate::table::{IndexId, IndexStatus, Table, TableId, TableStatus};
+use crate::time::Span;
+use std::rc::Rc;
+
+/// The rows of one [`Build::advance`].
+const SLICE_ROWS: usize = 128;
+/// Opening a database and finishing a checkpoint must not stall, so backfills resume after this delay.
+const RESUME_DELAY: Span = Span::from_ms(1);
+/// The interval at which a backfill checks whether its output has been stored.
+const BACKLOG_DELAY: Span = Span::from_ms(100);
+const RETRY_DELAY: Span = Span::from_ms(5_000);
+
+/// The backfills of one table.
+#[derive(Clone, Debug)]
+pub(super) struct Building {
+    unbudgeted_rows: usize,
+    /// The indexes whose propagators are waiting for them.
+    pub indexes: Vec<IndexId>,
+}
+
+/// The incomplete backfills of a table, each with its tree; `None` for the rows, which come first.
+fn builds(table: &Rc<Table>, runtime: &Runtime) -> Vec<(Option<Derived>, Rc<Build>)> {
+    let Some(base) = runtime.base(table.id).filter(|base| !base.is_empty()) else {
+        return Vec::new();
+    };
+    let derived = Derivation::all(table).filter_map(|derivation| {
+        let build = base.derived(&derivation).build()?;
+        Some((Some(derivation.tree), build))
+    });
+    base.build()
+        .map(|build| (None, build))
+        .into_iter()
+        .chain(derived)
+        .collect()
+}
+
+impl Admin {
+    pub(in crate::cluster) fn is_building(&self) -> bool {
+        !self.building.is_empty()
+    }
+
+    /// Starts the backfills that a published table needs.
+    pub(super) fn begin_builds(&mut self, id: TableId, out: &mut Output<'_>) {
+        self.schedule_builds(id, Span::ZERO, out);
+    }
+
+    /// Continues the backfills of all tables.
+    pub(in crate::cluster) fn resume_builds(&mut self, out: &mut Output<'_>) {
+        for id in self.names.keys().copied().collect::<Vec<_>>() {
+            self.resume_table_builds(id, out);
+        }
+    }
+
+    pub(super) fn resume_table_builds(&mut self, id: TableId, out: &mut Output<'_>) {
+        self.schedule_builds(id, RESUME_DELAY, out);
+    }
+
+    fn schedule_builds(&mut self, id: TableId, delay: Span, out: &mut Output<'_>) {
+        // A point-in-time view builds only what is read.
+        let Some(table) = self.table(id).filter(|_| !self.is_expiry_paused) else {
+            return;
+        };
+        let builds = builds(table, out.runtime);
+        for (tree, build) in &builds {
+            let is_hidden = match tree {
+                None | Some(Derived::Local(_)) => table.status == TableStatus::Creating,
+                Some(Derived::Fed(index)) => table
+                    .fed_indexes()
+                    .any(|own| own.id == index.id() && own.status != IndexStatus::Active),
+                Some(Derived::Expiry(_)) => true,
+            };
+            build.is_background.update(|is_set| is_set || is_hidden);
+        }
+        if !builds.is_empty() && !self.building.contains_key(&id) {
+            let building = Building {
+                unbudgeted_rows: UNBUDGETED_ROWS,
+                indexes: Vec::new(),
+            };
+            self.building.insert(id, building);
+            out.set_timer(delay, Step::Build(id));
+        }
+    }
+
+    /// Gives a reopened table, which is `settled`, the CREATING statuses that were stored, where their backfills are large and incomplete.
+    pub(super) fn keep_creating(&mut self, stored: &Table, settled: &mut Table, runtime: &mut Runtime) {
+        if self.is_expiry_paused || !runtime.budget().is_bounded() {
+            return;
+        }
+        for (tree, build) in builds(&Rc::new(settled.clone()), runtime) {
+            if build.source_rows() <= UNBUDGETED_ROWS as i64 {
+                continue;
+            }
+            if stored.status == TableStatus::Creating {
+                settled.status = TableStatus::Creating;
+            }
+            let Some(Derived::Fed(index)) = tree else { continue };
+            let was_creating = |id| {
+                (stored.fed_indexes()).any(|own| own.id == id && matches!(own.status, IndexStatus::Creating { .. }))
+            };
+            for (id, _, status) in settled
+                .fed_statuses_mut()
+                .filter(|(id, ..)| *id == index.id() && was_creating(*id))
+            {
+                *status = IndexStatus::Creating { backfilling: true };
+                self.filling.insert(id, stored.id);
+            }
+        }
+    }
+
+    /// Advances a table's first incomplete backfill by one slice.
+    pub(super) fn on_build(&mut self, id: TableId, out: &mut Output<'_>) {
+        let step = Step::Build(id);
+        let builds = self
+            .table(id)
+            .map(|table| builds(table, out.runtime))
+            .unwrap_or_default();
+        let (Some((_, build)), Some(building)) = (builds.first(), self.building.get_mut(&id)) else {
+            for index in self
+                .building
+                .remove(&id)
+                .into_iter()
+                .flat_map(|building| building.indexes)
+            {
+                self.on_index_complete(id, index, out);
+            }
+            return self.finish_restore(id, out);
+        };
+        let is_paced = out.runtime.budget().is_bounded();
+        let has_backlog = (out.runtime.paging.as_ref()).is_some_and(|paging| {
+            paging.is_stored && paging.pager.backlog.get() > 2 * paging.pager.cache.sizes.segment_bytes
+        });
+        if is_paced && has_backlog && building.unbudgeted_rows == 0 {
+            return out.set_timer(BACKLOG_DELAY, step);
+        }
+        let message = ControlMessage::Step(step).into();
+        match build.advance() {
+            Err(Unread::Miss) => out.runtime.stall(ActorId::Admin, ActorId::Admin, message),
+            Err(Unread::Failed) => out.set_timer(RETRY_DELAY, step),
+            Ok(()) => {
+                let unbudgeted = building.unbudgeted_rows.checked_sub(SLICE_ROWS);
+                building.unbudgeted_rows = unbudgeted.unwrap_or(0);
+                if unbudgeted.is_some() || out.runtime.budget().try_take(SLICE_ROWS) {
+                    out.set_timer(Span::ZERO, step);
+                } else {
+                    out.runtime.budget().postpone_to_step(ActorId::Admin, message);
+                }
+            }
+        }
+    }
+}

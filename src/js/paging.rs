@@ -1,0 +1,206 @@
+//! Stored rows for the package: the block caches, the rounds in which it loads blocks, and the jobs that read everything.
+
+use super::engine::Engine;
+use super::to_js;
+use crate::cluster::paging;
+use crate::executor::Response;
+use crate::persistence::{Preload, Verification, distinct_segments, stored_parts};
+use crate::region::Region;
+use crate::runs::{Cache, Location, Pager, Read, Sizes, Unread};
+use serde::Serialize;
+use std::cell::RefCell;
+use std::rc::{Rc, Weak};
+use wasm_bindgen::prelude::*;
+
+/// A fork of a larger database reads its blocks on demand.
+const PINNED_BYTES_MAX: u64 = 1 << 30;
+
+thread_local! {
+    /// Each with whether it is shared.
+    static CACHES: RefCell<Vec<(Weak<Cache>, bool)>> = const { RefCell::new(Vec::new()) };
+}
+
+/// A cache of this size. With `is_shared`, all databases that ask for that size get the same one.
+pub(super) fn cache(bytes: usize, is_shared: bool) -> Rc<Cache> {
+    CACHES.with_borrow_mut(|caches| {
+        caches.retain(|(cache, _)| cache.strong_count() > 0);
+        let mut shared = caches
+            .iter()
+            .filter(|(_, own)| *own && is_shared)
+            .filter_map(|(cache, _)| cache.upgrade());
+        shared.find(|cache| cache.capacity() == bytes).unwrap_or_else(|| {
+            let cache = Cache::new(bytes, Sizes::default());
+            caches.push((Rc::downgrade(&cache), is_shared));
+            cache
+        })
+    })
+}
+
+/// Shrinks every cache, because memory is scarce. Returns false if none could be shrunk.
+pub(super) fn shrink_caches() -> bool {
+    CACHES.with_borrow(|caches| {
+        let caches = caches.iter().filter_map(|(cache, _)| cache.upgrade());
+        caches.filter(|cache| cache.shrink()).count() > 0
+    })
+}
+
+/// A location as the package takes it: checkpoint, epoch, number, length and part length.
+pub(super) fn figures(location: Location) -> [f64; 5] {
+    let name = location.name;
+    [
+        name.checkpoint as f64,
+        name.epoch as f64,
+        name.number as f64,
+        location.bytes.into(),
+        location.part_bytes.into(),
+    ]
+}
+
+/// A read that the package retries after a round: true if it is done, false after a miss.
+pub(super) fn is_done(read: Result<(), Unread>) -> Result<bool, JsValue> {
+    match read {
+        Ok(()) => Ok(true),
+        Err(Unread::Miss) => Ok(false),
+        Err(Unread::Failed) => Err(super::snapshot::corrupt(crate::store::Corrupt::Unreadable)),
+    }
+}
+
+/// The reads of one round. Freeing it ends the round.
+#[wasm_bindgen]
+pub struct ReadRound {
+    pager: Option<Rc<Pager>>,
+    reads: Vec<Read>,
+}
+
+#[wasm_bindgen]
+impl ReadRound {
+    pub(super) fn begin(pager: Option<&Rc<Pager>>) -> ReadRound {
+        ReadRound {
+            reads: pager.map(|pager| pager.begin_round()).unwrap_or_default(),
+            pager: pager.cloned(),
+        }
+    }
+
+    /// The location, offset and length of each read, one after another.
+    pub fn reads(&self) -> Vec<f64> {
+        let read = |read: &Read| {
+            figures(read.location)
+                .into_iter()
+                .chain([read.range.start.into(), read.range.len() as f64])
+        };
+        self.reads.iter().flat_map(read).collect()
+    }
+
+    /// Supplies the bytes of a read; none if it has failed. Returns false if any are missing or damaged.
+    pub fn supply(&self, index: usize, bytes: &[u8]) -> bool {
+        (self.pager.as_ref().zip(self.reads.get(index))).is_some_and(|(pager, read)| pager.supply(read, bytes))
+    }
+}
+
+impl Drop for ReadRound {
+    fn drop(&mut self) {
+        self.pager.iter().for_each(|pager| pager.end_round());
+    }
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StorageStats {
+    stored_bytes: f64,
+    segments: usize,
+    runs: usize,
+    cached_bytes: usize,
+    cache_hits: f64,
+    cache_misses: f64,
+    read_bytes: f64,
+}
+
+#[wasm_bindgen]
+impl Engine {
+    /// Starts a round with the reads that have been requested.
+    #[wasm_bindgen(js_name = beginRound)]
+    pub fn begin_round(&self) -> ReadRound {
+        ReadRound::begin(paging::pager(self.region.cluster()))
+    }
+
+    /// Continues the requests and live queries that were waiting for blocks. Call it within a round.
+    #[wasm_bindgen(js_name = resumeReads)]
+    pub fn resume_reads(&mut self) {
+        self.region.resume();
+        self.fallback.resume();
+    }
+
+    /// Returns a status like a request that does nothing. It is pending until the earlier requests have been executed.
+    pub fn barrier(&mut self) -> u32 {
+        let Region { queue, executor, .. } = &mut self.region;
+        let response = queue
+            .push_barrier(executor)
+            .map_or(Response::Done(Vec::new()), Response::Pending);
+        let status = self.load(response);
+        self.finish(status)
+    }
+
+    /// Loads the stored rows of a fork for the rest of its life, if they fit, so that it outlives its origin. Returns false after a miss.
+    pub fn pin(&mut self) -> bool {
+        let region = &self.region;
+        let pins = self.pins.get_or_insert_with(|| {
+            let pager = paging::pager(region.cluster()).filter(|pager| !pager.is_resident());
+            let pins = Preload::new(
+                pager
+                    .map(|_| distinct_segments(stored_parts(region)))
+                    .unwrap_or_default(),
+            );
+            let fits = |bytes| bytes <= PINNED_BYTES_MAX && pager.is_some_and(|pager| pager.has_room(bytes as usize));
+            if fits(pins.pending_bytes()) {
+                pins
+            } else {
+                Preload::default()
+            }
+        });
+        pins.run() != Err(Unread::Miss)
+    }
+
+    /// Begins to verify the stored data.
+    #[wasm_bindgen(js_name = startVerification)]
+    pub fn start_verification(&self) -> VerificationJob {
+        VerificationJob(Verification::new(&self.region))
+    }
+
+    /// The size of the stored data and the counters of the cache, as a JS object.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    #[wasm_bindgen(js_name = storageStats)]
+    pub fn storage_stats(&self) -> Result<JsValue, JsValue> {
+        let (pager, parts) = (paging::pager(self.region.cluster()), stored_parts(&self.region));
+        let counters = pager.map(|pager| pager.stats()).unwrap_or_default();
+        to_js(&StorageStats {
+            stored_bytes: self.journal.inventory.bytes() as f64,
+            runs: parts.iter().map(|part| part.runs).sum(),
+            segments: distinct_segments(parts).len(),
+            cached_bytes: pager.map_or(0, |pager| pager.cache.bytes()),
+            cache_hits: counters.hits as f64,
+            cache_misses: counters.misses as f64,
+            read_bytes: counters.read_bytes as f64,
+        })
+    }
+}
+
+/// A verification of the checkpoint that was current when it began.
+#[wasm_bindgen]
+pub struct VerificationJob(Verification);
+
+#[wasm_bindgen]
+impl VerificationJob {
+    /// Continues it. Returns the problems as a JS array once it is done, and `undefined` until then.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    pub fn run(&mut self) -> Result<JsValue, JsValue> {
+        if self.0.run() {
+            to_js(&self.0.problems)
+        } else {
+            Ok(JsValue::UNDEFINED)
+        }
+    }
+}

@@ -1,0 +1,385 @@
+//! Writes a checkpoint: new segments, then a catalogue of all segments, then the root that makes it current. It works on a snapshot, one
+//! segment at a time, while writes continue. Merges are part of it, so their progress is durable with each root.
+//!
+//! Once the root is stored, every holder of rows is rebased in one step, which frees the overlays.
+
+mod log;
+mod table;
+mod tree;
+
+use super::journal::{Journal, without_records};
+use super::{Fallback, Inventory};
+use crate::checksum::crc32c;
+use crate::cluster::{backup, paging, retained_from, token_of};
+use crate::region::Region;
+use crate::rows::Rebase;
+use crate::runs::{Location, Pager, Segment, Unread};
+use crate::store::records::{RecordWriter, RunsOf};
+use crate::store::root::{CataloguePlace, Root};
+use crate::store::{Corrupt, value};
+use crate::table::{ChangeStream, History, StreamRecord};
+use crate::value::Item;
+use log::LogJob;
+use std::collections::VecDeque;
+use std::rc::{Rc, Weak};
+use table::TableJob;
+
+/// The segments that one checkpoint encrypts, before their plaintext is deleted.
+const ENCRYPTED_SEGMENTS_MAX: usize = 32;
+
+/// How a checkpoint is written.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CheckpointOptions {
+    /// The writer epoch.
+    pub epoch: u64,
+    /// See [`Location::part_bytes`].
+    pub part_bytes: u32,
+    /// Whether the host encrypts values. Segments that are not encrypted are then rewritten.
+    pub is_encrypted: bool,
+    /// What it does with existing runs.
+    pub mode: Mode,
+}
+
+/// What a checkpoint does with existing runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Mode {
+    /// Merges them in proportion to the new data.
+    #[default]
+    Routine,
+    /// Merges each tree into one run.
+    Compact,
+    /// Copies what is readable. The region does not continue from the result.
+    Salvage,
+}
+
+/// Data that salvage could not copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// Damaged blocks of a table or a backup.
+    Items {
+        /// The table.
+        table: String,
+        /// By how many items it has shrunk. Lost deletions count against that.
+        missing: i64,
+        /// The writes and deletions in those blocks.
+        unreadable: i64,
+    },
+    /// The key of an item in a table that was copied, but may have been changed or deleted in a damaged block.
+    Outdated(String, Item),
+    /// The PITR history of a table before this second.
+    History(String, u64),
+    /// The records of one shard chain in a table's stream, up to this second.
+    Records(String, u64),
+}
+
+/// What the host has to do next.
+#[derive(Debug)]
+pub enum CheckpointStep {
+    /// Store this value.
+    Write(Location, Vec<u8>),
+    /// Load the blocks that the pager has requested.
+    Load,
+    /// Store the root.
+    Commit,
+}
+
+/// A checkpoint being written.
+#[derive(Debug)]
+pub struct Checkpoint {
+    options: CheckpointOptions,
+    pager: Rc<Pager>,
+    records: RecordWriter,
+    tables: Vec<TableJob>,
+    streams: Vec<StreamJob>,
+    /// The tables and streams whose work is done.
+    done: usize,
+    /// New segments, oldest first. They are stored late, because a merge may consume them first.
+    fresh: VecDeque<Weak<Segment>>,
+    /// The segments to store once the work is done.
+    unstored: Vec<Rc<Segment>>,
+    /// The segment that the host is writing.
+    writing: Option<(Rc<Segment>, Location)>,
+    encrypted: usize,
+    catalogue: Option<(Location, u32)>,
+    is_unfinished: bool,
+    /// What salvage could not copy.
+    pub losses: Vec<Loss>,
+}
+
+#[derive(Debug)]
+struct StreamJob {
+    stream: Rc<ChangeStream>,
+    /// Each with the records that the shard chain has yet to make. Their times are not final, so they stay out of the log.
+    chains: Vec<(History, LogJob, Vec<StreamRecord>)>,
+    provisional: Vec<StreamRecord>,
+}
+
+impl Journal {
+    /// Begins a checkpoint of the persisted state. It must directly follow a batch or [`Journal::mark_persisted`], before the region
+    /// changes.
+    ///
+    /// # Errors
+    /// [`Corrupt::Undecodable`] for a region without a cache.
+    pub fn begin_checkpoint(&mut self, region: &mut Region, options: CheckpointOptions) -> Result<Checkpoint, Corrupt> {
+        let pager = Rc::clone(paging::pager(region.cluster()).ok_or(Corrupt::Undecodable)?);
+        pager.backlog.set(0);
+        backup::begin_checkpoint(region.cluster_mut());
+        let (cluster, now) = (region.cluster(), region.now());
+        for (backup, rows) in backup::list(cluster) {
+            if let Some(stored) = self.tables.get_mut(&backup.rows) {
+                stored.rows = rows.clone();
+            }
+        }
+        self.expect_checkpoint();
+        let mut records = self.writer(value::HEADER_BYTES, 0);
+        if let Some(region) = &self.region {
+            records.region(region)?;
+        }
+        records.time(now);
+        records.unknown_fields();
+        for transfer in &self.transfers {
+            records.transfer(transfer)?;
+        }
+        self.dedup.write_all(&mut records);
+        self.subscriptions.write_all(&mut records)?;
+        for token in self.ledger.overlay(None).filter_map(|change| token_of(change.row, now)) {
+            records.token(&token)?;
+        }
+        self.versions.write(&mut records);
+        let tables = self
+            .tables
+            .values()
+            .map(|stored| TableJob::new(stored, cluster, options.mode));
+        let streams = region.executor.committed().streams.into_iter().map(|(stream, chains)| {
+            let provisional = chains
+                .iter()
+                .flat_map(|chain| chain.provisional.iter().cloned())
+                .collect();
+            let chains = chains.into_iter().map(|chain| {
+                let History { stored, records, .. } = &chain.history;
+                let count = records.partition_point(|record| record.number < chain.recorded);
+                let mut job = LogJob::of_stream(stored, records, count, retained_from(now).micros(), &pager);
+                if options.mode == Mode::Salvage {
+                    job.salvage();
+                }
+                let later = records.range(count..).cloned().collect();
+                (without_records(chain.history), job, later)
+            });
+            StreamJob {
+                stream,
+                chains: chains.collect(),
+                provisional,
+            }
+        });
+        Ok(Checkpoint {
+            options,
+            records,
+            tables: tables.collect::<Option<_>>().ok_or(Corrupt::Undecodable)?,
+            streams: streams.collect(),
+            pager,
+            done: 0,
+            fresh: VecDeque::new(),
+            unstored: Vec::new(),
+            writing: None,
+            encrypted: 0,
+            catalogue: None,
+            is_unfinished: false,
+            losses: Vec::new(),
+        })
+    }
+
+    /// Moves the region to a checkpoint whose root is stored. With `keeps_previous`, the checkpoint before it is retained.
+    pub fn finish_checkpoint(
+        &mut self,
+        checkpoint: Checkpoint,
+        keeps_previous: bool,
+        region: &mut Region,
+        fallback: &mut Fallback,
+    ) {
+        self.inventory.finish_root(keeps_previous);
+        if checkpoint.options.mode == Mode::Salvage {
+            return;
+        }
+        self.catalogue_bytes = checkpoint.catalogue.map_or(0, |(location, _)| location.bytes as usize);
+        let Checkpoint {
+            tables, streams, pager, ..
+        } = checkpoint;
+        let mut rebase = Rebase::default();
+        for table in tables {
+            table.finish(region.cluster_mut(), &mut rebase);
+        }
+        for StreamJob { stream, chains, .. } in streams {
+            for (history, job, _) in chains {
+                paging::set_stream_log(region.cluster_mut(), stream.id, history.lane(), job.log().clone());
+            }
+        }
+        paging::rebase(region.cluster_mut(), &rebase);
+        region.live.rebase(&rebase);
+        region.global.rebase(&rebase);
+        fallback.rebase(&rebase);
+        for (_, stored) in self.tables.iter_mut() {
+            rebase.snapshot(&mut stored.rows);
+            stored.may_be_checkpointed = false;
+        }
+        drop(rebase);
+        pager.cache.purge();
+    }
+}
+
+impl Checkpoint {
+    /// Continues it. The previous step must have succeeded; otherwise the checkpoint has to be dropped.
+    ///
+    /// # Errors
+    /// [`Corrupt::Unreadable`] if a segment that it must copy is damaged.
+    pub fn step(&mut self, inventory: &mut Inventory) -> Result<CheckpointStep, Corrupt> {
+        if let Some((segment, location)) = self.writing.take() {
+            segment.mark_stored(location);
+        }
+        if self.catalogue.is_some() {
+            return Ok(CheckpointStep::Commit);
+        }
+        let loaded = self
+            .next_segment()
+            .and_then(|segment| segment.map(|segment| Ok((segment.load()?, segment))).transpose());
+        match loaded {
+            Err(Unread::Miss) => Ok(CheckpointStep::Load),
+            Err(Unread::Failed) => Err(Corrupt::Unreadable),
+            Ok(None) => self.write_catalogue(inventory),
+            Ok(Some((loaded, segment))) => {
+                let location = self.location(inventory, segment.bytes);
+                inventory.add(location, Some(&segment), false);
+                self.writing = Some((segment, location));
+                Ok(CheckpointStep::Write(location, loaded.to_bytes()))
+            }
+        }
+    }
+
+    fn location(&self, inventory: &mut Inventory, bytes: u32) -> Location {
+        Location {
+            name: inventory.next_name(self.options.epoch),
+            bytes,
+            part_bytes: self.options.part_bytes,
+            is_encrypted: self.options.is_encrypted,
+        }
+    }
+
+    /// Works until there is a segment to store; `None` once all are stored.
+    fn next_segment(&mut self) -> Result<Option<Rc<Segment>>, Unread> {
+        while self.done < self.tables.len() + self.streams.len() {
+            self.fresh
+                .retain(|segment| segment.upgrade().is_some_and(|segment| segment.location().is_none()));
+            let fresh = || self.fresh.iter().filter_map(Weak::upgrade);
+            if fresh().map(|segment| segment.bytes as usize).sum::<usize>() >= self.pager.cache.sizes.segment_bytes {
+                return Ok(fresh().next());
+            }
+            match self.work()? {
+                Some(segment) => self.fresh.extend(segment.as_ref().map(Rc::downgrade)),
+                None => self.done += 1,
+            }
+        }
+        let is_encrypted = self.options.is_encrypted;
+        let is_stored = |segment: &Rc<Segment>| {
+            segment
+                .location()
+                .is_some_and(|location| location.is_encrypted || !is_encrypted)
+        };
+        while self.unstored.pop_if(|segment| is_stored(segment)).is_some() {}
+        if self.unstored.is_empty() {
+            // A backfill may have completed meanwhile, so this is repeated until it finds nothing.
+            let (mut unstored, mut plaintext) = (Vec::new(), Vec::new());
+            self.segments(&mut |segment| match segment.location() {
+                None => unstored.push(Rc::clone(segment)),
+                Some(_) => plaintext.extend((!is_stored(segment)).then(|| Rc::clone(segment))),
+            });
+            let count = plaintext.len().min(ENCRYPTED_SEGMENTS_MAX - self.encrypted);
+            self.is_unfinished = count < plaintext.len();
+            self.encrypted += count;
+            unstored.extend(plaintext.drain(..count));
+            self.unstored = unstored;
+        }
+        Ok(self.unstored.last().cloned())
+    }
+
+    fn work(&mut self) -> Result<Option<Option<Rc<Segment>>>, Unread> {
+        let tables = self.tables.len();
+        if let Some(table) = self.tables.get_mut(self.done) {
+            return table.work(&mut self.losses);
+        }
+        let Some(StreamJob { stream, chains, .. }) = self.streams.get_mut(self.done - tables) else {
+            return Ok(None);
+        };
+        for (_, job, _) in chains {
+            let worked = job.work()?;
+            let lost = job.lost_until.take();
+            (self.losses).extend(lost.map(|micros| Loss::Records(stream.table_name.to_string(), micros / 1_000_000)));
+            if worked.is_some() {
+                return Ok(worked);
+            }
+        }
+        Ok(None)
+    }
+
+    fn segments(&mut self, visit: &mut dyn FnMut(&Rc<Segment>)) {
+        self.tables.iter_mut().for_each(|table| table.segments(visit));
+        let chains = self.streams.iter().flat_map(|stream| &stream.chains);
+        chains.flat_map(|(_, job, _)| job.log().segments()).for_each(visit);
+    }
+
+    fn write_catalogue(&mut self, inventory: &mut Inventory) -> Result<CheckpointStep, Corrupt> {
+        let mut records = std::mem::take(&mut self.records);
+        inventory.begin_catalogue();
+        for table in &mut self.tables {
+            table.list(&mut records)?;
+            self.is_unfinished |= table.is_unfinished();
+        }
+        for StreamJob {
+            stream,
+            chains,
+            provisional,
+        } in &self.streams
+        {
+            records.stream(stream)?;
+            for (history, job, later) in chains {
+                records.shard_chain(stream.id, history)?;
+                records.runs(RunsOf::Stream(stream.id, history.lane()), |out| job.log().write(out));
+                later.iter().for_each(|record| records.change(stream.id, record));
+            }
+            provisional.iter().for_each(|record| records.coming(stream.id, record));
+        }
+        self.segments(&mut |segment| {
+            segment
+                .location()
+                .into_iter()
+                .for_each(|location| inventory.list(location.name))
+        });
+        records.runs(RunsOf::Garbage, |out| {
+            inventory.unlisted().for_each(|location| location.write(out))
+        });
+        let bytes = value::seal(value::Kind::Page, records.into_bytes());
+        let location = self.location(inventory, u32::try_from(bytes.len()).map_err(|_| Corrupt::Undecodable)?);
+        inventory.add(location, None, false);
+        inventory.list(location.name);
+        self.catalogue = Some((location, crc32c(&[&bytes])));
+        Ok(CheckpointStep::Write(location, bytes))
+    }
+
+    /// The root, after [`CheckpointStep::Commit`]. `last_batch` is the last batch that the checkpoint includes.
+    ///
+    /// # Errors
+    /// [`Corrupt::Undecodable`] before that step.
+    pub fn root(&self, generation: u64, last_batch: u64, inventory: &mut Inventory) -> Result<Vec<u8>, Corrupt> {
+        let (location, checksum) = self.catalogue.ok_or(Corrupt::Undecodable)?;
+        inventory.begin_root();
+        Root {
+            generation,
+            group: last_batch,
+            catalogue: CataloguePlace::Segment(location, checksum),
+        }
+        .encode()
+    }
+
+    /// Whether it has left merges or plaintext segments to later checkpoints.
+    pub fn is_unfinished(&self) -> bool {
+        self.is_unfinished
+    }
+}

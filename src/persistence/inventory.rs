@@ -1,0 +1,131 @@
+//! The segments in the storage, and which of them are garbage.
+//!
+//! A segment is garbage once no retained root lists it and nothing in this process reads it. Each catalogue lists the stored segments that
+//! it does not use, so the next owner finds them without listing the storage.
+
+use crate::ordered::OrderedMap;
+use crate::runs::{Location, Segment, SegmentName};
+use std::rc::{Rc, Weak};
+
+/// The segments that this owner knows to be stored, or that may be.
+#[derive(Debug)]
+pub struct Inventory {
+    entries: OrderedMap<SegmentName, Known>,
+    /// The number of the last checkpoint whose root may be stored. A write that was reported as failed may have succeeded.
+    latest: u64,
+    /// The last one whose root is certainly stored.
+    current: u64,
+    /// The oldest one whose root is retained.
+    oldest: u64,
+    next_segment: u64,
+}
+
+#[derive(Debug)]
+struct Known {
+    location: Location,
+    segment: Weak<Segment>,
+    /// The last checkpoint that lists it.
+    listed: Option<u64>,
+    /// Whether the last catalogue lists it. That counts only once its root is written, because the checkpoint may be abandoned.
+    is_in_catalogue: bool,
+}
+
+impl Default for Inventory {
+    fn default() -> Self {
+        Inventory::at(0)
+    }
+}
+
+impl Inventory {
+    /// The inventory of an owner that has opened this checkpoint. It retains no earlier one.
+    pub(super) fn at(checkpoint: u64) -> Self {
+        Inventory {
+            entries: OrderedMap::new(),
+            latest: checkpoint,
+            current: checkpoint,
+            oldest: checkpoint,
+            next_segment: 0,
+        }
+    }
+
+    /// The number under which the next checkpoint writes its segments.
+    pub fn next_checkpoint(&self) -> u64 {
+        self.latest.saturating_add(1)
+    }
+
+    pub(super) fn next_name(&mut self, epoch: u64) -> SegmentName {
+        self.next_segment += 1;
+        SegmentName {
+            checkpoint: self.next_checkpoint(),
+            epoch,
+            number: self.next_segment - 1,
+        }
+    }
+
+    /// Adds a value, before it is written. With `is_listed`, it is retained as long as the current checkpoint.
+    pub fn add(&mut self, location: Location, segment: Option<&Rc<Segment>>, is_listed: bool) {
+        let known = Known {
+            location,
+            segment: segment.map(Rc::downgrade).unwrap_or_default(),
+            listed: is_listed.then_some(self.current),
+            is_in_catalogue: false,
+        };
+        self.entries.insert(location.name, known);
+    }
+
+    /// Starts a catalogue that lists nothing.
+    pub(super) fn begin_catalogue(&mut self) {
+        self.entries
+            .iter_mut()
+            .for_each(|(_, known)| known.is_in_catalogue = false);
+    }
+
+    /// Marks a value as part of that catalogue.
+    pub(super) fn list(&mut self, name: SegmentName) {
+        if let Some(known) = self.entries.get_mut(&name) {
+            known.is_in_catalogue = true;
+        }
+    }
+
+    /// The values that are not part of it.
+    pub(super) fn unlisted(&self) -> impl Iterator<Item = Location> {
+        let unlisted = self.entries.values().filter(|known| !known.is_in_catalogue);
+        unlisted.map(|known| known.location)
+    }
+
+    /// Records that the root of that catalogue is about to be written.
+    pub(super) fn begin_root(&mut self) {
+        self.latest = self.next_checkpoint();
+        for (_, known) in self.entries.iter_mut().filter(|(_, known)| known.is_in_catalogue) {
+            known.listed = Some(self.latest);
+        }
+    }
+
+    /// Records that this root is stored. With `keeps_previous`, recovery can still fall back to the checkpoint before it.
+    pub(super) fn finish_root(&mut self, keeps_previous: bool) {
+        self.oldest = if keeps_previous { self.current } else { self.latest };
+        self.current = self.latest;
+    }
+
+    /// The values to delete, after the roots that are not retained. No checkpoint may be writing.
+    pub fn garbage(&self) -> impl Iterator<Item = Location> {
+        let is_read =
+            |known: &Known| (known.segment.upgrade()).is_some_and(|segment| segment.location() == Some(known.location));
+        let garbage = self
+            .entries
+            .values()
+            .filter(move |known| known.listed < Some(self.oldest) && !is_read(known));
+        garbage.map(|known| known.location)
+    }
+
+    /// Forgets values that were deleted.
+    pub fn forget(&mut self, deleted: &mut [SegmentName]) {
+        crate::sort::ascending(deleted);
+        self.entries.retain(|name, _| deleted.binary_search(name).is_err());
+    }
+
+    /// The total length of the values.
+    pub fn bytes(&self) -> u64 {
+        self.entries.values().map(|known| u64::from(known.location.bytes)).sum()
+    }
+}

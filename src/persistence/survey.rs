@@ -1,0 +1,276 @@
+//! The stored data of a region: lists it, loads it for a fork, and verifies it.
+
+use crate::cluster::backup;
+use crate::region::Region;
+use crate::rows::{Base, Derivation, Derived, Row, TableSnapshot};
+use crate::runs::{Loaded, Log, Segment, Unread, read_all};
+use crate::sort;
+use crate::table::{Counts, FedIndex};
+use crate::value::key::{KeyRange, PartitionHash};
+use std::collections::VecDeque;
+use std::ops::ControlFlow;
+use std::rc::Rc;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// The segments that are read concurrently.
+const CONCURRENT_SEGMENTS: usize = 4;
+
+/// One stored tree or log.
+#[derive(Clone, Debug)]
+pub struct StoredPart {
+    /// Its table.
+    pub table: String,
+    /// What it holds, such as `items` or `index ByDate`.
+    pub name: String,
+    /// Its segments.
+    pub segments: Vec<Rc<Segment>>,
+    /// The number of its runs.
+    pub runs: usize,
+    /// The base of a tree, with its derivation if it is an index. An index follows its table.
+    tree: Option<(Rc<Base>, Option<Derivation>)>,
+}
+
+/// All stored trees and logs of a region.
+pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
+    let tree = |table: &dyn ToString, name: String, base: &Rc<Base>, derivation| {
+        let mut segments = Vec::new();
+        base.segments(&mut |segment| segments.push(Rc::clone(segment)));
+        segments.extend(
+            base.build()
+                .iter()
+                .flat_map(|build| build.progress().output.segments().cloned().collect::<Vec<_>>()),
+        );
+        StoredPart {
+            table: table.to_string(),
+            name,
+            segments,
+            runs: base.parts().0.runs().count(),
+            tree: Some((Rc::clone(base), derivation)),
+        }
+    };
+    let log = |table: &dyn ToString, name: &str, log: &Log| StoredPart {
+        table: table.to_string(),
+        name: name.to_owned(),
+        segments: log.segments().to_vec(),
+        runs: log.segments().len().min(1),
+        tree: None,
+    };
+    let (cluster, committed) = (region.cluster(), region.executor.committed());
+    let mut parts = Vec::new();
+    for (table, base) in committed
+        .tables
+        .iter()
+        .filter_map(|(table, rows)| Some((table, rows.base()?)))
+    {
+        parts.push(tree(&table.name, "items".to_owned(), base, None));
+        for derivation in Derivation::all(table) {
+            let index = match &derivation.tree {
+                Derived::Local(position) => table.local_indexes.get(*position).map(|index| &index.name),
+                Derived::Fed(FedIndex::Global(index)) => Some(&index.name),
+                Derived::Fed(FedIndex::Vector(index)) => Some(&index.definition.name),
+                Derived::Expiry(_) => None,
+            };
+            let name = index.map_or_else(|| "TTL index".to_owned(), |index| format!("index {index}"));
+            parts.push(tree(&table.name, name, &base.derived(&derivation), Some(derivation)));
+        }
+        let history = cluster.backups().history(table.id);
+        parts.extend(history.map(|history| log(&table.name, "PITR history", history.parts().0)));
+    }
+    for (backup, rows) in backup::list(cluster) {
+        parts.extend(
+            rows.base()
+                .map(|base| tree(&backup.table.name, format!("backup {}", backup.name), base, None)),
+        );
+    }
+    for (stream, chains) in &committed.streams {
+        parts.extend(
+            chains
+                .iter()
+                .map(|chain| log(&stream.table_name, "stream", &chain.history.stored)),
+        );
+    }
+    parts
+}
+
+/// The segments of these parts, each once. The stored ones are in the order of their names.
+pub fn distinct_segments(parts: Vec<StoredPart>) -> Vec<Rc<Segment>> {
+    let mut segments: Vec<_> = parts.into_iter().flat_map(|part| part.segments).collect();
+    sort::by_key(&mut segments, |segment| {
+        (
+            segment.location().map(|location| location.name),
+            Rc::as_ptr(segment).addr(),
+        )
+    });
+    segments.dedup_by(|a, b| Rc::ptr_eq(a, b));
+    segments
+}
+
+/// Loads whole segments, and holds them in memory for as long as it lives.
+#[derive(Debug, Default)]
+pub struct Preload {
+    pending: Vec<Rc<Segment>>,
+    loaded: Vec<Loaded>,
+}
+
+impl Preload {
+    /// Starts with nothing loaded.
+    pub fn new(pending: Vec<Rc<Segment>>) -> Self {
+        let loaded = Vec::new();
+        Preload { pending, loaded }
+    }
+
+    /// The bytes that are not loaded yet.
+    pub fn pending_bytes(&self) -> u64 {
+        self.pending.iter().map(|segment| u64::from(segment.bytes)).sum()
+    }
+
+    /// Continues loading.
+    ///
+    /// # Errors
+    /// [`Unread`]. The call can be repeated.
+    pub fn run(&mut self) -> Result<(), Unread> {
+        while !self.pending.is_empty() {
+            let window = self
+                .pending
+                .split_off(self.pending.len().saturating_sub(CONCURRENT_SEGMENTS));
+            read_all(window.into_iter().map(|segment| match segment.load() {
+                Ok(loaded) => {
+                    segment.keep_if_resident(&loaded);
+                    self.loaded.push(loaded);
+                    Ok(())
+                }
+                Err(cause) => {
+                    self.pending.push(segment);
+                    Err(cause)
+                }
+            }))?;
+        }
+        Ok(())
+    }
+}
+
+/// A fault in the stored data.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct Problem {
+    /// The table.
+    pub table: String,
+    /// See [`StoredPart::name`].
+    pub part: String,
+    /// What is wrong.
+    pub message: &'static str,
+}
+
+/// Reads every block from the storage, and compares each index with its table. It needs constant memory.
+#[derive(Debug)]
+pub struct Verification {
+    parts: VecDeque<StoredPart>,
+    /// A copy of the segment that is being read, which shares nothing with the cache.
+    segment: Option<Rc<Segment>>,
+    scan: Option<TreeScan>,
+    /// What the rows of the current table imply for its indexes.
+    expected: Vec<(Derivation, Digest)>,
+    /// The faults so far.
+    pub problems: Vec<Problem>,
+}
+
+#[derive(Debug)]
+struct TreeScan {
+    rest: KeyRange,
+    digest: Digest,
+}
+
+/// Identifies a set of rows, in any order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Digest {
+    counts: Counts,
+    hash: u64,
+}
+
+impl Digest {
+    fn add(&mut self, row: &Row) {
+        self.counts.items += 1;
+        self.counts.bytes += row.size_bytes() as u64;
+        self.hash = self
+            .hash
+            .wrapping_add(xxh3_64_with_seed(row.item().bytes(), xxh3_64(row.key())));
+    }
+}
+
+impl Verification {
+    /// Verifies the last checkpoint of a region. The journal after it was verified when it was opened or written.
+    pub fn new(region: &Region) -> Self {
+        Verification {
+            parts: stored_parts(region).into(),
+            segment: None,
+            scan: None,
+            expected: Vec::new(),
+            problems: Vec::new(),
+        }
+    }
+
+    /// Continues until it is done, and returns true then. Otherwise it is waiting for blocks, or lets other work run.
+    pub fn run(&mut self) -> bool {
+        let message = match self.check_first() {
+            Err(Unread::Miss) => return false,
+            Err(Unread::Failed) => Some("a block is damaged or missing"),
+            Ok(message) => message,
+        };
+        (self.segment, self.scan) = (None, None);
+        if let Some((part, message)) = self.parts.pop_front().zip(message) {
+            if matches!(part.tree, Some((_, None))) {
+                self.expected.clear();
+            }
+            self.problems.push(Problem {
+                table: part.table,
+                part: part.name,
+                message,
+            });
+        }
+        self.parts.is_empty()
+    }
+
+    fn check_first(&mut self) -> Result<Option<&'static str>, Unread> {
+        let mut parts = self.parts.iter_mut();
+        let Some(part) = parts.next() else { return Ok(None) };
+        while self.segment.is_some() || !part.segments.is_empty() {
+            self.segment = self.segment.take().or_else(|| part.segments.pop()?.uncached());
+            self.segment.as_ref().map(Segment::load).transpose()?;
+            self.segment = None;
+        }
+        let Some((base, derivation)) = &part.tree else {
+            return Ok(None);
+        };
+        if self.scan.is_none() && derivation.is_none() {
+            let indexes = parts
+                .map_while(|part| part.tree.as_ref()?.1.clone())
+                .filter(|_| base.build().is_none());
+            self.expected = indexes.map(|derivation| (derivation, Digest::default())).collect();
+        }
+        if base.build().is_some() {
+            return Ok(None);
+        }
+        let TreeScan { rest, digest } = self.scan.get_or_insert_with(|| TreeScan {
+            rest: KeyRange::all(),
+            digest: Digest::default(),
+        });
+        let rows = TableSnapshot::on(Some(base), [PartitionHash(0)]);
+        rows.scan(rest, true, &mut |row| {
+            digest.add(row);
+            for (index, expected) in self.expected.iter_mut().filter(|_| derivation.is_none()) {
+                index.entry(row).iter().for_each(|entry| expected.add(entry));
+            }
+            ControlFlow::Continue(())
+        })?;
+        let expected = self
+            .expected
+            .iter()
+            .find(|(index, _)| derivation.as_ref().is_some_and(|own| own.is_like(index)));
+        Ok(if rows.counts() != digest.counts {
+            Some("the stored item count or size is wrong")
+        } else {
+            expected
+                .filter(|(_, expected)| expected != digest)
+                .map(|_| "the index does not match its table")
+        })
+    }
+}

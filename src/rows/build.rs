@@ -1,0 +1,321 @@
+//! Backfills of stored rows: runs that are computed from other runs, in bounded memory.
+//!
+//! A new index is derived from the base of its table. A point-in-time restore undoes stored history on top of it. Either way, later changes
+//! lie above the result and do not wait for it.
+//!
+//! ```text
+//! field 1 := the base that it starts from
+//! field 3 := a tier of its output
+//! field 5 := the last key of its input that the output covers
+//! field 7 := second:varint log      for a restore
+//! ```
+
+use super::{Base, Derivation, Row};
+use crate::fields::{self, Decoder, Encoder, FieldError, require};
+use crate::runs::{Entry, Log, Run, RunWriter, Runs, Scan, Segment, SegmentPool, Sums, Unread, Value};
+use crate::sort;
+use crate::value::key::{KeyRange, OrderedBytes};
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
+use std::rc::Rc;
+
+const UNDER: u64 = 1;
+const TIER: u64 = 3;
+const POSITION: u64 = 5;
+const UNDO: u64 = 7;
+
+/// The input entries of one [`Build::advance`].
+const SLICE_ENTRIES: usize = 128;
+/// Restores of restores nest only while each is incomplete.
+const DEPTH_MAX: usize = 64;
+
+/// A backfill. Any reader of its base may advance it.
+#[derive(Debug)]
+pub struct Build {
+    under: Rc<Base>,
+    recipe: Recipe,
+    state: RefCell<State>,
+    /// Set while the cluster advances it in the background.
+    pub is_background: Cell<bool>,
+}
+
+#[derive(Debug)]
+enum Recipe {
+    Index(Derivation),
+    /// Undoes the changes after the second.
+    Undo(Log, u64),
+}
+
+/// The part of a backfill that a checkpoint stores.
+#[derive(Clone, Debug, Default)]
+pub struct BuildProgress {
+    /// Its runs so far.
+    pub output: Runs,
+    position: Option<OrderedBytes>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    progress: BuildProgress,
+    scan: Option<Scan>,
+    buffer: Buffer,
+    /// The entries of the current slice so far.
+    entries: usize,
+    result: Option<Runs>,
+}
+
+/// Unsorted output.
+#[derive(Debug, Default)]
+struct Buffer {
+    bytes: Vec<u8>,
+    entries: Vec<Buffered>,
+}
+
+#[derive(Debug)]
+struct Buffered {
+    key: Range<usize>,
+    /// Its end, and its size.
+    value: Option<(usize, u32)>,
+    replaced: Option<u32>,
+}
+
+impl Buffer {
+    fn push(&mut self, entry: &Entry<'_>) {
+        let start = self.bytes.len();
+        self.bytes.extend_from_slice(entry.key);
+        let key = start..self.bytes.len();
+        self.bytes
+            .extend_from_slice(entry.value.map_or(&[], |value| value.bytes));
+        self.entries.push(Buffered {
+            key,
+            value: entry.value.map(|value| (self.bytes.len(), value.size)),
+            replaced: entry.replaced,
+        });
+    }
+
+    fn into_run(self, mut writer: RunWriter) -> Run {
+        let slice = |range: Range<usize>| self.bytes.get(range).unwrap_or_default();
+        let entries = self.entries.iter().map(|entry| Entry {
+            key: slice(entry.key.clone()),
+            value: entry.value.map(|(end, size)| Value {
+                bytes: slice(entry.key.end..end),
+                size,
+            }),
+            replaced: entry.replaced,
+        });
+        let mut entries: Vec<(Entry<'_>, usize)> = entries.zip(0..).collect();
+        sort::by(&mut entries, |a, b| {
+            crate::bytes::compare(a.0.key, b.0.key).then(a.1.cmp(&b.1))
+        });
+        let merged = entries.chunk_by(|a, b| a.0.key == b.0.key).filter_map(|versions| {
+            let replaced = versions.first()?.0.replaced;
+            Some(Entry {
+                replaced,
+                ..versions.last()?.0
+            })
+        });
+        let mut run: Run = merged.filter_map(|entry| writer.add(&entry)).collect();
+        writer.finish().into_iter().for_each(|segment| run.push(segment));
+        run
+    }
+}
+
+impl Build {
+    fn new(under: Rc<Base>, recipe: Recipe, progress: BuildProgress) -> Rc<Build> {
+        Rc::new(Build {
+            under,
+            recipe,
+            state: RefCell::new(State {
+                progress,
+                ..State::default()
+            }),
+            is_background: Cell::new(false),
+        })
+    }
+
+    pub(super) fn index(table: Rc<Base>, derivation: Derivation) -> Rc<Build> {
+        Build::new(table, Recipe::Index(derivation), BuildProgress::default())
+    }
+
+    /// The rows at the end of `second`, from a base and the history that leads to it. The suffix of each entry in `history` is a row's key,
+    /// its value is the row before a change, and it replaces the row after that change.
+    pub fn undo(base: &Base, history: Log, second: u64) -> Rc<Base> {
+        let build = Build::new(base.detached(), Recipe::Undo(history, second), BuildProgress::default());
+        Rc::new(Base::new(&base.pager, Runs::default(), Some(build)))
+    }
+
+    pub(super) fn result(&self) -> Option<Runs> {
+        self.state.borrow().result.clone()
+    }
+
+    /// Completes it, and returns its runs.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn complete(&self) -> Result<Runs, Unread> {
+        loop {
+            match self.result() {
+                Some(runs) => return Ok(runs),
+                None => self.advance()?,
+            }
+        }
+    }
+
+    /// The totals so far.
+    pub(super) fn sums(&self) -> Sums {
+        let output = self.state.borrow().progress.output.sums();
+        match self.recipe {
+            Recipe::Index(_) => output,
+            Recipe::Undo(..) => output + self.under.sums(&(0..=u64::MAX)),
+        }
+    }
+
+    /// The number of rows that it starts from.
+    pub fn source_rows(&self) -> i64 {
+        self.under.sums(&(0..=u64::MAX)).count
+    }
+
+    /// Whether the base that it starts from is complete.
+    pub fn can_start(&self) -> bool {
+        self.under.build().is_none()
+    }
+
+    /// Its progress so far.
+    pub fn progress(&self) -> BuildProgress {
+        self.state.borrow().progress.clone()
+    }
+
+    /// Replaces the first `tiers` of its output by their merged form.
+    pub fn replace_output(&self, tiers: usize, merged: &Runs) {
+        let output = &mut self.state.borrow_mut().progress.output;
+        *output = merged.below(output, tiers);
+    }
+
+    /// Processes one slice of its input.
+    ///
+    /// # Errors
+    /// [`Unread`]. Repeating the call completes the same slice. It also fails if there is no memory for its output.
+    pub fn advance(&self) -> Result<(), Unread> {
+        let under = match self.under.parts() {
+            (_, Some(build)) => return build.advance(),
+            (runs, None) => runs,
+        };
+        let (state, pager) = (&mut *self.state.borrow_mut(), &self.under.pager);
+        let segment_bytes = pager.cache.sizes.segment_bytes;
+        if state.result.is_some() {
+            return Ok(());
+        }
+        if state.buffer.entries.is_empty() && !pager.has_room(2 * segment_bytes) {
+            return Err(Unread::Failed);
+        }
+        let position = state.progress.position.as_ref().map(OrderedBytes::as_bytes);
+        let scan = state.scan.get_or_insert_with(|| match &self.recipe {
+            Recipe::Index(_) => under.scan(
+                &position.into_iter().fold(KeyRange::all(), KeyRange::after),
+                true,
+                segment_bytes / 2,
+            ),
+            Recipe::Undo(log, _) => log.scan(
+                position.into_iter().fold(KeyRange::all(), KeyRange::before),
+                false,
+                segment_bytes / 2,
+            ),
+        });
+        let mut is_done = false;
+        while !is_done && state.entries < SLICE_ENTRIES && state.buffer.bytes.len() < segment_bytes {
+            is_done = !self.recipe.convert(scan.next_entry()?, &mut state.buffer)?;
+            state.entries += 1;
+        }
+        state.entries = 0;
+        if is_done || state.buffer.bytes.len() >= segment_bytes {
+            let is_hashed = !matches!(&self.recipe, Recipe::Index(derivation) if !derivation.is_hashed());
+            let run = std::mem::take(&mut state.buffer).into_run(RunWriter::new(pager, is_hashed));
+            pager.backlog.update(|bytes| bytes.saturating_add(run.bytes() as usize));
+            state.progress.output.push(run);
+            state.progress.position = scan.last_key().map(OrderedBytes::new);
+        }
+        if is_done {
+            state.scan = None;
+            state.result = Some(match self.recipe {
+                Recipe::Index(_) => state.progress.output.clone(),
+                Recipe::Undo(..) => under.below(&state.progress.output, 0),
+            });
+        }
+        Ok(())
+    }
+
+    /// Visits the segments of its input.
+    pub(super) fn sources(&self, visit: &mut dyn FnMut(&Rc<Segment>)) {
+        self.under.segments(visit);
+        if let Recipe::Undo(log, _) = &self.recipe {
+            log.segments().iter().for_each(visit);
+        }
+    }
+
+    pub(super) fn write(&self, progress: Option<&BuildProgress>, out: &mut Encoder) {
+        out.field(UNDER, |out| self.under.write(None, out));
+        if let Some(BuildProgress {
+            output,
+            position: Some(position),
+        }) = progress
+        {
+            output.write(TIER, out);
+            out.field(POSITION, |out| out.0.extend_from_slice(position.as_bytes()));
+        }
+        if let Recipe::Undo(log, second) = &self.recipe {
+            out.field(UNDO, |out| {
+                out.uint(*second);
+                log.write(out);
+            });
+        }
+    }
+
+    pub(super) fn read(
+        mut input: Decoder<'_>,
+        derivation: Option<&Derivation>,
+        pool: &mut SegmentPool,
+        depth: usize,
+    ) -> Result<Rc<Build>, FieldError> {
+        require(depth < DEPTH_MAX)?;
+        let (mut under, mut progress) = (None, BuildProgress::default());
+        let mut recipe = derivation.cloned().map(Recipe::Index);
+        while let Some((tag, mut content)) = input.field()? {
+            match tag {
+                UNDER => under = Some(Base::read_nested(content, None, pool, depth + 1)?),
+                TIER => progress.output.read_tier(content, pool)?,
+                POSITION => progress.position = Some(OrderedBytes::new(content.0)),
+                UNDO => {
+                    let second = content.uint()?;
+                    recipe = Some(Recipe::Undo(Log::read(content, pool)?, second));
+                }
+                _ => fields::skip(tag)?,
+            }
+        }
+        let (under, recipe) = under.zip(recipe).ok_or(FieldError::Malformed)?;
+        Ok(Build::new(under, recipe, progress))
+    }
+}
+
+impl Recipe {
+    /// Buffers the output for one input entry. Returns false at the end of the input.
+    fn convert(&self, entry: Option<Entry<'_>>, buffer: &mut Buffer) -> Result<bool, Unread> {
+        match (self, entry) {
+            (Recipe::Index(derivation), Some(entry)) => {
+                let row = entry.value.map(|value| Row::decode(entry.key, value)).transpose()?;
+                if let Some(row) = row.and_then(|row| derivation.entry(&row)) {
+                    buffer.push(&Entry {
+                        key: row.key(),
+                        value: Some(row.value()),
+                        replaced: None,
+                    });
+                }
+            }
+            (Recipe::Undo(log, second), Some(entry)) if log.time(entry.key) > *second => {
+                let key = Log::suffix(entry.key);
+                buffer.push(&Entry { key, ..entry });
+            }
+            (Recipe::Index(_) | Recipe::Undo(..), _) => return Ok(false),
+        }
+        Ok(true)
+    }
+}

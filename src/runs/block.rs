@@ -1,0 +1,127 @@
+//! A block: adjacent entries of a run, and the unit of reading and caching.
+//!
+//! ```text
+//! block := entry+
+//! entry := shared:varint suffix:bytes flags:varint [size:varint value:bytes] [replaced:varint]
+//! ```
+//!
+//! A key is the first `shared` bytes of the previous key, and the suffix. Flag 1 announces a value, and flag 2 a replaced size.
+
+use super::{Entry, Value};
+use crate::bytes;
+use crate::fields::{Decoder, Encoder, FieldError, require};
+use std::cell::Cell;
+use std::ops::Range;
+
+const HAS_VALUE: u64 = 1;
+const REPLACES: u64 = 2;
+/// Above any index key. It bounds the memory that a malformed block can expand to.
+const KEY_BYTES_MAX: usize = 16 * 1024;
+
+/// Appends an entry to a block whose last key is `previous`.
+pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
+    let shared = previous.iter().zip(entry.key).take_while(|(a, b)| a == b).count();
+    out.uint(shared as u64);
+    out.bytes(entry.key.get(shared..).unwrap_or_default());
+    out.uint(entry.value.map_or(0, |_| HAS_VALUE) | entry.replaced.map_or(0, |_| REPLACES));
+    if let Some(value) = entry.value {
+        out.uint(value.size.into());
+        out.bytes(value.bytes);
+    }
+    if let Some(size) = entry.replaced {
+        out.uint(size.into());
+    }
+}
+
+/// A block in memory. Its keys are expanded for binary search; its values stay in place.
+#[derive(Debug)]
+pub struct Block {
+    pub bytes: Box<[u8]>,
+    keys: Vec<u8>,
+    slots: Vec<Slot>,
+    /// The cache's round in which it was last read.
+    pub used: Cell<u32>,
+}
+
+#[derive(Debug)]
+struct Slot {
+    key: Range<u32>,
+    /// With its size.
+    value: Option<(Range<u32>, u32)>,
+    replaced: Option<u32>,
+}
+
+fn slice<'a>(bytes: &'a [u8], range: &Range<u32>) -> &'a [u8] {
+    bytes.get(range.start as usize..range.end as usize).unwrap_or_default()
+}
+
+impl Block {
+    /// Decodes a block whose last key must be `last`.
+    pub fn read(bytes: &[u8], last: &[u8]) -> Result<Block, FieldError> {
+        let (mut keys, mut slots) = (Vec::new(), Vec::<Slot>::new());
+        let mut input = Decoder(bytes);
+        let mut previous = 0..0;
+        while !input.0.is_empty() {
+            let (shared, suffix) = (input.u32()? as usize, input.bytes()?);
+            require(shared <= previous.len() && shared + suffix.len() <= KEY_BYTES_MAX)?;
+            let start = keys.len() as u32;
+            keys.extend_from_within(previous.start as usize..previous.start as usize + shared);
+            keys.extend_from_slice(suffix);
+            let key = start..keys.len() as u32;
+            require(slots.is_empty() || bytes::compare(slice(&keys, &previous), slice(&keys, &key)).is_lt())?;
+            let flags = input.uint()?;
+            require(flags <= HAS_VALUE | REPLACES)?;
+            let mut value = None;
+            if flags & HAS_VALUE != 0 {
+                let (size, length) = (input.u32()?, input.bytes()?.len());
+                let end = bytes.len() - input.0.len();
+                value = Some(((end - length) as u32..end as u32, size));
+            }
+            let replaced = (flags & REPLACES != 0).then(|| input.u32()).transpose()?;
+            previous = key.clone();
+            slots.push(Slot { key, value, replaced });
+        }
+        require(!slots.is_empty() && slice(&keys, &previous) == last)?;
+        Ok(Block {
+            bytes: bytes.into(),
+            keys,
+            slots,
+            used: Cell::new(0),
+        })
+    }
+
+    pub fn len(&self) -> usize {
+        self.slots.len()
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        size_of::<Block>() + self.bytes.len() + self.keys.capacity() + self.slots.capacity() * size_of::<Slot>()
+    }
+
+    pub fn key(&self, at: usize) -> &[u8] {
+        self.slots.get(at).map_or(&[], |slot| slice(&self.keys, &slot.key))
+    }
+
+    pub fn entry(&self, at: usize) -> Option<Entry<'_>> {
+        let slot = self.slots.get(at)?;
+        Some(Entry {
+            key: slice(&self.keys, &slot.key),
+            value: slot.value.as_ref().map(|(range, size)| Value {
+                bytes: slice(&self.bytes, range),
+                size: *size,
+            }),
+            replaced: slot.replaced,
+        })
+    }
+
+    /// The number of leading entries whose keys satisfy `is_before`.
+    pub fn partition_point(&self, is_before: impl Fn(&[u8]) -> bool) -> usize {
+        self.slots
+            .partition_point(|slot| is_before(slice(&self.keys, &slot.key)))
+    }
+
+    /// The number of entries below `key`.
+    pub fn position(&self, key: &[u8]) -> usize {
+        self.partition_point(|own| bytes::compare(own, key).is_lt())
+    }
+}

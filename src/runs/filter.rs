@@ -1,0 +1,36 @@
+//! Bloom filters, with 10 bits per key and 1 % false positives. The hash and the probe sequence are part of the storage format.
+
+use xxhash_rust::xxh3::xxh3_64;
+
+const BITS_PER_KEY: usize = 10;
+const PROBES: u32 = 7;
+
+pub fn hash(key: &[u8]) -> u64 {
+    xxh3_64(key)
+}
+
+/// The byte and the mask of each bit that a hash sets in a filter of that length.
+fn probes(hash: u64, length: usize) -> impl Iterator<Item = (usize, u8)> {
+    let (first, step) = (hash as u32, (hash >> 32) as u32);
+    (0..PROBES).map(move |probe| {
+        let bit = (u64::from(first.wrapping_add(step.wrapping_mul(probe))) * (length as u64 * 8)) >> 32;
+        ((bit / 8) as usize, 1 << (bit % 8))
+    })
+}
+
+pub fn build(hashes: &[u64]) -> Vec<u8> {
+    let mut filter = vec![0; (hashes.len() * BITS_PER_KEY).div_ceil(8).max(8)];
+    let length = filter.len();
+    for (at, mask) in hashes.iter().flat_map(|hash| probes(*hash, length)) {
+        if let Some(byte) = filter.get_mut(at) {
+            *byte |= mask;
+        }
+    }
+    filter
+}
+
+/// An empty filter admits every key.
+pub fn admits(filter: &[u8], key: &[u8]) -> bool {
+    filter.is_empty()
+        || probes(hash(key), filter.len()).all(|(at, mask)| filter.get(at).is_none_or(|byte| byte & mask != 0))
+}

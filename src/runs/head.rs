@@ -1,0 +1,153 @@
+//! The head of a segment: the index of its blocks, and its Bloom filters.
+//!
+//! ```text
+//! segment := "SNOWGLOB" 0a 00 03 00 field* block*
+//! field 1 := (length:varint crc32c:varint last-key:bytes sums)*     one per block
+//! field 2 := a filter of the keys' partition hashes
+//! field 4 := a filter of the whole keys
+//! ```
+
+use super::block::Block;
+use super::{Sums, filter};
+use crate::bytes;
+use crate::fields::{self, Decoder, Encoder, FieldError, require};
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
+use std::rc::Weak;
+
+const HEADER: &[u8] = b"SNOWGLOB\x0a\x00\x03\x00";
+const BLOCKS: u64 = 1;
+const HASH_FILTER: u64 = 2;
+const KEY_FILTER: u64 = 4;
+
+/// Keys of tables and indexes start with a partition hash of this length.
+pub const HASH_BYTES: usize = 8;
+
+#[derive(Debug)]
+pub struct Head {
+    pub bytes: Box<[u8]>,
+    pub blocks: Vec<BlockHandle>,
+    hash_filter: Range<usize>,
+    key_filter: Range<usize>,
+    /// The cache's round in which it was last read.
+    pub used: Cell<u32>,
+}
+
+#[derive(Debug)]
+pub struct BlockHandle {
+    /// Within the segment.
+    pub range: Range<u32>,
+    pub checksum: u32,
+    last: Range<usize>,
+    pub sums: Sums,
+    /// Alive while the cache or a reader holds the block.
+    pub block: RefCell<Weak<Block>>,
+}
+
+/// Encodes a head from its block index, and the filter hashes of its partition hashes and keys.
+pub fn write(blocks: &[u8], hashes: &[u64], keys: &[u64]) -> Vec<u8> {
+    let mut out = Encoder(HEADER.to_vec());
+    out.uint(BLOCKS);
+    out.bytes(blocks);
+    // If nearly every key has a partition hash of its own, the first filter is as selective as the second.
+    let keys = if keys.len() > hashes.len() + hashes.len() / 8 {
+        keys
+    } else {
+        &[]
+    };
+    for (tag, hashes) in [(HASH_FILTER, hashes), (KEY_FILTER, keys)] {
+        if !hashes.is_empty() {
+            out.uint(tag);
+            out.bytes(&filter::build(hashes));
+        }
+    }
+    out.0
+}
+
+/// Appends a block to the index that [`write`] takes.
+pub fn write_handle(block: &[u8], last: &[u8], sums: Sums, out: &mut Encoder) {
+    out.uint(block.len() as u64);
+    out.uint(crate::checksum::crc32c(&[block]).into());
+    out.bytes(last);
+    sums.write(out);
+}
+
+impl Head {
+    /// Decodes the head of a segment that has `segment_bytes` in all, and ends with the key `last`.
+    pub fn read(bytes: &[u8], segment_bytes: u32, last: &[u8]) -> Result<Head, FieldError> {
+        let mut head = Head {
+            bytes: bytes.into(),
+            blocks: Vec::new(),
+            hash_filter: 0..0,
+            key_filter: 0..0,
+            used: Cell::new(0),
+        };
+        let mut input = Decoder(bytes.strip_prefix(HEADER).ok_or(FieldError::Malformed)?);
+        while let Some((tag, content)) = input.field()? {
+            let end = bytes.len() - input.0.len();
+            match tag {
+                BLOCKS => head.read_handles(content, end)?,
+                HASH_FILTER => head.hash_filter = end - content.0.len()..end,
+                KEY_FILTER => head.key_filter = end - content.0.len()..end,
+                _ => fields::skip(tag)?,
+            }
+        }
+        let end = head.blocks.last().map(|block| (block.range.end, head.last(block)));
+        require(end == Some((segment_bytes, last)))?;
+        head.blocks.shrink_to_fit();
+        Ok(head)
+    }
+
+    /// `input` ends at the offset `end` of the head.
+    fn read_handles(&mut self, mut input: Decoder<'_>, end: usize) -> Result<(), FieldError> {
+        while !input.0.is_empty() {
+            let previous = self.blocks.last();
+            let start = previous.map_or(self.bytes.len() as u32, |block| block.range.end);
+            let range = start..start.checked_add(input.u32()?).ok_or(FieldError::Malformed)?;
+            let (checksum, last) = (input.u32()?, input.bytes()?);
+            require(previous.is_none_or(|previous| self.last(previous) < last))?;
+            let key_end = end - input.0.len();
+            self.blocks.push(BlockHandle {
+                range,
+                checksum,
+                last: key_end - last.len()..key_end,
+                sums: Sums::read(&mut input)?,
+                block: RefCell::default(),
+            });
+        }
+        Ok(())
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        size_of::<Head>() + self.bytes.len() + self.blocks.len() * size_of::<BlockHandle>()
+    }
+
+    fn slice(&self, range: &Range<usize>) -> &[u8] {
+        self.bytes.get(range.clone()).unwrap_or_default()
+    }
+
+    /// The last key of a block.
+    pub fn last(&self, block: &BlockHandle) -> &[u8] {
+        self.slice(&block.last)
+    }
+
+    /// The number of leading blocks whose last keys satisfy `is_before`.
+    pub fn partition_point(&self, is_before: impl Fn(&[u8]) -> bool) -> usize {
+        self.blocks.partition_point(|block| is_before(self.last(block)))
+    }
+
+    /// The block that would hold `key`.
+    pub fn position(&self, key: &[u8]) -> usize {
+        self.partition_point(|last| bytes::compare(last, key).is_lt())
+    }
+
+    /// False if no key of the segment has the partition hash of `key`.
+    pub fn may_have_hash(&self, key: &[u8]) -> bool {
+        filter::admits(self.slice(&self.hash_filter), key.get(..HASH_BYTES).unwrap_or(key))
+    }
+
+    /// False if the segment lacks `key`.
+    pub fn may_have(&self, key: &[u8]) -> bool {
+        self.may_have_hash(key) && filter::admits(self.slice(&self.key_filter), key)
+    }
+}

@@ -1,0 +1,55 @@
+//! Immutable sorted runs in a key-value storage: the stored part of an LSM tree. Keys and values are opaque bytes here.
+//!
+//! | Type | Responsibility |
+//! |---|---|
+//! | [`Runs`] | the runs of one tree, in tiers, and their merges |
+//! | [`Log`] | an append-only run that expires from its start |
+//! | [`Run`], [`Segment`] | a run is a list of segments. A segment is the unit of writing: a head and blocks |
+//! | [`Scan`] | reads several runs in key order |
+//! | [`Pager`], [`Cache`] | the reads that a database is waiting for; the blocks in memory |
+//!
+//! Nothing here does I/O. A read that needs a block which is not in memory registers it with the pager and returns [`Unread::Miss`]. The host
+//! loads the block, and the caller retries.
+
+mod block;
+mod cache;
+mod entry;
+mod filter;
+mod head;
+mod log;
+mod merge;
+mod pager;
+mod run;
+mod scan;
+mod segment;
+#[cfg(test)]
+#[cfg(not(target_arch = "wasm32"))]
+mod tests;
+mod tiers;
+
+pub use cache::{Cache, Sizes};
+pub use entry::{Entry, Sums, Value};
+pub use log::{Log, LogAppend};
+pub use merge::Merge;
+pub use pager::{Pager, PagerStats, Read};
+pub use run::{Run, RunWriter};
+pub use scan::{Gap, Scan};
+pub use segment::{Loaded, Location, Segment, SegmentName, SegmentPool};
+pub use tiers::Runs;
+
+/// Why a read has no result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unread {
+    /// It needs blocks that are not in memory. Retry after the host has loaded them.
+    Miss,
+    /// A block is damaged, or the storage has failed to read it.
+    Failed,
+}
+
+/// The outcome of all reads. It does not stop at a miss, so that the host loads their blocks concurrently.
+///
+/// # Errors
+/// [`Unread::Failed`] if any read has failed, and otherwise [`Unread::Miss`] if any has missed.
+pub fn read_all(reads: impl IntoIterator<Item = Result<(), Unread>>) -> Result<(), Unread> {
+    reads.into_iter().filter_map(Result::err).max().map_or(Ok(()), Err)
+}

@@ -1,0 +1,164 @@
+//! The interface between reads and the host's storage.
+//!
+//! The host works in rounds: it takes the reads that have been requested, supplies their bytes, retries every reader that had a miss, and
+//! ends the round. A failed read fails the readers that need it in that round. Later readers request it again.
+
+use super::{Cache, Location, Segment, Unread};
+use crate::sort;
+use std::cell::{Cell, RefCell};
+use std::fmt;
+use std::ops::Range;
+use std::rc::{Rc, Weak};
+
+/// The state of one database's reads. Its forks share it.
+pub struct Pager {
+    /// The cache.
+    pub cache: Rc<Cache>,
+    /// Whether there is memory for so many more bytes.
+    has_room: Box<dyn Fn(usize) -> bool>,
+    is_resident: Cell<bool>,
+    requested: RefCell<Vec<Read>>,
+    failed: RefCell<Vec<Read>>,
+    /// Blocks that bypass the cache.
+    pub(super) transient: RefCell<Vec<Rc<super::block::Block>>>,
+    pub(super) stats: Cell<PagerStats>,
+    /// The bytes that backfills have produced since the last checkpoint began.
+    pub backlog: Cell<usize>,
+}
+
+/// A range of a segment to load.
+#[derive(Clone, Debug)]
+pub struct Read {
+    segment: Weak<Segment>,
+    /// Where the segment is stored.
+    pub location: Location,
+    /// The range within it.
+    pub range: Range<u32>,
+}
+
+/// Counters since the database was opened.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PagerStats {
+    /// Accesses to blocks that were in memory.
+    pub hits: u64,
+    /// Reads from the storage.
+    pub misses: u64,
+    /// Their total length.
+    pub read_bytes: u64,
+}
+
+impl Drop for Pager {
+    /// Its segments are gone, and the cache may be shared.
+    fn drop(&mut self) {
+        self.cache.purge();
+    }
+}
+
+impl fmt::Debug for Pager {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Pager")
+    }
+}
+
+impl Pager {
+    /// `has_room` says whether there is memory for so many more bytes.
+    pub fn new(cache: Rc<Cache>, has_room: Box<dyn Fn(usize) -> bool>) -> Rc<Pager> {
+        Rc::new(Pager {
+            is_resident: Cell::new(cache.capacity() == usize::MAX),
+            cache,
+            has_room,
+            requested: RefCell::default(),
+            failed: RefCell::default(),
+            transient: RefCell::default(),
+            stats: Cell::default(),
+            backlog: Cell::new(0),
+        })
+    }
+
+    /// Whether there is memory for so many more bytes. Asking may shrink the cache.
+    pub fn has_room(&self, bytes: usize) -> bool {
+        (self.has_room)(bytes)
+    }
+
+    /// Whether every segment stays in memory, so that no read misses once the database is open.
+    pub fn is_resident(&self) -> bool {
+        self.is_resident.get()
+    }
+
+    /// Keeps new segments in memory. The caller loads the existing ones first.
+    pub fn set_resident(&self) {
+        self.is_resident.set(true);
+    }
+
+    /// The counters.
+    pub fn stats(&self) -> PagerStats {
+        self.stats.get()
+    }
+
+    /// Registers a miss.
+    pub(super) fn request(&self, segment: &Rc<Segment>, range: Range<u32>) -> Unread {
+        let has_failed =
+            |failed: &Read| failed.segment.as_ptr() == Rc::as_ptr(segment) && failed.range.contains(&range.start);
+        let is_readable = !self.failed.borrow().iter().any(has_failed);
+        let Some(location) = segment.location().filter(|_| is_readable) else {
+            return Unread::Failed;
+        };
+        let segment = Rc::downgrade(segment);
+        self.requested.borrow_mut().push(Read {
+            segment,
+            location,
+            range,
+        });
+        Unread::Miss
+    }
+
+    /// Whether any read has been requested since the last round began.
+    pub fn has_requests(&self) -> bool {
+        !self.requested.borrow().is_empty()
+    }
+
+    /// Starts a round, and returns its reads. Adjacent requests are combined.
+    pub fn begin_round(&self) -> Vec<Read> {
+        self.cache.begin_round();
+        let mut reads = self.requested.take();
+        sort::by(&mut reads, |a, b| {
+            (a.location.name, a.range.start).cmp(&(b.location.name, b.range.start))
+        });
+        reads.dedup_by(|next, read| {
+            let is_adjacent = next.segment.ptr_eq(&read.segment)
+                && next.location == read.location
+                && next.range.start <= read.range.end;
+            if is_adjacent {
+                read.range.end = read.range.end.max(next.range.end);
+            }
+            is_adjacent
+        });
+        let mut stats = self.stats();
+        stats.misses += reads.len() as u64;
+        stats.read_bytes += reads.iter().map(|read| read.range.len() as u64).sum::<u64>();
+        self.stats.set(stats);
+        reads
+    }
+
+    /// Supplies the bytes of a read; none if it has failed. Returns false if any of them are missing or damaged.
+    pub fn supply(&self, read: &Read, bytes: &[u8]) -> bool {
+        let segment = read.segment.upgrade();
+        let damaged = segment
+            .map(|segment| segment.install(read.range.clone(), bytes))
+            .unwrap_or_default();
+        let is_intact = damaged.is_empty();
+        let failed = damaged.into_iter().map(|range| Read { range, ..read.clone() });
+        self.failed.borrow_mut().extend(failed);
+        is_intact
+    }
+
+    /// Ends a round, after its readers were retried.
+    pub fn end_round(&self) {
+        self.failed.take();
+        // A reader that restarts after a miss needs the same blocks again.
+        let round = self.has_requests().then(|| self.cache.round());
+        self.transient
+            .borrow_mut()
+            .retain(|block| Some(block.used.get()) == round);
+    }
+}

@@ -1,0 +1,249 @@
+//! Runs against a plain map, through a storage in memory. Blocks are tiny, and the cache is empty, small or large.
+
+use super::*;
+use crate::fields::{Decoder, Encoder};
+use crate::ordered::OrderedMap;
+use crate::value::key::{KeyRange, OrderedBytes};
+use oorandom::Rand32;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+const SEEDS: u64 = 30;
+const SIZES: Sizes = Sizes {
+    block_bytes: 64,
+    segment_bytes: 700,
+};
+const TIER: u64 = 1;
+
+type Model = BTreeMap<Vec<u8>, Vec<u8>>;
+
+struct Store {
+    pager: Rc<Pager>,
+    segments: BTreeMap<SegmentName, Vec<u8>>,
+}
+
+impl Store {
+    fn new(cache_bytes: usize) -> Store {
+        Store {
+            pager: Pager::new(Cache::new(cache_bytes, SIZES), Box::new(|_| true)),
+            segments: BTreeMap::new(),
+        }
+    }
+
+    fn put(&mut self, segment: &Rc<Segment>) {
+        let name = SegmentName {
+            number: self.segments.len() as u64,
+            ..SegmentName::default()
+        };
+        self.segments.insert(name, segment.load().unwrap().to_bytes());
+        segment.mark_stored(Location {
+            name,
+            bytes: segment.bytes,
+            ..Location::default()
+        });
+    }
+
+    /// Repeats a read until it has no miss.
+    fn read<T>(&self, mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, Unread> {
+        let mut result = read();
+        for _ in 0..10_000 {
+            if !matches!(result, Err(Unread::Miss)) {
+                return result;
+            }
+            for read in self.pager.begin_round() {
+                let range = read.range.start as usize..read.range.end as usize;
+                self.pager.supply(&read, &self.segments[&read.location.name][range]);
+            }
+            result = read();
+            self.pager.end_round();
+        }
+        panic!("a read makes no progress");
+    }
+
+    /// Writes random changes as the newest run.
+    fn flush(&mut self, runs: &mut Runs, model: &mut Model, random: &mut Rand32) {
+        let changes: BTreeMap<_, _> = (0..random.rand_range(1..120))
+            .map(|_| (key(random), (random.rand_range(0..4) > 0).then(|| value(random))))
+            .collect();
+        let mut writer = RunWriter::new(&self.pager, true);
+        let mut segments = Vec::new();
+        for (key, value) in changes {
+            segments.extend(writer.add(&Entry {
+                key: &key,
+                value: value.as_deref().map(|bytes| Value {
+                    bytes,
+                    size: bytes.len() as u32,
+                }),
+                replaced: model.get(&key).map(|old| old.len() as u32),
+            }));
+            match value {
+                Some(value) => model.insert(key, value),
+                None => model.remove(&key),
+            };
+        }
+        segments.extend(writer.finish());
+        segments.iter().for_each(|segment| self.put(segment));
+        runs.push(segments.into_iter().collect());
+    }
+
+    /// Advances the merges by one segment. Returns false if none is due.
+    fn merge(&mut self, runs: &mut Runs, is_forced: bool) -> bool {
+        let Some(tier) = runs.plan_merge(is_forced, SIZES.segment_bytes as u64) else {
+            return false;
+        };
+        let mut merge = Merge::new(runs, tier, &self.pager, true);
+        self.read(|| merge.run(runs))
+            .unwrap()
+            .inspect(|segment| self.put(segment));
+        true
+    }
+
+    /// The runs as a restart finds them.
+    fn reopen(&self, runs: &Runs) -> Runs {
+        let mut out = Encoder::default();
+        runs.write(TIER, &mut out);
+        let mut pool = SegmentPool {
+            pager: Rc::clone(&self.pager),
+            segments: OrderedMap::default(),
+        };
+        let (mut input, mut runs) = (Decoder(&out.0), Runs::default());
+        while let Some((_, tier)) = input.field().unwrap() {
+            runs.read_tier(tier, &mut pool).unwrap();
+        }
+        runs
+    }
+
+    fn get(&self, runs: &Runs, key: &[u8]) -> Result<Option<Vec<u8>>, Unread> {
+        self.read(|| runs.get(key, |value| value.bytes.to_vec()))
+    }
+}
+
+/// Keys often share a partition hash, or are prefixes of each other.
+fn key(random: &mut Rand32) -> Vec<u8> {
+    let mut key = (u64::from(random.rand_range(0..40)) << 56).to_be_bytes().to_vec();
+    key.extend((0..random.rand_range(0..3)).map(|_| random.rand_range(0..3) as u8));
+    key
+}
+
+fn value(random: &mut Rand32) -> Vec<u8> {
+    vec![random.rand_u32() as u8; random.rand_range(0..50) as usize]
+}
+
+fn collect(scan: &mut Scan, found: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<(), Unread> {
+    while let Some(entry) = scan.next_entry()? {
+        found.extend(entry.value.map(|value| (entry.key.to_vec(), value.bytes.to_vec())));
+    }
+    Ok(())
+}
+
+fn check(store: &Store, runs: &Runs, model: &Model, random: &mut Rand32) {
+    let totals = |from: &[u8]| {
+        let values = model.range(from.to_vec()..).map(|(_, value)| value.len() as i64);
+        (values.clone().count() as i64, values.sum())
+    };
+    assert_eq!((runs.sums().count, runs.sums().bytes), totals(&[]));
+    for _ in 0..6 {
+        let from = key(random);
+        assert_eq!(store.get(runs, &from), Ok(model.get(&from).cloned()));
+        let sums = store.read(|| runs.sums_from(&from)).unwrap();
+        assert_eq!((sums.count, sums.bytes), totals(&from));
+
+        let to = [None, Some(key(random)), Some([&from[..8], &[2]].concat())][random.rand_range(0..3) as usize].take();
+        let range = KeyRange {
+            from: OrderedBytes::new(&from),
+            to: to.as_deref().map(OrderedBytes::new),
+        };
+        let (is_forward, mut found) = (random.rand_range(0..2) == 0, Vec::new());
+        let mut scan = runs.scan(&range, is_forward, random.rand_range(0..900) as usize);
+        store.read(|| collect(&mut scan, &mut found)).unwrap();
+        if !is_forward {
+            found.reverse();
+        }
+        let expected = model.clone().into_iter().filter(|(key, _)| range.contains(key));
+        assert_eq!(found, expected.collect::<Vec<_>>());
+    }
+}
+
+fn filled(store: &mut Store, random: &mut Rand32) -> (Runs, Model) {
+    let (mut runs, mut model) = (Runs::default(), Model::new());
+    for _ in 0..3 {
+        store.flush(&mut runs, &mut model, random);
+    }
+    (store.reopen(&runs), model)
+}
+
+#[test]
+fn reads_match_a_map_during_merges_and_after_restarts() {
+    for seed in 0..SEEDS {
+        let random = &mut Rand32::new(seed);
+        let mut store = Store::new([0, 2_000, 1 << 20][seed as usize % 3]);
+        let (mut runs, mut model) = (Runs::default(), Model::new());
+        let mut earlier = (runs.clone(), model.clone());
+        for _ in 0..40 {
+            match random.rand_range(0..8) {
+                0..3 => store.flush(&mut runs, &mut model, random),
+                3..6 => drop(store.merge(&mut runs, false)),
+                6 => runs = store.reopen(&runs),
+                _ => earlier = (runs.clone(), model.clone()),
+            }
+            check(&store, &runs, &model, random);
+        }
+        check(&store, &earlier.0, &earlier.1, random);
+        while store.merge(&mut runs, true) {}
+        check(&store, &runs, &model, random);
+        assert_eq!(
+            runs.sums().entries,
+            model.len() as i64,
+            "a full merge leaves no obsolete entry"
+        );
+    }
+}
+
+#[test]
+fn a_reader_that_restarts_after_each_miss_completes_without_a_cache() {
+    for seed in 0..SEEDS {
+        let mut store = Store::new(0);
+        let (runs, model) = filled(&mut store, &mut Rand32::new(seed));
+        let found = store.read(|| {
+            let mut found = Vec::new();
+            collect(&mut runs.scan(&KeyRange::all(), true, 10_000), &mut found).map(|()| found)
+        });
+        assert_eq!(found, Ok(model.into_iter().collect()));
+    }
+}
+
+#[test]
+fn a_damaged_byte_fails_some_reads_and_changes_no_result() {
+    for seed in 0..SEEDS {
+        let random = &mut Rand32::new(seed);
+        let mut store = Store::new(0);
+        let (runs, model) = filled(&mut store, random);
+        let at = random.rand_range(0..store.segments.len() as u32) as usize;
+        let bytes = store.segments.values_mut().nth(at).unwrap();
+        let at = random.rand_range(0..bytes.len() as u32) as usize;
+        bytes[at] ^= 1 << random.rand_range(0..8);
+
+        let mut scan = runs.scan(&KeyRange::all(), true, 0);
+        assert_eq!(store.read(|| collect(&mut scan, &mut Vec::new())), Err(Unread::Failed));
+        let mut scan = runs.scan(&KeyRange::all(), true, 0).skipping_damage();
+        let mut certain = Model::new();
+        let salvaged = store.read(|| {
+            while let Some(entry) = scan.next_entry()? {
+                let found = entry.value.map(|value| (entry.key.to_vec(), value.bytes.to_vec()));
+                certain.extend(found.filter(|_| !scan.may_be_outdated()));
+            }
+            Ok(())
+        });
+        assert_eq!((salvaged, scan.gaps().len()), (Ok(()), 1));
+        assert!(certain.iter().all(|(key, value)| model.get(key) == Some(value)));
+        for (key, value) in &model {
+            let is_in_gap = scan.gaps()[0].range.contains(key);
+            assert!(is_in_gap || certain.contains_key(key));
+            assert!(
+                store
+                    .get(&runs, key)
+                    .map_or(is_in_gap, |found| found.as_ref() == Some(value))
+            );
+        }
+    }
+}

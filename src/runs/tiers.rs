@@ -1,0 +1,252 @@
+//! The runs of one tree, and the policy that decides which of them are merged.
+//!
+//! Compaction is size-tiered: four adjacent runs of one size class become one. All runs are merged when a fifth of their content is
+//! obsolete, which bounds the stored size. A merge is incremental, and its position is stored, so it survives a restart.
+
+use super::{Run, Scan, Segment, SegmentPool, Sums, Unread, Value, read_all};
+use crate::bytes;
+use crate::fields::{self, Decoder, Encoder, FieldError};
+use crate::value::key::{KeyRange, OrderedBytes};
+use std::rc::Rc;
+
+const FANOUT: usize = 4;
+/// All runs are merged once one in so many entries or bytes is obsolete.
+const OBSOLETE_SHARE: i64 = 5;
+
+const RUN: u64 = 1;
+const INPUT: u64 = 3;
+const POSITION: u64 = 5;
+
+/// The runs of a tree. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct Runs {
+    /// Oldest first.
+    pub(super) tiers: Rc<Vec<Tier>>,
+}
+
+/// One run, or a merge in progress. Its output has the keys below `position`, and its inputs have the rest.
+#[derive(Clone, Debug)]
+pub(super) struct Tier {
+    pub output: Run,
+    /// Oldest first.
+    pub inputs: Vec<Run>,
+    pub position: OrderedBytes,
+    pub sums: Sums,
+}
+
+impl Tier {
+    pub fn new(run: Run) -> Tier {
+        Tier {
+            sums: run.sums(),
+            output: run,
+            inputs: Vec::new(),
+            position: OrderedBytes::new(&[]),
+        }
+    }
+
+    /// The runs that cover a key, oldest first.
+    fn runs_for(&self, key: &[u8]) -> &[Run] {
+        if self.inputs.is_empty() || key < self.position.as_bytes() {
+            std::slice::from_ref(&self.output)
+        } else {
+            &self.inputs
+        }
+    }
+
+    /// Its inputs, newest first, each with the part of `range` that is not merged yet.
+    pub fn unmerged(&self, range: &KeyRange) -> impl Iterator<Item = (Run, KeyRange)> {
+        self.inputs.iter().rev().map(move |input| {
+            let from = range.from.clone().max(self.position.clone());
+            (input.clone(), KeyRange { from, ..range.clone() })
+        })
+    }
+
+    fn sums_from(&self, key: &[u8]) -> Result<Sums, Unread> {
+        let mut sums = Sums::default();
+        if !self.inputs.is_empty() && key < self.position.as_bytes() {
+            sums = self.sums - self.output.sums();
+        }
+        let runs = self.runs_for(key).iter();
+        read_all(runs.map(|run| run.sums_from(key).map(|own| sums = sums + own)))?;
+        Ok(sums)
+    }
+}
+
+impl Runs {
+    /// Whether there are no entries.
+    pub fn is_empty(&self) -> bool {
+        self.tiers.is_empty()
+    }
+
+    /// The number of tiers. A merge in progress is one.
+    pub fn tier_count(&self) -> usize {
+        self.tiers.len()
+    }
+
+    /// All runs, including the inputs and outputs of merges.
+    pub fn runs(&self) -> impl Iterator<Item = &Run> {
+        let runs = self
+            .tiers
+            .iter()
+            .flat_map(|tier| std::iter::once(&tier.output).chain(&tier.inputs));
+        runs.filter(|run| !run.is_empty())
+    }
+
+    /// All segments.
+    pub fn segments(&self) -> impl Iterator<Item = &Rc<Segment>> {
+        self.runs().flat_map(Run::segments)
+    }
+
+    /// The sums of all entries.
+    pub fn sums(&self) -> Sums {
+        self.tiers.iter().map(|tier| tier.sums).sum()
+    }
+
+    /// The net count and size from `key` on. It reads one block of each run.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn sums_from(&self, key: &[u8]) -> Result<Sums, Unread> {
+        let mut sums = Sums::default();
+        read_all(
+            self.tiers
+                .iter()
+                .map(|tier| tier.sums_from(key).map(|own| sums = sums + own)),
+        )?;
+        Ok(sums)
+    }
+
+    /// Adds the newest run.
+    pub fn push(&mut self, run: Run) {
+        if !run.is_empty() {
+            Rc::make_mut(&mut self.tiers).push(Tier::new(run));
+        }
+    }
+
+    /// These runs, followed by those of `newer` after its first `skipped` tiers.
+    #[must_use]
+    pub fn below(&self, newer: &Runs, skipped: usize) -> Runs {
+        let tiers = self.tiers.iter().chain(newer.tiers.iter().skip(skipped));
+        Runs {
+            tiers: Rc::new(tiers.cloned().collect()),
+        }
+    }
+
+    /// Calls `read` with the value of a key, if it has one.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn get<T>(&self, key: &[u8], read: impl FnOnce(Value<'_>) -> T) -> Result<Option<T>, Unread> {
+        let mut unread = None;
+        for run in self.tiers.iter().rev().flat_map(|tier| tier.runs_for(key).iter().rev()) {
+            let Some(segment) = run.segments().get(run.position(key)) else {
+                continue;
+            };
+            // Older runs are probed too, so that their heads load concurrently.
+            let Ok(head) = segment.head().inspect_err(|cause| unread = unread.or(Some(*cause))) else {
+                continue;
+            };
+            if !head.may_have(key) {
+                continue;
+            }
+            let block = segment.block(&head, head.position(key));
+            if let Some(cause) = unread {
+                return Err(cause);
+            }
+            let block = block?;
+            if let Some(entry) = block
+                .entry(block.position(key))
+                .filter(|entry| bytes::equal(entry.key, key))
+            {
+                return Ok(entry.value.map(read));
+            }
+        }
+        unread.map_or(Ok(None), Err)
+    }
+
+    /// Starts a scan. On a miss it reads about `ahead_bytes` ahead.
+    pub fn scan(&self, range: &KeyRange, is_forward: bool, ahead_bytes: usize) -> Scan {
+        let tiers = self.tiers.iter().rev();
+        let runs = tiers.flat_map(|tier| tier.unmerged(range).chain([(tier.output.clone(), range.clone())]));
+        Scan::new(runs.collect(), is_forward, ahead_bytes)
+    }
+
+    /// Starts the merges that are due, or one of all runs if `is_forced`. Returns the tier whose merge should continue: the newest, which is
+    /// the smallest.
+    pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
+        let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
+        let idle = merging.map_or(0, |at| at + 1);
+        let sums = self.sums();
+        let is_wasteful = |gross: i64, net: i64| gross.saturating_sub(net) > gross / OBSOLETE_SHARE;
+        let is_due = is_forced || is_wasteful(sums.entries, sums.count) || is_wasteful(sums.gross_bytes, sums.bytes);
+        let start = if merging.is_none() && is_due && self.tiers.len() > 1 {
+            Some(0)
+        } else {
+            self.full_class(idle, unit_bytes)
+        };
+        let Some(start) = start else { return merging };
+        let tiers = Rc::make_mut(&mut self.tiers);
+        let inputs: Vec<Run> = tiers.drain(start..).map(|tier| tier.output).collect();
+        tiers.push(Tier {
+            sums: inputs.iter().map(Run::sums).sum(),
+            inputs,
+            ..Tier::new(Run::default())
+        });
+        Some(start)
+    }
+
+    /// The first tier of the smallest size class that is full. A tier counts as at least as large as any newer one, so that small runs below
+    /// a large one are merged too.
+    fn full_class(&self, first: usize, unit_bytes: u64) -> Option<usize> {
+        let (mut class, mut members) = (0, 0);
+        for (at, tier) in self.tiers.iter().enumerate().skip(first).rev() {
+            let own = (tier.output.bytes() / unit_bytes.max(1)).max(1).ilog(FANOUT as u64);
+            if own > class {
+                if members >= FANOUT {
+                    return Some(at + 1);
+                }
+                (class, members) = (own, 0);
+            }
+            members += 1;
+        }
+        (members >= FANOUT).then_some(first)
+    }
+
+    /// Appends one field with this tag for each tier. All segments must be stored.
+    pub fn write(&self, tag: u64, out: &mut Encoder) {
+        for tier in self.tiers.iter() {
+            out.field(tag, |out| {
+                out.field(RUN, |out| tier.output.write(out));
+                for input in &tier.inputs {
+                    out.field(INPUT, |out| input.write(out));
+                }
+                if !tier.inputs.is_empty() {
+                    out.field(POSITION, |out| {
+                        out.bytes(tier.position.as_bytes());
+                        tier.sums.write(out);
+                    });
+                }
+            });
+        }
+    }
+
+    /// Adds a tier from the content of its field.
+    ///
+    /// # Errors
+    /// [`FieldError`]
+    pub fn read_tier(&mut self, mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<(), FieldError> {
+        let mut tier = Tier::new(Run::default());
+        while let Some((tag, mut content)) = input.field()? {
+            match tag {
+                RUN => tier = Tier::new(Run::read(content, pool)?),
+                INPUT => tier.inputs.push(Run::read(content, pool)?),
+                POSITION => {
+                    (tier.position, tier.sums) = (OrderedBytes::new(content.bytes()?), Sums::read(&mut content)?)
+                }
+                _ => fields::skip(tag)?,
+            }
+        }
+        Rc::make_mut(&mut self.tiers).push(tier);
+        Ok(())
+    }
+}

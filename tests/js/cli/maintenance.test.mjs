@@ -1,0 +1,116 @@
+// `snowglobe verify` and `snowglobe salvage`, on a directory with a flipped bit.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { DirectoryStorage, Snowglobe } from 'snowglobe';
+import { ID_TABLE } from '../../support/storage.mjs';
+
+const CLI = fileURLToPath(new URL('../../../pkg/dist/cli.js', import.meta.url));
+const { TableName } = ID_TABLE;
+const ITEMS = 500;
+
+const cli = (...args) =>
+  new Promise((resolve) => {
+    execFile(process.execPath, [CLI, ...args], (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }));
+  });
+
+async function filled(t, options) {
+  const folder = await mkdtemp(join(tmpdir(), 'snowglobe-'));
+  t.after(() => rm(folder, { recursive: true, force: true }));
+  const data = join(folder, 'data');
+  const db = await Snowglobe.open({ storage: { directory: data }, ...options });
+  const doc = db.documentClient();
+  await db.createTable(ID_TABLE);
+  await Promise.all(Array.from({ length: ITEMS }, (_, id) => doc.put({ TableName, Item: { id, text: 'x'.repeat(500) } })));
+  await db.compact();
+  await doc.put({ TableName, Item: { id: -1 } });
+  await db.close();
+  return { folder, data, to: join(folder, 'copy') };
+}
+
+/** All values, after `change` has seen the storage. */
+async function contents(directory, change) {
+  const storage = await DirectoryStorage.open(directory);
+  await change?.(storage);
+  const entries = await Promise.all((await storage.list('')).map(async (key) => [key, await storage.get(key)]));
+  await storage.close();
+  return entries;
+}
+
+async function flipBit(storage) {
+  const [key] = await storage.list('snowglobe/segment/');
+  const value = await storage.get(key);
+  value[value.length >> 1] ^= 1;
+  await storage.put(key, value);
+}
+
+test('verify names the damaged table, and salvage copies the rest and counts the loss', async (t) => {
+  const { data, to } = await filled(t);
+  assert.deepEqual(await cli('verify', '--data', data), { code: 0, stdout: 'No problems found\n', stderr: '' });
+  const damaged = await contents(data, flipBit);
+  const verified = await cli('verify', '--data', data);
+  const [segment] = damaged.find(([key]) => key.includes('/segment/'));
+  assert.deepEqual(
+    [verified.code, verified.stdout],
+    [1, `Things, items: a block is damaged or missing, first in ${segment}\n`],
+  );
+
+  const salvaged = await cli('salvage', '--data', data, '--to', to);
+  assert.equal(salvaged.code, 0, salvaged.stderr);
+  const lost = Number(/^Things: (\d+) writes could not be read; the copy has \1 items fewer\n/.exec(salvaged.stdout)?.[1]);
+  assert.ok(lost > 0 && lost < 20, salvaged.stdout);
+  assert.deepEqual(await contents(data), damaged, 'the original is unchanged');
+
+  const db = await Snowglobe.open({ storage: { directory: to } });
+  const { Items } = await db.documentClient().scan({ TableName });
+  assert.deepEqual([Items.length, Items.some(({ id }) => id === -1), await db.verify()], [ITEMS + 1 - lost, true, []]);
+  await db.close();
+  assert.match((await cli('salvage', '--data', data, '--to', to)).stderr, /is not empty/);
+});
+
+test('salvage cuts a damaged journal off, and leaves nothing behind if it fails', async (t) => {
+  const { folder, data, to } = await filled(t);
+  const first = await Snowglobe.open({ storage: { directory: data } });
+  for (const id of [-2, -3]) await first.documentClient().put({ TableName, Item: { id } });
+  await first.close();
+  const flip = (kind) => async (storage) => {
+    const key = (await storage.list(`snowglobe/${kind}/`)).at(-1);
+    const value = await storage.get(key);
+    value[36] ^= 1;
+    await storage.put(key, value);
+  };
+  await contents(data, flip('journal'));
+  assert.match(
+    (await cli('salvage', '--data', data, '--to', to)).stdout,
+    /^The journal is damaged: .* are lost\nCopied [^.]*$/,
+  );
+  const db = await Snowglobe.open({ storage: { directory: to } });
+  assert.equal((await db.documentClient().scan({ TableName })).Count, ITEMS + 1);
+  await db.close();
+
+  await contents(data, flip('manifest'));
+  const other = join(folder, 'other');
+  assert.deepEqual([(await cli('salvage', '--data', data, '--to', other)).code, await readdir(other)], [1, []]);
+});
+
+test('an encrypted database needs its key', async (t) => {
+  const encryptionKey = new Uint8Array(32).fill(7);
+  const { folder, data, to } = await filled(t, { encryptionKey });
+  const keyFile = join(folder, 'key');
+  await writeFile(keyFile, encryptionKey);
+  assert.match((await cli('verify', '--data', data)).stderr, /is encrypted/);
+  assert.equal((await cli('verify', '--data', data, '--key-file', keyFile)).code, 0);
+  assert.match((await cli('salvage', '--data', data, '--to', to, '--key-file', keyFile)).stdout, /Nothing was lost/);
+});
+
+test('a missing database is an error, and is not created', async (t) => {
+  const { data, to } = await filled(t);
+  assert.match((await cli('verify', '--data', to)).stderr, /is not a database directory/);
+  assert.match((await cli('verify', '--data', data, '--name', 'other')).stderr, /has no database named "other"/);
+  assert.deepEqual([(await cli('verify')).code, (await cli('salvage', '--data', data)).code], [2, 2]);
+});
