@@ -2,13 +2,10 @@
 
 import { DirectoryStorage } from 'snowglobe';
 
-/**
- * `counted.stored` and its maximum `counted.peak` cover the values written through this adapter. `counted.atRoots` has
- * `counted.written` at the end of each checkpoint.
- */
+/** `counted.stored` and its maximum `counted.peak` cover the values written through this adapter. */
 export async function countingStorage(directory) {
   const storage = await DirectoryStorage.open(directory);
-  const counted = { read: 0, written: 0, stored: 0, peak: 0, atRoots: [] };
+  const counted = { read: 0, written: 0, stored: 0, peak: 0 };
   const sizes = new Map();
   const resize = (key, size) => {
     counted.stored += size - (sizes.get(key) ?? 0);
@@ -19,7 +16,6 @@ export async function countingStorage(directory) {
   const write = (key, value, offset = 0) => {
     counted.written += value.length;
     resize(key, offset + value.length);
-    if (key.includes('/manifest/')) counted.atRoots.push(counted.written);
   };
   const read = (value) => {
     counted.read += value?.length ?? 0;

@@ -3,8 +3,8 @@
 /** The cache of every database that has a setting for it. */
 export const CACHE_BYTES = 32 * 1024 * 1024;
 
-/** Passed to every `Snowglobe.open()` of these sections. This is the place for `cacheBytes: CACHE_BYTES`. */
-export const SNOWGLOBE_OPTIONS = { durability: 'strict' };
+/** Passed to every `Snowglobe.open()` of these sections. */
+export const SNOWGLOBE_OPTIONS = { durability: 'strict', cacheBytes: CACHE_BYTES };
 
 /** A count at full size times `scale`, in whole hundreds. */
 export const scaled = (count, scale) => Math.max(Math.round((count * scale) / 100), 1) * 100;

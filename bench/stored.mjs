@@ -9,7 +9,6 @@ import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { runInChromium } from './chromium.mjs';
 import { countingStorage } from './counting-storage.mjs';
-import { COLLECTION_SIZE, item } from './documents.mjs';
 import { openPeers } from './peers.mjs';
 import { duration, printComparison, printTable } from './report.mjs';
 import { measure, summary } from './rounds.mjs';
@@ -87,7 +86,7 @@ async function bytesOfPut(directory, count) {
   return summary(lengths).median;
 }
 
-/** A large database: opening it, and what is written while small writes go on. */
+/** The time to open a large database. */
 async function large(directory, { items, runs }) {
   const first = await Snowglobe.open({ storage: { directory } });
   await first.createTable(TABLE_DEFINITION);
@@ -95,36 +94,12 @@ async function large(directory, { items, runs }) {
   await first.close();
   const opening = summary(Array.from({ length: runs }, () => openingMs(directory)));
 
-  const storage = await countingStorage(directory);
-  const db = await Snowglobe.open({ storage });
+  const db = await Snowglobe.open({ storage: { directory } });
   const { Table } = await db.describeTable({ TableName: TABLE });
-  const itemBytes = Table.TableSizeBytes / Table.ItemCount;
   const rows = [
     [`${items.toLocaleString('en')} items, ${(Table.TableSizeBytes / 1e6).toFixed(0)} MB`, ''],
     ['Open in a new Node process', duration(opening.median * 1000)],
   ];
-  const { counted } = storage;
-  const doc = db.documentClient();
-  let state = 1;
-  const places = {
-    'to random keys': () => {
-      state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-      return Math.floor((state / 2 ** 32) * items);
-    },
-    'to one collection of 100 items': (n) => n % COLLECTION_SIZE,
-  };
-  for (const [place, choose] of Object.entries(places)) {
-    // From the end of one checkpoint to the end of the next but one: whole turns, each with its journal.
-    const putsAtRoots = [];
-    counted.atRoots.length = 0;
-    for (let n = 0; putsAtRoots.length < 3; n += 1) {
-      await doc.put({ TableName: TABLE, Item: { ...item(choose(n)), revision: n } });
-      while (putsAtRoots.length < counted.atRoots.length) putsAtRoots.push(n);
-    }
-    const changed = (putsAtRoots[2] - putsAtRoots[0]) * itemBytes;
-    const written = counted.atRoots[2] - counted.atRoots[0];
-    rows.push([`Write amplification, puts ${place}`, `${(written / changed).toFixed(1)}×`]);
-  }
   printTable('A large stored database', rows);
   await db.close();
 }
