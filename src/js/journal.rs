@@ -161,7 +161,7 @@ impl Engine {
         (checkpoint.root(generation as u64, group as u64, &mut self.journal.inventory)).map_err(corrupt)
     }
 
-    /// What the checkpoint could not salvage, as JSON.
+    /// The data that the checkpoint could not salvage, as JSON.
     #[wasm_bindgen(js_name = checkpointLosses)]
     pub fn checkpoint_losses(&self) -> String {
         let losses = self

@@ -4,7 +4,7 @@ import type { Session } from '../engine/session.js';
 /** A fault that `db.verify()` has found. */
 export interface StorageProblem {
   readonly table: string;
-  /** What is affected: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
+  /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
   readonly part: string;
   readonly message: string;
 }

@@ -30,7 +30,7 @@ export interface StoredEngine {
   stepCheckpoint(): [Float64Array, Uint8Array] | null | undefined;
   /** The value that makes the checkpoint current. */
   checkpointRoot(generation: number, group: number): Uint8Array;
-  /** What the checkpoint could not salvage: an array of {@link Loss}, as JSON. */
+  /** The data that the checkpoint could not salvage: an array of {@link Loss}, as JSON. */
   checkpointLosses(): string;
   /** Continues from the checkpoint, whose root is stored. Returns whether it has left merges or plaintext segments to another one. */
   finishCheckpoint(keepsPrevious: boolean): boolean;

@@ -81,7 +81,7 @@ export class Checkpoints<Engine extends StoredEngine> {
   isCommitting = false;
   /** Whether the last checkpoint has left work for another one. */
   isUnfinished = false;
-  /** What the last checkpoint could not salvage. */
+  /** The data that the last checkpoint could not salvage. */
   losses: Loss[] = [];
 
   constructor(

@@ -36,11 +36,11 @@ pub struct CheckpointOptions {
     pub part_bytes: u32,
     /// Whether the host encrypts values. Segments that are not encrypted are then rewritten.
     pub is_encrypted: bool,
-    /// What it does with existing runs.
+    /// Its treatment of existing runs.
     pub mode: Mode,
 }
 
-/// What a checkpoint does with existing runs.
+/// The compaction mode of a checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
     /// Merges them in proportion to the new data.
@@ -102,7 +102,7 @@ pub struct Checkpoint {
     encrypted: usize,
     catalogue: Option<(Location, u32)>,
     is_unfinished: bool,
-    /// What salvage could not copy.
+    /// The data that salvage could not copy.
     pub losses: Vec<Loss>,
 }
 
