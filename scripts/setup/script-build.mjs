@@ -102,7 +102,8 @@ function sharedWithIndex(publicNames) {
   const importer = {
     name: 'import-from-index',
     resolveId(source, from) {
-      const id = from !== undefined && resolve(dirname(from), source);
+      // Libraries have no shared state, and the index must not grow by them.
+      const id = from?.startsWith(compiled) && source.startsWith('.') && resolve(dirname(from), source);
       return id && !isOwn(id) ? { id: `index:${relative(compiled, id).replaceAll('\\', '/')}`, external: true } : null;
     },
     renderChunk: (code) =>

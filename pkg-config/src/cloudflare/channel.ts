@@ -7,11 +7,9 @@ import { responseMetadata } from '../base/metadata.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../codec/host-buffers.js';
 import type { RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
-import { type Failure, parseResponse, REQUEST_BYTES_MAX, requestFrame, TOO_LARGE } from './protocol.js';
-
-export interface ObjectStub {
-  snowglobe(frame: Uint8Array): Promise<unknown>;
-}
+import { type Failure, isGone, parseResponse, REQUEST_BYTES_MAX, requestFrame, TOO_LARGE } from './protocol.js';
+import { type Router, UNMAPPED_ROOT } from './router.js';
+import { ROOT } from './shard-map.js';
 
 /** The upper bounds of the random waits before each retry. */
 const RETRY_MS = [50, 200, 800];
@@ -39,6 +37,12 @@ interface RpcError {
   readonly durableObjectReset?: boolean;
 }
 
+const unknownOutcome = (reason = ''): Failure => ({
+  name: 'InternalServerError',
+  status: 500,
+  message: `The Durable Object did not respond, and may or may not have executed the request: ${reason}`,
+});
+
 /**
  * Applications connect once per incoming request. So all channels of an isolate share one request area, with its tables of attribute
  * names. It holds nothing between calls.
@@ -48,15 +52,14 @@ const area = { buffer: new RequestBuffer(), limit: 0, busy: false };
 export class ObjectChannel implements RequestChannel {
   readonly base = 0;
   readonly window = area.buffer.window;
-  readonly #newStub: () => ObjectStub;
+  readonly #router: Router;
   #seed: number | undefined;
   #sequence = 0;
   /** That of the request in the area. */
   #idempotence: Idempotence = 'none';
 
-  /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
-  constructor(newStub: () => ObjectStub) {
-    this.#newStub = newStub;
+  constructor(router: Router) {
+    this.#router = router;
   }
 
   get limit(): number {
@@ -114,6 +117,11 @@ export class ObjectChannel implements RequestChannel {
     return this.#send('', length, reader, 'none');
   }
 
+  /** Sends an opaque operation that changes nothing, and returns the bytes of its response. */
+  inquire(operation: string): Promise<Uint8Array> {
+    return this.#roundTrip(operation, requestFrame(operation, new Uint8Array(0)), 'read', () => false);
+  }
+
   subscribe(): never {
     throw new TypeError('A live query cannot run over RPC: use acceptLive() in the object, and followLive() of snowglobe/live');
   }
@@ -127,42 +135,68 @@ export class ObjectChannel implements RequestChannel {
     pending.onCancel = () => {
       isCancelled = true;
     };
-    this.#roundTrip(frame, idempotence, () => isCancelled).then(
-      (response) =>
-        pending.adopt(() => {
-          const tree = parseResponse(response);
-          if (!(tree instanceof Uint8Array)) throw this.#error(tree);
-          return reader.read({ window: responseWindow(tree), address: 0, length: tree.length });
-        }),
+    this.#roundTrip(operation, frame, idempotence, () => isCancelled).then(
+      (tree) => pending.adopt(() => reader.read({ window: responseWindow(tree), address: 0, length: tree.length })),
       (error) => pending.reject(error),
     );
     return pending;
   }
 
-  async #roundTrip(frame: Uint8Array, idempotence: Idempotence, isCancelled: () => boolean): Promise<unknown> {
-    for (let attempt = 0; ; attempt += 1) {
-      const stub = this.#newStub();
+  async #roundTrip(
+    operation: string,
+    frame: Uint8Array,
+    idempotence: Idempotence,
+    isCancelled: () => boolean,
+  ): Promise<Uint8Array> {
+    const router = this.#router;
+    let isMapStale = false;
+    let retries = 0;
+    const waitToRetry = async (): Promise<boolean> => {
+      const wait = idempotence === 'none' ? undefined : RETRY_MS[retries++];
+      if (wait === undefined || isCancelled()) return false;
+      await new Promise((resolve) => hostTimeout(resolve, Math.random() * wait));
+      return !isCancelled();
+    };
+    for (;;) {
+      const target = isMapStale ? UNMAPPED_ROOT : router.target(operation, frame);
+      const send = router.sender(target);
+      let response: unknown;
       try {
-        return await stub.snowglobe(frame);
+        response = await send(frame);
       } catch (cause) {
-        const { message = String(cause), overloaded, durableObjectReset } = Object(cause) as RpcError;
-        if (/does not (?:implement the method|support RPC)/.test(message)) {
-          throw new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
-        }
-        // Applications repeat a throttled write, so it must not have been executed: by an earlier attempt, or before an overload reset the object.
-        const mayHaveRun = attempt > 0 || durableObjectReset === true || /\breset\b/.test(message);
-        if (overloaded === true && (idempotence === 'read' || !mayHaveRun)) {
-          throw this.#error({ name: 'ThrottlingException', status: 400, message }, cause);
-        }
+        const error = this.#rpcError(cause, idempotence === 'read', retries > 0);
         // Cloudflare asks callers not to retry an overloaded object.
-        const wait = idempotence === 'none' || overloaded === true ? undefined : RETRY_MS[attempt];
-        if (wait !== undefined && !isCancelled()) await new Promise((resolve) => hostTimeout(resolve, Math.random() * wait));
-        if (wait === undefined || isCancelled()) {
-          const summary = `The Durable Object did not respond, and may or may not have executed the request: ${message}`;
-          throw this.#error({ name: 'InternalServerError', status: 500, message: summary }, cause);
-        }
+        if (error instanceof TypeError || (Object(cause) as RpcError).overloaded === true || !(await waitToRetry()))
+          throw error;
+        continue;
       }
+      const result = parseResponse(router.learn(response), operation);
+      if (result instanceof Uint8Array) return result;
+      if (target.shard !== ROOT && isGone(result)) {
+        router.forget();
+        isMapStale = true;
+        continue;
+      }
+      // An earlier attempt may have committed, so the application must not take this for a rejection.
+      if (retries > 0 && idempotence === 'token' && result.name === 'ThrottlingException')
+        throw this.#error(unknownOutcome(result.message));
+      // A message between shards can be lost like one from here, and the lost attempt of a transaction may still be running.
+      const isTransient = result.status >= 500 || (retries > 0 && result.name === 'TransactionInProgressException');
+      if (!(isTransient && router.isSpread && (await waitToRetry()))) throw this.#error(result);
     }
+  }
+
+  /** Explains the failure of an RPC. */
+  #rpcError(cause: unknown, isRead: boolean, isRetry: boolean): Error {
+    const { message = String(cause), overloaded, durableObjectReset } = Object(cause) as RpcError;
+    if (/does not (?:implement the method|support RPC)/.test(message)) {
+      return new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
+    }
+    // Applications repeat a throttled write, so it must not have been executed: by an earlier attempt, or before an overload reset the object.
+    const mayHaveRun = isRetry || durableObjectReset === true || /\breset\b/.test(message);
+    if (overloaded === true && (isRead || !mayHaveRun))
+      return this.#error({ name: 'ThrottlingException', status: 400, message }, cause);
+    return this.#error(unknownOutcome(message), cause);
   }
 
   #error(failure: Failure, cause?: unknown): Error {

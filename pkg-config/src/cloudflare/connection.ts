@@ -15,13 +15,12 @@ import {
 } from '../client/http.js';
 import { defineOperations, type Operations } from '../client/operations.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
-import { ObjectChannel, type ObjectStub } from './channel.js';
+import { ObjectChannel } from './channel.js';
+import { SHARDS } from './protocol.js';
+import { type ObjectNamespace, Router } from './router.js';
+import { FIRST_HASH, LAST_HASH } from './shard-map.js';
 
-/** A Durable Object namespace, such as `env.SHOP`. */
-export interface ObjectNamespace<Id = unknown, StubOptions = unknown> {
-  idFromName(name: string): Id;
-  get(id: Id, options?: StubOptions): unknown;
-}
+export type { ObjectNamespace };
 
 /** A Durable Object that stores a range of partition key hashes. */
 export interface Shard {
@@ -48,9 +47,9 @@ export class ObjectConnection {
   #http: HttpChannel | undefined;
 
   /** Use {@link connect}. */
-  constructor(name: string, newStub: () => unknown) {
+  constructor(name: string, router: Router) {
     this.#name = name;
-    this.#channel = new ObjectChannel(newStub as () => ObjectStub);
+    this.#channel = new ObjectChannel(router);
   }
 
   /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
@@ -78,8 +77,19 @@ export class ObjectConnection {
     return answerFetch({ exchange: (request, signal) => this.#exchange(request, signal) }, input, init);
   }
 
-  /** Returns the objects that store the database. There is one. */
+  /** Returns the objects that store the database, in hash order. Without `spread`, there is one. */
   async shards(): Promise<Shard[]> {
+    try {
+      const shards: Shard[] = JSON.parse(new TextDecoder().decode(await this.#channel.inquire(SHARDS)));
+      return shards.map(({ name = this.#name, from, to, bytes }) => ({ name, from, to, bytes }));
+    } catch (error) {
+      // An object without `spread` does not know the operation, and one of an earlier release cannot parse it.
+      if (!/^(?:UnknownOperation|Serialization)Exception$/.test((error as Error).name)) throw error;
+      return [{ name: this.#name, from: FIRST_HASH, to: LAST_HASH, bytes: await this.#databaseBytes() }];
+    }
+  }
+
+  async #databaseBytes(): Promise<number> {
     let bytes = 0;
     let ExclusiveStartTableName: string | undefined;
     do {
@@ -87,7 +97,7 @@ export class ObjectConnection {
       for (const name of page.TableNames ?? []) bytes += await this.#tableBytes(name);
       ExclusiveStartTableName = page.LastEvaluatedTableName;
     } while (ExclusiveStartTableName !== undefined);
-    return [{ name: this.#name, from: '0'.repeat(16), to: 'f'.repeat(16), bytes }];
+    return bytes;
   }
 
   async #tableBytes(TableName: string): Promise<number> {
@@ -144,9 +154,5 @@ export function connect<Id, StubOptions>(
   }
   // Otherwise all callers whose tenant is missing would share one database.
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
-  let id: Id | undefined;
-  return new ObjectConnection(name, () => {
-    id ??= namespace.idFromName(name);
-    return namespace.get(id, stubOptions);
-  });
+  return new ObjectConnection(name, new Router(namespace, name, stubOptions));
 }

@@ -63,6 +63,8 @@ export function requestFrame(operation: string, tree: Uint8Array): Uint8Array {
   return frame;
 }
 
+export const requestBody = (frame: Uint8Array): Uint8Array => frame.subarray(HEADER_BYTES + frame[1]!);
+
 /** Prepares a request frame for being sent to a shard. */
 export function addressFrame(frame: Uint8Array, shard: number): void {
   frame[0] = shard === ROOT ? VERSION : SHARD_VERSION;
@@ -84,7 +86,7 @@ export function parseRequest(frame: unknown, hintText?: unknown): ParsedRequest 
   if (frame[0] !== VERSION && !isForShard) return unknownVersion('Worker', frame[0]!);
   const start = HEADER_BYTES + frame[1]!;
   const operation = start === HEADER_BYTES ? undefined : String.fromCharCode(...frame.subarray(HEADER_BYTES, start));
-  const bytes = frame.subarray(start);
+  const bytes = requestBody(frame);
   // A message between shards may contain a request of the maximum size.
   if (isOpaque(operation) && start <= frame.length) return { operation, bytes, hint };
   if (frame.length > REQUEST_BYTES_MAX) return TOO_LARGE;

@@ -1,0 +1,253 @@
+// connect() on a fake namespace with a spread database: which object gets a request, and how the client keeps its map.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { connect } from 'snowglobe/cloudflare/client';
+import { partitionHash } from '../../../target/js/cloudflare/partition-hash.js';
+import * as protocol from '../../../target/js/cloudflare/protocol.js';
+import { MapCache } from '../../../target/js/cloudflare/router.js';
+import { needsRouting, ShardMap, shardName } from '../../../target/js/cloudflare/shard-map.js';
+import { writeTree } from '../support/flat.mjs';
+import { FRAMES_V1 } from './frames-v1.mjs';
+
+const EMPTY = FRAMES_V1[0].response;
+const HTTP_OK = protocol.successFrame(
+  Uint8Array.from(writeTree({ m: { status: 200, headers: { m: {} }, body: new TextEncoder().encode('{}') } })),
+);
+const TableName = 'Orders';
+const database = '00000000000000aa';
+const indexes = [
+  { name: 'byPair', partition: ['n', 'b'] },
+  { name: 'tenants', partition: ['tenant'] },
+  { name: 'everything', partition: [] },
+];
+
+/** Shard n owns the hashes that start with the byte n. */
+const ROUTES = Array.from({ length: 256 }, (_, n) => [n.toString(16).padStart(2, '0').padEnd(16, '0'), n]);
+const ownerOf = (...values) => Number.parseInt(partitionHash(values).slice(0, 2), 16);
+
+let namespaces = 0;
+
+/** A namespace whose objects respond as shards do. `state.intercept` may replace a response. */
+function spread() {
+  const prefix = `${namespaces++}/`;
+  const state = { calls: [], routings: 0, database, catalog: 1, tables: [{ name: TableName, partition: ['id'], indexes }] };
+  const get = (id) => ({
+    async snowglobe(frame, hintText) {
+      const { operation, hint } = protocol.parseRequest(frame, hintText);
+      const number = hint.shard;
+      assert.equal(id, prefix + (number === 0 ? 'shop' : shardName(hint.database, number)));
+      state.calls.push(number);
+      const replaced = state.intercept?.(number, frame);
+      if (replaced !== undefined) return replaced;
+      if (number !== 0 && hint.database !== state.database) return protocol.goneFrame();
+      const { database, catalog, tables } = state;
+      const routing = { database, catalog, tables, number, to: ROUTES[number][0].slice(0, 2).padEnd(16, 'f'), routes: ROUTES };
+      const response = operation === undefined ? HTTP_OK : EMPTY;
+      if (!needsRouting(hint, routing)) return response;
+      state.routings += 1;
+      return protocol.withRouting(response, JSON.stringify(routing));
+    },
+  });
+  const namespace = { idFromName: (name) => prefix + name, get };
+  /** The shards that a new connection calls for `request`. */
+  const called = async (request) => {
+    state.calls = [];
+    await request(connect(namespace, 'shop'));
+    return state.calls;
+  };
+  return { state, called };
+}
+
+async function mapped() {
+  const fake = spread();
+  assert.deepEqual(await fake.called(getItem), [0]);
+  return fake;
+}
+
+const [id, other, n, b] = [{ S: 'a' }, { S: 'b' }, { N: '-1.50' }, { B: Uint8Array.of(0, 255) }];
+const Key = { id };
+const OWNER = ownerOf(id);
+const getItem = (connection) => connection.getItem({ TableName, Key });
+const putItem = (connection) => connection.putItem({ TableName, Item: Key });
+const transact = (connection) => connection.transactWriteItems({ TransactItems: [{ Delete: { TableName, Key } }] });
+const arn = `arn:aws:dynamodb:local-1:000000000000:table/${TableName}`;
+const expression = (KeyConditionExpression, more) => ({
+  TableName,
+  KeyConditionExpression,
+  ExpressionAttributeNames: { '#k': 'id', '#n': 'n' },
+  ExpressionAttributeValues: { ':other': other, ':id': id, ':n': n, ':b': b },
+  ...more,
+});
+const search = { TableName, SearchVector: [{ N: '1' }], TopK: 1, ExpressionAttributeValues: { ':t': other, ':c': id } };
+
+const CASES = [
+  [OWNER, 'getItem', { TableName, Key }],
+  [OWNER, 'getItem', { TableName: arn, Key }],
+  [OWNER, 'putItem', { Item: { other, id }, TableName }],
+  [OWNER, 'updateItem', { TableName, Key }],
+  [OWNER, 'deleteItem', { TableName, Key }],
+  [OWNER, 'batchGetItem', { RequestItems: { [arn]: { Keys: [Key, { id: other }] } } }],
+  [
+    OWNER,
+    'batchWriteItem',
+    { RequestItems: { Orders: [{ PutRequest: { Item: Key } }, { DeleteRequest: { Key: { id: other } } }] } },
+  ],
+  [OWNER, 'batchWriteItem', { RequestItems: { Orders: [{ PutRequest: null, DeleteRequest: { Key } }] } }],
+  [OWNER, 'transactGetItems', { TransactItems: [{ Get: { TableName, Key } }] }],
+  [
+    OWNER,
+    'transactWriteItems',
+    { TransactItems: [{ Put: { TableName, Item: Key } }, { Put: { TableName, Item: { id: other } } }] },
+  ],
+  [OWNER, 'query', expression('id=:id')],
+  [OWNER, 'query', expression('sort <= :other AND ((#k) = (:id))')],
+  [OWNER, 'query', expression(':id\n=\t#k and sort = :other')],
+  [OWNER, 'query', expression('begins_with(sort, :other) and id = :id', { IndexName: 'local' })],
+  [ownerOf(n, b), 'query', expression('b = :b AND #n = :n AND id = :id', { IndexName: 'byPair' })],
+  [OWNER, 'query', { TableName, KeyConditions: { id: { ComparisonOperator: 'EQ', AttributeValueList: [id] } } }],
+  [0, 'scan', { TableName }],
+  [0, 'scan', { TableName, Segment: 0, TotalSegments: 3 }],
+  [0x55, 'scan', { TableName, Segment: 1, TotalSegments: 3 }],
+  [OWNER, 'scan', { TableName, Segment: 1, TotalSegments: 3, ExclusiveStartKey: Key }],
+  [ownerOf(n, b), 'scan', { TableName, IndexName: 'byPair', ExclusiveStartKey: { id, b, n } }],
+  [
+    ownerOf(other),
+    'searchVectors',
+    { ...search, IndexName: 'tenants', SearchConditionExpression: 'colour = :c AND tenant = :t' },
+  ],
+  [0, 'searchVectors', { ...search, IndexName: 'everything' }],
+  [0, 'describeTable', { TableName }],
+  [0, 'listTables', {}],
+];
+
+test('a request goes to the owner of its first key, by method and through the AWS SDK', async () => {
+  const { state, called } = await mapped();
+  for (const [shard, method, input] of CASES) {
+    const where = `${method} ${JSON.stringify(input)}`;
+    assert.deepEqual(await called((connection) => connection[method](input)), [shard], where);
+    assert.deepEqual(await called((connection) => new DynamoDB(connection.clientConfig())[method](input)), [shard], where);
+  }
+  assert.equal(state.routings, 1);
+});
+
+test('the document client is routed, and reads each value once', async () => {
+  const { called } = await mapped();
+  let reads = 0;
+  const Item = Object.defineProperty({}, 'id', { enumerable: true, get: () => ['a', 'b'][reads++] });
+  assert.deepEqual(await called((connection) => connection.documentClient().put({ TableName, Item })), [OWNER]);
+  assert.equal(reads, 1);
+  const input = expression('n = :n AND b = :b', { IndexName: 'byPair', ExpressionAttributeValues: { ':n': -1.5, ':b': b.B } });
+  assert.deepEqual(await called((connection) => connection.documentClient().query(input)), [ownerOf(n, b)]);
+});
+
+test('PartiQL, and whatever the router does not understand, goes to any shard', async (t) => {
+  const { called } = await mapped();
+  t.mock.method(Math, 'random', () => 0.5);
+  const post = (body) => (connection) =>
+    connection.fetch('http://database/', { method: 'POST', headers: { 'x-amz-target': 'DynamoDB_20120810.GetItem' }, body });
+  const inputs = [
+    {},
+    { TableName: 'Missing', Key },
+    { TableName: 5, Key },
+    { TableName, Key: [] },
+    { TableName, Key: { id: {} } },
+  ];
+  const requests = [
+    (connection) => connection.executeStatement({ Statement: 'SELECT * FROM Orders' }),
+    (connection) => connection.query(expression('= = id =')),
+    (connection) => connection.batchGetItem({ RequestItems: {} }),
+    (connection) => connection.transactWriteItems({ TransactItems: [7] }),
+    ...inputs.map((input) => (connection) => connection.getItem(input)),
+    ...['', '{', 'null', '['.repeat(1e5), ' '.repeat(2 ** 21), JSON.stringify({ TableName, Key: { id: { B: '*' } } })].map(
+      post,
+    ),
+  ];
+  for (const request of requests) assert.deepEqual(await called(request), [128], String(request));
+});
+
+test('two namespaces do not share the map of a name', async () => {
+  const [first, second] = [await mapped(), await mapped()];
+  for (const { called } of [first, second]) assert.deepEqual(await called(getItem), [OWNER]);
+});
+
+test('a newer catalog arrives with the next response', async () => {
+  const { state, called } = await mapped();
+  Object.assign(state, { catalog: 2, tables: [{ name: TableName, partition: ['other'], indexes: [] }] });
+  const get = (connection) => connection.getItem({ TableName, Key: { id, other } });
+  assert.deepEqual([await called(get), await called(get), state.routings], [[OWNER], [ownerOf(other)], 2]);
+});
+
+test('a write for a shard of a destroyed database goes to the root, which has the new map', async () => {
+  const { state, called } = await mapped();
+  state.database = '00000000000000bb';
+  assert.deepEqual([await called(putItem), await called(putItem)], [[OWNER, 0], [OWNER]]);
+});
+
+test('an object that ignores the hint rejects a request for a shard, which then goes to the root', async () => {
+  const { state, called } = await mapped();
+  state.intercept = (_, frame) => {
+    const request = protocol.parseRequest(frame);
+    return 'status' in request ? protocol.failureFrame(request) : EMPTY;
+  };
+  assert.deepEqual([await called(putItem), await called(putItem)], [[OWNER, 0], [0]]);
+});
+
+test('a routing that the client does not understand is ignored', async () => {
+  for (const json of ['', 'null', '{}', JSON.stringify({ database, catalog: 1, routes: [[5, 5]], tables: [] })]) {
+    const { state, called } = spread();
+    state.intercept = () => protocol.withRouting(EMPTY, json);
+    assert.deepEqual([await called(getItem), await called(getItem)], [[0], [0]]);
+  }
+});
+
+test('when a message between shards is lost, reads and transactions are retried, and other writes are not', async (t) => {
+  t.mock.method(Math, 'random', () => 0);
+  const { state, called } = await mapped();
+  const failing = (...names) => {
+    const statusOf = (name) => (name === 'InternalServerError' ? 500 : 400);
+    const frames = names.map((name) => protocol.failureFrame({ name, status: statusOf(name), message: name }));
+    state.intercept = () => frames.shift();
+  };
+  failing('InternalServerError');
+  assert.deepEqual(await called(getItem), [OWNER, OWNER]);
+  failing('InternalServerError', 'TransactionInProgressException');
+  assert.deepEqual(await called(transact), [OWNER, OWNER, OWNER]);
+  failing('InternalServerError', 'ThrottlingException');
+  await assert.rejects(called(transact), /may or may not have executed/);
+  failing('InternalServerError');
+  await assert.rejects(called(putItem), { name: 'InternalServerError' });
+});
+
+const mapOf = (routes, catalog, known) =>
+  new ShardMap({ database, catalog, routes, tables: [{ name: 'T', partition: [`key ${catalog}`], indexes: [] }] }, known);
+
+test('maps merge in any order', () => {
+  const [older, newer] = [[ROUTES[0], ROUTES[128]], [ROUTES[64]]];
+  for (const map of [mapOf(older, 1, mapOf(newer, 2)), mapOf(newer, 2, mapOf(older, 1))]) {
+    const hashes = ['3fffffffffffffff', '4000000000000000', '7fffffffffffffff', 'ffffffffffffffff'];
+    assert.deepEqual([hashes.map((hash) => map.owner(hash).shard), map.partitionKey('T')], [[0, 64, 64, 128], ['key 2']]);
+  }
+});
+
+test('the cache evicts the least recently used maps', () => {
+  const [cache, small] = [new MapCache(6), mapOf([], 1)];
+  for (const key of 'abc') cache.set(key, small);
+  cache.get('a');
+  cache.set('d', small);
+  const kept = () => [...'abcde'].filter((key) => cache.get(key) !== undefined).join('');
+  assert.equal(kept(), 'acd');
+  cache.set('e', mapOf(ROUTES, 1));
+  assert.equal(kept(), 'e');
+});
+
+test('shards() sums the tables of an object of the previous release', async () => {
+  const tables = protocol.successFrame(Uint8Array.from(writeTree({ m: { TableNames: [] } })));
+  const { state, called } = spread();
+  const malformed = protocol.failureFrame({ name: 'SerializationException', status: 400, message: 'Malformed RPC request' });
+  state.intercept = () => (state.calls.length === 1 ? malformed : tables);
+  await called(async (connection) =>
+    assert.deepEqual(await connection.shards(), [{ name: 'shop', from: '0'.repeat(16), to: 'f'.repeat(16), bytes: 0 }]),
+  );
+});
