@@ -5,7 +5,10 @@ import type { ObjectStorage } from './platform.js';
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
-const APPLICATION_KEY = 'snowglobe/alarm';
+/** When the alarm resumes work that a crash interrupts. Below the 10 seconds after which an idle object is evicted, so it rarely causes a load. */
+export const RECOVERY_MS = 8_000;
+
+export const APPLICATION_KEY = 'snowglobe/alarm';
 /** Counts the consecutive runs in which the database's work has failed. The object is evicted between them. */
 const FAILURES_KEY = 'snowglobe/alarm-failures';
 /** The host rejects times that are centuries away, such as a TTL in milliseconds. */

@@ -3,3 +3,4 @@
 export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
 export { watchRemovals } from './removals.js';
+export type { SpreadOptions } from './spread/options.js';

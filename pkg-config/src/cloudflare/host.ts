@@ -3,7 +3,6 @@ import { expect, isRecord } from '../base/checks.js';
 import { isVirtual, makeClock } from '../base/clock.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
-import { StorageError } from '../base/storage-error.js';
 import type { DocumentClient } from '../client/document-client.js';
 import { type LazyModules, lazyModule } from '../database/lazy-modules.js';
 import { Snowglobe } from '../database/snowglobe.js';
@@ -15,12 +14,16 @@ import type { StoredDatabase } from '../persistence/local-database.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
-import { NEVER, SharedAlarm } from './alarm.js';
+import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
 import { LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectState } from './platform.js';
-import { failureFrame, failureOf, parseRequest, successFrame } from './protocol.js';
-import { applyTemplate } from './schema.js';
+import { failureFrame, failureOf, goneFrame, isOpaque, parseRequest, successFrame } from './protocol.js';
+import { applyTemplate, isServerError } from './schema.js';
+import { ROOT } from './shard-map.js';
+import { checkSpread } from './spread/options.js';
+import { restrict } from './spread/restrictions.js';
+import { Spread } from './spread/spread.js';
 import { StreamTrigger } from './stream-trigger.js';
 
 /** The options of `Snowglobe.open()`, without those that the object determines. */
@@ -34,12 +37,15 @@ export interface Application {
   readonly template: string | object | undefined;
   readonly onStream: StreamHandler | undefined;
   readonly stream: SubscribeOptions;
+  /** `static spread`, and the object's bindings. */
+  readonly spread?: unknown;
+  readonly env?: unknown;
   /** Resolves when the object is initialised, and `onStream` may be called. */
   readonly initialised: Promise<unknown>;
 }
 
 /** The parts that are replaced if the engine fails or the application closes `db`. */
-interface Instance {
+export interface Instance {
   readonly database: ObjectDatabase;
   readonly db: Snowglobe;
   readonly doc: DocumentClient;
@@ -53,12 +59,11 @@ const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
 };
 
-const isServerError = (error: unknown): boolean =>
-  error instanceof StorageError ||
-  (error instanceof Error && ((error as { $fault?: string }).$fault === 'server' || isServerError(error.cause)));
+const NOT_SPREAD = { name: 'UnknownOperationException', status: 400, message: 'The class of this object has no static spread' };
 
 export class ObjectHost {
   readonly alarm: SharedAlarm;
+  readonly spread: Spread | undefined;
   readonly #ctx: ObjectState;
   readonly #storing: LazyModules['storing'];
   readonly #storage: DurableObjectStorage;
@@ -72,14 +77,26 @@ export class ObjectHost {
   /** Set while the engine of such a load is in use. */
   #templateRetry: { time: number; readonly storage: StorageAdapter } | undefined;
   #instance: Instance | undefined;
+  /** Why the first load has failed. */
+  #loadError: unknown;
   /** It stays `'destroyed'` until a request begins to create a new database. */
   #state: 'loading' | 'loaded' | 'destroyed' = 'loading';
 
   /** Resolves even if the database cannot be loaded: each request tries again. @throws TypeError for invalid options */
   static async start(ctx: ObjectState, application: Application): Promise<ObjectHost> {
     const host = new ObjectHost(ctx, application, await lazyModule('storing'));
-    await host.#whenLoaded(() => {}).catch((error) => console.error('snowglobe: the database could not be loaded', error));
+    await host.#loadFirst().catch((error) => {
+      host.#loadError = error;
+      console.error('snowglobe: the database could not be loaded', error);
+    });
     return host;
+  }
+
+  /** An empty object of a spread class may be a future or a deleted shard. Only a request tells whether it is to be a new database. */
+  async #loadFirst(): Promise<void> {
+    const prefix = `${this.#settings.name}/`;
+    if (this.spread !== undefined && (await this.#ctx.storage.list({ prefix, limit: 1 })).size === 0) this.#state = 'destroyed';
+    else await this.#whenLoaded(() => {});
   }
 
   private constructor(ctx: ObjectState, application: Application, storing: LazyModules['storing']) {
@@ -91,13 +108,29 @@ export class ObjectHost {
     this.#ctx = ctx;
     this.#storing = storing;
     this.#storage = new DurableObjectStorage(ctx.storage);
-    this.#settings = settingsOf({ ...options, storage: this.#storage });
+    const settings = settingsOf({ ...options, storage: this.#storage });
+    const spread =
+      application.spread === undefined ? undefined : checkSpread(application.spread, application.env, ctx.id, settings);
+    this.#settings = spread === undefined ? settings : { ...settings, spread: spread.engineOption };
     rejectSchema(this.#settings, 'options()', 'use static template');
     this.#template = template;
     this.#newKey = async () => settingsOf((await application.newOptions?.()) ?? options).encryptionKey;
     this.alarm = new SharedAlarm(ctx.storage, { nextTime: () => this.#nextTime(), run: (until) => this.#work(until) });
     this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
     this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
+    this.spread =
+      spread &&
+      new Spread(spread.namespace, {
+        ctx,
+        alarm: this.alarm,
+        settings: this.#settings,
+        template,
+        trigger: this.#trigger,
+        instance: () => this.instance,
+        isEmpty: () => this.#state === 'destroyed',
+        erase: () => this.#eraseAll(),
+        eraseDatabase: () => this.#erase(() => this.#deleteDatabaseKeys()),
+      });
   }
 
   get instance(): Instance {
@@ -114,26 +147,31 @@ export class ObjectHost {
     const database = this.#storing.objectDatabase(this.#storage, settings, (loaded, storage) => this.#prepare(loaded, storage));
     // `options()` may depend on values that `destroy()` has deleted, such as the version of the key.
     database.beforeLoad = async () => {
+      this.spread?.beforeLoad();
       if (this.#state === 'destroyed') database.settings = { ...settings, encryptionKey: await this.#newKey() };
     };
     const { backend } = database;
     const { clock } = backend;
     clock.onIdleDeadline = (deadline) => this.#state === 'loaded' && this.#maintenance.schedule(deadline - clock.now());
     database.onLoad = (session) => {
+      this.spread?.attach(session);
       this.#trigger?.attach(backend, session);
       const caughtUp = this.#maintenance.catchUp(session);
       this.#state = 'loaded';
       return caughtUp;
     };
     const db: Snowglobe = Reflect.construct(Snowglobe, [database, this.#settings]);
-    return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend) };
+    if (this.spread !== undefined) restrict(db, this.spread);
+    return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend, this.spread?.live) };
   }
 
   /** Runs on each engine before any request. Returns false if the engine has to be loaded again. */
   async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
     const settings = this.#settings;
     const template = this.#skipsTemplate ? undefined : this.#template;
-    this.#templateRetry = this.#skipsTemplate ? { time: Date.now() + TEMPLATE_RETRY_MS, storage } : undefined;
+    this.#templateRetry =
+      this.#skipsTemplate && this.spread === undefined ? { time: Date.now() + TEMPLATE_RETRY_MS, storage } : undefined;
+    const mayApply = !this.#skipsTemplate;
     this.#skipsTemplate = false;
     this.#state = 'loading';
     persistence.retriesOnDemand = true;
@@ -150,10 +188,11 @@ export class ObjectHost {
       persistence,
     );
     try {
+      const isDeferred = this.spread !== undefined && (await this.spread.prepare(session, storage, mayApply));
       await this.#trigger?.prepare(session);
       // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
       clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
-      if (template !== undefined) await applyTemplate(session, storage, settings, template);
+      if (template !== undefined && !isDeferred) await applyTemplate(session, storage, settings, template);
       return true;
     } catch (error) {
       if (template === undefined || !isServerError(error)) throw error;
@@ -172,14 +211,22 @@ export class ObjectHost {
   }
 
   /** Executes the frame of an RPC request. It never rejects. */
-  async execute(frame: unknown): Promise<Uint8Array> {
-    const request = parseRequest(frame);
+  async execute(frame: unknown, hint?: unknown): Promise<Uint8Array> {
+    const request = parseRequest(frame, hint);
     if ('status' in request) return failureFrame(request);
+    const { spread } = this;
+    let response: Uint8Array;
     try {
-      return await this.instance.database.backend.execute(request, frames).promise();
+      if (request.hint !== undefined && request.hint.shard !== ROOT) {
+        const isAddressee = spread?.isAddressee(request.hint) ?? false;
+        if (isAddressee !== true && !(await isAddressee)) return goneFrame();
+      }
+      if (!isOpaque(request.operation)) response = await this.instance.database.backend.execute(request, frames).promise();
+      else response = spread === undefined ? failureFrame(NOT_SPREAD) : await spread.execute(request.operation!, request.bytes);
     } catch (error) {
-      return failureFrame(failureOf(error));
+      response = failureFrame(failureOf(error));
     }
+    return spread === undefined ? response : spread.withRouting(response, request.hint);
   }
 
   #nextTime(): number | undefined {
@@ -187,7 +234,8 @@ export class ObjectHost {
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
     if (!isKnown) return undefined;
-    return Math.min(this.#maintenance.nextTime, this.#trigger?.nextTime ?? NEVER, this.#templateRetry?.time ?? NEVER);
+    const times = [this.#trigger?.nextTime, this.#templateRetry?.time, this.spread?.nextTime];
+    return Math.min(this.#maintenance.nextTime, ...times.map((time) => time ?? NEVER));
   }
 
   get #isTemplateDue(): boolean {
@@ -210,7 +258,8 @@ export class ObjectHost {
     let timer: ReturnType<typeof hostTimeout> | undefined;
     try {
       // An engine that was evicted from memory stays so, unless it has work.
-      if (backend.session !== undefined || !database.wasSaved || this.#maintenance.isDue || this.#isTemplateDue) {
+      const hasWork = this.#maintenance.isDue || this.#isTemplateDue || (this.spread?.nextTime ?? NEVER) !== NEVER;
+      if (backend.session !== undefined || !database.wasSaved || hasWork) {
         let slice: Promise<void> | undefined;
         await this.#whenLoaded((session) => {
           slice = this.#maintenance.run(session);
@@ -221,7 +270,7 @@ export class ObjectHost {
       const timeout = new Promise((resolve) => {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
       });
-      await Promise.race([this.#trigger?.run(backend), timeout]);
+      await Promise.race([Promise.all([this.#trigger?.run(backend), this.spread?.run()]), timeout]);
       if (this.#isTemplateDue && backend.session !== undefined) await this.#retryTemplate(backend.session);
       await backend.flush();
     } catch (error) {
@@ -233,6 +282,23 @@ export class ObjectHost {
   }
 
   async destroy(): Promise<void> {
+    if (this.spread !== undefined) return this.spread.destroy();
+    // The other shards would stay forever.
+    if ((this.#loadError as Error | undefined)?.name === 'SpreadRequiredError') throw this.#loadError;
+    return this.#eraseAll();
+  }
+
+  #eraseAll(): Promise<void> {
+    return this.#erase(() => Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]));
+  }
+
+  /** Keeps what the application has stored. With the default name, its alarm has the database's prefix. */
+  async #deleteDatabaseKeys(): Promise<void> {
+    const keys = await this.#storage.list(`${this.#settings.name}/`);
+    await this.#storage.batch(keys.filter((key) => key !== APPLICATION_KEY).map((key) => ({ key })));
+  }
+
+  async #erase(remove: () => Promise<unknown>): Promise<void> {
     const { database, sockets } = this.instance;
     // Not a server error: clients that reconnected would create a new database.
     sockets.closeAll({ name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' });
@@ -241,7 +307,7 @@ export class ObjectHost {
       this.#trigger?.stop();
       this.#maintenance.reset();
       try {
-        await Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]);
+        await remove();
       } catch (error) {
         // The data may still be there, and have work.
         this.#state = 'loading';

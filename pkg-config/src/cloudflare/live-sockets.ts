@@ -23,7 +23,7 @@ const RESULT_TOO_LARGE: Failure = {
   message: 'The result of the live query exceeds 4 MB. Use Limit or ProjectionExpression',
 };
 
-interface Query {
+export interface Query {
   readonly operation: string;
   readonly shape: ResultShape;
   readonly bytes: Uint8Array;
@@ -69,15 +69,27 @@ const listOf = (rows: readonly Row[]): string => `[${rows.map(({ text }) => text
 const messageWith = (fields: object, name: string, json: string): string =>
   `${JSON.stringify({ snowglobe: 1, ...fields }).slice(0, -1)},"${name}":${json}}`;
 
+/** The part of a spread database that serves the queries of other shards' keys. */
+export interface LiveRouter {
+  /** The shard that owns a query's key; undefined if it is this one, or is not known. */
+  ownerOf(query: Query): number | undefined;
+  /** Returns the client's end of a socket that `shard` serves. */
+  forward(query: Query, shard: number): unknown;
+}
+
+export const upgradeResponse = (webSocket: unknown): Response => new Response(null, { status: 101, webSocket } as ResponseInit);
+
 export class LiveSockets {
   readonly #ctx: ObjectState;
   readonly #backend: Backend;
+  readonly #router: LiveRouter | undefined;
   readonly #groups = new Map<string, Group>();
   readonly #keys = new Map<HibernatingSocket, string>();
 
   /** Reopens the queries of the sockets that an earlier instance has accepted. */
-  constructor(ctx: ObjectState, backend: Backend) {
+  constructor(ctx: ObjectState, backend: Backend, router?: LiveRouter) {
     this.#ctx = ctx;
+    this.#router = router;
     this.#backend = backend;
     for (const socket of ctx.getWebSockets(TAG)) {
       const attachment = socket.deserializeAttachment() as Attachment | null;
@@ -87,17 +99,39 @@ export class LiveSockets {
 
   /** Errors are sent on the socket, because a browser cannot read the response to a failed upgrade. */
   accept(request: unknown): Response {
+    let query: Query;
+    try {
+      query = this.#encode(request);
+    } catch (error) {
+      return this.#acceptWith((socket) => this.#rejectQuery(socket, error));
+    }
+    const owner = this.#router?.ownerOf(query);
+    return owner === undefined ? this.serve(query) : upgradeResponse(this.#router!.forward(query, owner));
+  }
+
+  /** Serves a query from this object's data. */
+  serve(query: Query): Response {
+    return this.#acceptWith((socket) => {
+      try {
+        const attachment = { ...query, digest: undefined };
+        socket.serializeAttachment(attachment);
+        this.#join(socket, attachment);
+      } catch (error) {
+        this.#rejectQuery(socket, error);
+      }
+    });
+  }
+
+  #acceptWith(use: (socket: HibernatingSocket) => void): Response {
     const { 0: client, 1: socket } = new runtime.WebSocketPair();
     this.#ctx.acceptWebSocket(socket, [TAG]);
-    try {
-      const attachment = { ...this.#encode(request), digest: undefined };
-      socket.serializeAttachment(attachment);
-      this.#join(socket, attachment);
-    } catch (error) {
-      const invalid = { name: 'ValidationException', status: 400, message: (error as Error).message };
-      this.#reject(socket, error instanceof DynamoDBServiceException ? failureOf(error) : invalid);
-    }
-    return new Response(null, { status: 101, webSocket: client } as ResponseInit);
+    use(socket);
+    return upgradeResponse(client);
+  }
+
+  #rejectQuery(socket: HibernatingSocket, error: unknown): void {
+    const invalid = { name: 'ValidationException', status: 400, message: (error as Error).message };
+    this.#reject(socket, error instanceof DynamoDBServiceException ? failureOf(error) : invalid);
   }
 
   #encode(request: unknown): Query {
@@ -131,7 +165,8 @@ export class LiveSockets {
       },
       fail: (error) => {
         const failure = failureOf(error);
-        if (failure.status >= 500) console.error('snowglobe: a live query failed', error);
+        const hasMoved = failure.status === 503 && this.#router?.ownerOf(query) !== undefined;
+        if (failure.status >= 500 && !hasMoved) console.error('snowglobe: a live query failed', error);
         this.#rejectAll(group, failure);
       },
     });

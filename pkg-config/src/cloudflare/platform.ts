@@ -20,8 +20,31 @@ export interface AutoResponse {
   readonly request: string;
 }
 
+/** Either end of a connection that does not hibernate. */
+export interface Socket extends Pick<HibernatingSocket, 'send' | 'close'> {
+  accept(): void;
+  addEventListener(type: 'message' | 'close' | 'error', listener: (event: { data?: unknown; code?: number }) => void): void;
+}
+
+export interface ObjectId {
+  readonly jurisdiction?: string | undefined;
+  toString(): string;
+}
+
+export interface Namespace {
+  idFromName(name: string): ObjectId;
+  /** @throws TypeError if the id belongs to another namespace */
+  idFromString(id: string): ObjectId;
+  jurisdiction(name: string): Namespace;
+  get(id: ObjectId): {
+    snowglobe(frame: Uint8Array): Promise<unknown>;
+    fetch(url: string, init: RequestInit): Promise<Response & { readonly webSocket?: Socket | null }>;
+  };
+}
+
 /** `ctx` of a Durable Object. */
 export interface ObjectState {
+  readonly id: ObjectId;
   readonly storage: ObjectStorage;
   blockConcurrencyWhile<Result>(work: () => Promise<Result>): Promise<Result>;
   acceptWebSocket(socket: HibernatingSocket, tags?: string[]): void;
@@ -31,6 +54,6 @@ export interface ObjectState {
 }
 
 export const runtime = globalThis as unknown as {
-  readonly WebSocketPair: new () => Record<0 | 1, HibernatingSocket>;
+  readonly WebSocketPair: new () => Record<0 | 1, HibernatingSocket & Socket>;
   readonly WebSocketRequestResponsePair: new (request: string, response: string) => AutoResponse;
 };

@@ -7,17 +7,15 @@ import type { Retry } from '../streams/delivery.js';
 import { type Position, Positions } from '../streams/positions.js';
 import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
 import { type Activity, type Reach, StreamSubscription } from '../streams/subscription.js';
-import type { Feed } from '../types/feed.js';
+import type { Feed, FeedShard } from '../types/feed.js';
 import type { StreamEvent } from '../types/streams.js';
-import { NEVER, type SharedAlarm } from './alarm.js';
+import { NEVER, RECOVERY_MS, type SharedAlarm } from './alarm.js';
 import type { ObjectStorage } from './platform.js';
 import { outsideTransactions } from './removals.js';
 
 /** No table has this name. */
 const SOURCE = '*';
 const RETRIES_KEY = 'snowglobe/stream-retries';
-/** Below the 10 seconds after which an idle object is evicted, so that this alarm rarely causes a load. */
-const RECOVERY_MS = 8_000;
 const RETRY_MS = { first: 500, max: 60_000 };
 /** As on AWS Lambda. A handler that never returns would block its shard for as long as the object lives. */
 const TIMEOUT_MS = 15 * 60_000;
@@ -31,6 +29,8 @@ interface Invocation {
 const tableStreams = (feeds: readonly Feed[]): Feed[] => feeds.filter(({ kinesis }) => kinesis === undefined);
 
 export class StreamTrigger {
+  /** While it returns true, no record is read. Call {@link wake} when that changes. */
+  isHeld = (): boolean => false;
   readonly #storage: ObjectStorage;
   readonly #alarm: SharedAlarm;
   readonly #handler: StreamHandler;
@@ -119,7 +119,7 @@ export class StreamTrigger {
             return subscription.isClosed ? undefined : this.#invoke({ Records });
           },
         },
-        select: tableStreams,
+        select: (feeds) => (this.isHeld() ? [] : tableStreams(feeds)),
         isReadFromOldest: () => true,
         position: { open: this.#position(backend).open, advance },
         backoff: {
@@ -210,6 +210,17 @@ export class StreamTrigger {
     // Their records have been trimmed.
     this.#retries.clear();
     await this.#storeRetries();
+  }
+
+  wake(): void {
+    if (this.#subscription !== undefined) this.#activity?.wake();
+  }
+
+  /** Whether every closed stream shard has been handled to its end. */
+  hasHandledClosedShards(backend: Backend): boolean {
+    if (this.#subscription?.isClosed !== false || this.isHeld()) return false;
+    const isHandled = ({ id, newest }: FeedShard): boolean => newest !== undefined || this.#activity!.isFinished(id);
+    return tableStreams(backend.feeds()).every(({ shards }) => shards.every(isHandled));
   }
 
   stop(): void {

@@ -30,6 +30,8 @@ const needsNoData = ({ name, args }: ControlTask): boolean =>
   /^(metrics\.|faults\.(strikes|clear)|cluster\.advance)/.test(name) || (name === 'cluster.heal' && args.length === 0);
 
 export class ReloadingBackend extends SwitchingBackend {
+  /** While it is set, tasks and new live queries wait. Its owner clears it before it resolves. */
+  gate: Promise<void> | undefined;
   readonly #source: EngineSource;
   /** The current engine, or else the last one. */
   #loaded: Loaded | undefined;
@@ -115,7 +117,7 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   get #isReady(): boolean {
-    return this.#queue.length === 0 && this.#source.isReady();
+    return this.#queue.length === 0 && this.gate === undefined && this.#source.isReady();
   }
 
   protected dispatch(task: Task): void {
@@ -182,6 +184,13 @@ export class ReloadingBackend extends SwitchingBackend {
     const takeCovered = (): Task[] => this.#queue.splice(0, this.#queue.indexOf(last!) + 1);
     const newQueries = (): LiveQuery[] => [...this.liveQueries.values()].filter(({ close }) => close === undefined);
     const run = (): void => {
+      if (this.gate !== undefined) {
+        this.#round = this.gate.then(() => {
+          this.#round = undefined;
+          if (this.#queue.length + newQueries().length > 0) this.#runQueueSoon();
+        });
+        return;
+      }
       const session = super.session!;
       session.tickInBackground();
       for (const task of takeCovered()) this.#run(session, task);

@@ -81,6 +81,8 @@ interface Execution<Result> {
   readonly mayRetry: boolean;
   /** The copy for that retry. */
   bytes: Uint8Array | undefined;
+  /** Set if another shard may have executed it as a write, whatever the response says. It is never executed again. */
+  isForwarded?: boolean;
 }
 
 interface Waiter {
@@ -137,6 +139,8 @@ export class Session extends Backend implements EncodedResponse {
   onFailure: ((failure: Error) => void) | undefined;
   /** Called by {@link isOpen}, so that the session of an engine that was evicted without notice is superseded in time. */
   revalidate: (() => void) | undefined;
+  /** Set if the engine is a shard of a spread database, and can forward requests. */
+  isShard = false;
   /** Returns what the response to a write has to wait for besides the storage, if anything. */
   afterWrite: (() => Promise<void> | undefined) | undefined;
 
@@ -206,6 +210,10 @@ export class Session extends Backend implements EncodedResponse {
     return this.register(Register.Noted);
   }
 
+  get hasShardWork(): boolean {
+    return (this.register(Register.Timed) & Flag.Shard) !== 0;
+  }
+
   /** Decodes the last response, which is an error. */
   readError(): DynamoDBServiceException {
     const { name, message, status, ...members } = this.errorDecoder.decodeTree(this.address) as {
@@ -265,6 +273,12 @@ export class Session extends Backend implements EncodedResponse {
     return this.respond(this.run(operation, this.writeRequest(bytes)), execution);
   }
 
+  /** Executes an operation that has a number and no name. It is not retried. */
+  executeOnce<Result>(operation: number, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
+    const execution = { operation, length: bytes.length, reader, id: undefined, mayRetry: false, bytes };
+    return this.respond(this.run(operation, this.writeRequest(bytes)), execution);
+  }
+
   /** Executes the request in the request area, and returns a {@link Status}. */
   private run(operation: number, length: number): number {
     const now = this.now();
@@ -286,6 +300,7 @@ export class Session extends Backend implements EncodedResponse {
     if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
     if (status === Status.Pending) {
       if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
+      if (this.isShard) execution.isForwarded = !this.isRead(execution.operation);
       return this.whenComplete(() => this.respond(this.status, execution), execution.operation);
     }
     const error = status === Status.Failed ? this.readError() : undefined;
@@ -297,14 +312,15 @@ export class Session extends Backend implements EncodedResponse {
       return result;
     }
 
-    const mayRetry = execution.mayRetry && !isWrite;
+    const isForwarded = execution.isForwarded === true;
+    const mayRetry = execution.mayRetry && !isWrite && !isForwarded;
     if (mayRetry) execution.bytes ??= this.copyRequest(execution.length);
     const unconfirmed = (cause: unknown): Result | Pending<Result> => {
-      const giveUp = (failure = isWrite ? this.notStored(cause) : this.unavailable(cause)): Result => {
+      const giveUp = (failure = isWrite || isForwarded ? this.notStored(cause) : this.unavailable(cause)): Result => {
         if (error !== undefined || reader.unconfirmed === undefined) throw failure;
         return reader.unconfirmed(result, failure);
       };
-      if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten, giveUp);
+      if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten || isForwarded, giveUp);
       if (!mayRetry) return giveUp();
       return this.respond(this.run(execution.operation, this.writeRequest(execution.bytes!)), {
         ...execution,

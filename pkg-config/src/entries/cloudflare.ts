@@ -1,7 +1,7 @@
 // `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
 import { DurableObject } from 'cloudflare:workers';
 import type { DocumentClient } from '../client/document-client.js';
-import { ObjectHost, type ObjectOptions, watchRemovals } from '../cloudflare/cloudflare.js';
+import { ObjectHost, type ObjectOptions, type SpreadOptions, watchRemovals } from '../cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
@@ -10,21 +10,28 @@ import type { StreamEvent } from '../types/streams.js';
 import './workerd.js';
 
 export * from './cloudflare-client.js';
-export type { ObjectOptions };
+export type { ObjectOptions, SpreadOptions };
 
 const checkedClasses = new WeakSet<object>();
 
 /** These mistakes would otherwise have no symptom but a missing table, or items that never expire. */
-function warnOfMistakes(object: SnowglobeObject, template: unknown): void {
+function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 'spread', unknown>): void {
   const { constructor: Class } = object;
   if (checkedClasses.has(Class)) return;
   checkedClasses.add(Class);
-  if (template === undefined && Object.hasOwn(object, 'template')) {
-    console.warn(`snowglobe: the template of ${Class.name} is ignored, because it is not static`);
+  for (const [name, value] of Object.entries(statics)) {
+    if (value !== undefined || !Object.hasOwn(object, name)) continue;
+    console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
   }
   if (object.alarm !== SnowglobeObject.prototype.alarm && !String(object.alarm).includes('super.alarm')) {
     console.warn(`snowglobe: ${Class.name} overrides alarm(), which stops TTL and stream retries. Use onAlarm()`);
   }
+}
+
+function fetchOfClass(object: object, request: Request): unknown {
+  const method: unknown = Reflect.get(Object.getPrototypeOf(object), 'fetch', object);
+  if (typeof method !== 'function') throw new TypeError(`${object.constructor.name} has no fetch() method`);
+  return method.call(object, request);
 }
 
 /**
@@ -40,8 +47,15 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   static template: string | object | undefined;
   /** The options of `db.streams.subscribe()` for {@link onStream}. In `onFailure`, `this` is the object. */
   static stream: SubscribeOptions | undefined;
+  /**
+   * Lets the database split over many objects of this class, by size and by load, while it serves requests. After the first split, it
+   * cannot be removed.
+   */
+  static spread: SpreadOptions | undefined;
 
   #started: ObjectHost | undefined;
+  /** The `fetch` that a class with `spread` gets. */
+  readonly #shardFetch: unknown;
 
   constructor(ctx: ConstructorParameters<typeof DurableObject>[0], env: Env) {
     super(ctx, env);
@@ -49,11 +63,17 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     watchRemovals(state.storage);
     // It returns secrets, and RPC does not expose own properties.
     Object.defineProperty(this, 'options', { value: this.options, configurable: true, writable: true });
-    const { template, stream = {} } = new.target as typeof SnowglobeObject;
+    const { template, stream = {}, spread } = new.target as typeof SnowglobeObject;
+    if (spread !== undefined) {
+      // A socket can only be opened through `fetch`, and other shards forward live queries.
+      const value = (request: Request) => this.#host.spread?.live.redeem(request) ?? fetchOfClass(this, request);
+      Object.defineProperty(this, 'fetch', { value, configurable: true, writable: true });
+      this.#shardFetch = value;
+    }
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
       await undefined;
-      warnOfMistakes(this, template);
+      warnOfMistakes(this, { template, spread });
       const { onFailure } = Object(stream) as SubscribeOptions;
       this.#started = await ObjectHost.start(state, {
         options: await this.options(),
@@ -61,6 +81,8 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         template,
         onStream: this.onStream?.bind(this),
         stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,
+        spread,
+        env,
         initialised,
       });
     });
@@ -114,17 +136,23 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   /** Returns the response to a WebSocket upgrade request. The socket serves a live query to `followLive()`, and lets the object hibernate. */
   acceptLive(query: GetInput | QueryInput | ScanInput): Response {
+    if (this.#shardFetch !== undefined && this.#shardFetch !== Reflect.get(this, 'fetch')) {
+      throw new TypeError('With static spread, acceptLive() requires fetch() to be a method of the class, not a field');
+    }
     return this.#host.instance.sockets.accept(query);
   }
 
-  /** Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. */
+  /**
+   * Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. With
+   * `spread`, it does so for every shard.
+   */
   destroy(): Promise<void> {
     return this.#host.destroy();
   }
 
   /** The RPC method that `connect()` calls. */
-  snowglobe(frame: Uint8Array): Promise<Uint8Array> {
-    return this.#host.execute(frame);
+  snowglobe(frame: Uint8Array, hint?: string): Promise<Uint8Array> {
+    return this.#host.execute(frame, hint);
   }
 
   /** Runs the database's background work and {@link onAlarm}. Do not override it. */

@@ -177,6 +177,8 @@ export interface Settings {
   readonly memoryLimitBytes: number | undefined;
   readonly cacheBytes: number | undefined;
   readonly staleMs: number;
+  /** Returns the engine's option `spread` for one load. Only a `SnowglobeObject` sets it. */
+  readonly spread?: () => object;
   /** Whether a damaged block fails the opening of a resident database. */
   readonly needsAllBlocks?: boolean;
   readonly onProgress: ProgressHandler | undefined;
@@ -305,6 +307,7 @@ export function engineOptions(settings: Settings): object {
     // A virtual or custom clock may never advance, so the engine must not defer work there.
     clock: { ...clockStart(settings.clock), isPaced: settings.clock === 'real' },
     cluster,
+    ...(settings.spread && { spread: settings.spread() }),
   };
 }
 

@@ -47,6 +47,10 @@ export interface Activity {
   isBusy(): boolean;
   /** Resolves when it is no longer busy. */
   settled(): Promise<void>;
+  /** Makes it look for new shards and records. */
+  wake(): void;
+  /** Whether a shard was handled to its end, or is skipped. */
+  isFinished(shard: string): boolean;
 }
 
 /** How the package reaches the engine. */
@@ -112,7 +116,12 @@ export class StreamSubscription {
     private readonly closed: (subscription: StreamSubscription) => void,
   ) {
     this.getRecords = reach.caller.operation('GetRecords');
-    plan.backoff?.attach({ isBusy: () => this.isBusy, settled: () => this.settled() });
+    plan.backoff?.attach({
+      isBusy: () => this.isBusy,
+      settled: () => this.settled(),
+      wake: () => this.wake(),
+      isFinished: (shard) => this.isFinished(shard),
+    });
     const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
     this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
     this.unwatch = reach.backend.onRecord(() => this.wake());
@@ -178,6 +187,10 @@ export class StreamSubscription {
     for (this.resume(); this.isBusy; this.resume()) await new Promise<void>((resolve) => this.idle.add(resolve));
   }
 
+  private isFinished(id: string): boolean {
+    return this.known.has(id) && !this.readings.some(({ shard }) => shard === id);
+  }
+
   private selected(): readonly Feed[] {
     return this.plan.select(this.reach.backend.feeds());
   }
@@ -189,17 +202,16 @@ export class StreamSubscription {
   private find(): boolean {
     const before = this.readings.length;
     const unfinished = new Set<string>();
-    const isFinished = (id: string): boolean => this.known.has(id) && !this.readings.some(({ shard }) => shard === id);
     for (const feed of this.selected()) {
       if (unfinished.has(feed.table)) continue;
       const present = new Set(feed.shards.map(({ id }) => id));
       for (const { id, parent, oldest } of feed.shards) {
-        if (this.known.has(id) || (parent !== undefined && present.has(parent) && !isFinished(parent))) continue;
+        if (this.known.has(id) || (parent !== undefined && present.has(parent) && !this.isFinished(parent))) continue;
         this.known.add(id);
         const next = this.start.has(id) ? this.start.get(id) : oldest;
         if (next !== undefined) this.readings.push({ shard: id, feed, next, rest: [], running: false, readTo: -1 });
       }
-      if (!feed.shards.every(({ id }) => isFinished(id))) unfinished.add(feed.table);
+      if (!feed.shards.every(({ id }) => this.isFinished(id))) unfinished.add(feed.table);
     }
     return this.readings.length > before;
   }

@@ -1,0 +1,236 @@
+// The object's side of `static spread`: it makes the object a shard, serves the calls of its peers, and erases it. The protocol itself is in
+// the engine (src/shard).
+import { makeClock } from '../../base/clock.js';
+import { copyOf } from '../../engine/backend.js';
+import { engineModule } from '../../engine/engine.js';
+import { Pending } from '../../engine/pending.js';
+import { Session } from '../../engine/session.js';
+import { engineOptions, type Settings } from '../../options/options.js';
+import type { StorageAdapter } from '../../storage/adapter.js';
+import { NEVER, type SharedAlarm } from '../alarm.js';
+import type { Instance } from '../host.js';
+import type { Namespace, ObjectState } from '../platform.js';
+import { failureFrame, goneFrame, SHARDS, successFrame, withRouting } from '../protocol.js';
+import { type Hint, needsRouting, ROOT } from '../shard-map.js';
+import type { StreamTrigger } from '../stream-trigger.js';
+import { Carrier } from './carrier.js';
+import { identityOf, ShardOperation } from './engine.js';
+import { LiveForwarder } from './live.js';
+import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall } from './peers.js';
+import { type Maintainer, type MaintenanceTask, maintenanceTasks } from './restrictions.js';
+import { StreamHandover } from './stream-handover.js';
+import { SpreadTemplate } from './template.js';
+
+/** The parts of the `ObjectHost`. */
+export interface ShardObject {
+  readonly ctx: ObjectState;
+  readonly alarm: SharedAlarm;
+  readonly settings: Settings;
+  readonly template: string | object | undefined;
+  readonly trigger: StreamTrigger | undefined;
+  instance(): Instance;
+  /** Whether no database is stored, so that a load would create one. */
+  isEmpty(): boolean;
+  /** Deletes all stored values and the alarm. */
+  erase(): Promise<void>;
+  /** Deletes only the database. */
+  eraseDatabase(): Promise<void>;
+}
+
+const UNKNOWN_CALL = { name: 'UnknownOperationException', status: 400, message: 'Unknown call between shards' };
+
+export class Spread implements Maintainer {
+  readonly live: LiveForwarder;
+  readonly #object: ShardObject;
+  readonly #peers: Peers;
+  readonly #template: SpreadTemplate;
+  readonly #handover: StreamHandover | undefined;
+  /** That of the current engine, or else of the last one. */
+  #carrier: Carrier | undefined;
+  /** Any shard but the root is a child. An object counts as a root until its data or a `Begin` message says otherwise. */
+  #role: 'root' | 'child' | 'erased child' = 'root';
+  #clearing: Promise<void> | undefined;
+
+  constructor(namespace: Namespace, object: ShardObject) {
+    this.#object = object;
+    this.#peers = new Peers(namespace, object.ctx.id);
+    this.#template = new SpreadTemplate(object, this.#peers);
+    this.#handover = object.trigger && new StreamHandover(object, object.trigger, this.#peers, () => this.#role !== 'root');
+    this.live = new LiveForwarder(object, this.#peers, () => this.#carrier);
+  }
+
+  /** @throws Error in a shard that was erased: work in flight, such as `onStream()`, would leave a new database that nobody deletes */
+  beforeLoad(): void {
+    if (this.#role === 'erased child' && this.#object.isEmpty()) throw new Error('the database was deleted');
+  }
+
+  /** Runs in each load. Returns whether the load must skip the template. */
+  async prepare(session: Session, storage: StorageAdapter, mayApplyTemplate: boolean): Promise<boolean> {
+    if ((identityOf(session)?.number ?? ROOT) !== ROOT) this.#role = 'child';
+    const isChild = this.#role !== 'root';
+    if (isChild) await this.#handover?.prepare();
+    return this.#template.prepare(session, storage, mayApplyTemplate, isChild);
+  }
+
+  /** Follows a new engine. */
+  attach(session: Session): void {
+    this.#carrier = new Carrier(session, this.#peers, this.#object.alarm, () => this.#erase());
+    this.#template.start(session, this.#object.instance().database.backend);
+    void this.#handover?.run(this.#carrier.identity);
+  }
+
+  get nextTime(): number {
+    return Math.min(this.#carrier?.nextTime ?? NEVER, this.#template.nextTime, this.#handover?.nextTime ?? NEVER);
+  }
+
+  /** The alarm's work, once the engine is loaded. The caller limits how long it waits. */
+  async run(): Promise<void> {
+    const carrier = this.#carrier;
+    if (carrier?.session.isOpen !== true) return;
+    await Promise.all([carrier.run(), this.#template.run(carrier.session), this.#handover?.run(carrier.identity)]);
+  }
+
+  /** Calls `use` while an engine is loaded. Unlike a request, it does not wait for the template, and is never retried. */
+  async #loaded<Result>(use: (carrier: Carrier) => Result): Promise<Awaited<Result>> {
+    const { database } = this.#object.instance();
+    if (database.isReady()) return await use(this.#carrier!);
+    let result!: Promise<Result>;
+    await database.whenReady(() => {
+      result = (async () => use(this.#carrier!))();
+      result.catch(() => {});
+    });
+    return await result;
+  }
+
+  /** Whether this is the active shard that a client's hint names. */
+  isAddressee({ database, shard }: Hint): boolean | Promise<boolean> {
+    const matches = ({ identity }: Carrier): boolean =>
+      identity?.isActive === true && identity.number === shard && identity.database === database;
+    if (this.#object.isEmpty()) return false;
+    // An active shard keeps its identity until it is erased.
+    return (this.#carrier !== undefined && matches(this.#carrier)) || this.#loaded(matches);
+  }
+
+  withRouting(response: Uint8Array, hint: Hint | undefined): Uint8Array {
+    const routing = hint && this.#carrier?.routing;
+    return routing !== undefined && needsRouting(hint, routing) ? withRouting(response, JSON.stringify(routing)) : response;
+  }
+
+  /** Executes an operation whose name starts with `#`, and returns the frame of its response. */
+  async execute(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+    if (name === SHARDS) return successFrame(await this.#loaded((carrier) => carrier.execute(ShardOperation.Shards, NO_BYTES)));
+    const call = parseCall(name);
+    switch (call?.operation) {
+      case 'begin':
+        if (this.#role === 'erased child' || !this.#peers.isNamed(call)) return goneFrame();
+        await this.#becomeChild();
+        return successFrame(await this.#loaded((carrier) => carrier.execute(ShardOperation.Peer, bytes)));
+      case 'peer':
+        return successFrame(await this.#receive(call, bytes));
+      case 'destroy':
+        if (await this.#isShard(call)) await this.destroy();
+        return successFrame(NO_BYTES);
+      case 'template':
+        return this.#respond(call, () => this.#template.confirm(bytes));
+      case 'handled':
+        return this.#respond(call, () => this.#handover?.mayChildrenStart() ?? true);
+      case 'live':
+        return this.#respond(call, () => this.live.grant(bytes));
+      case 'maintain':
+        return this.#respond(call, () => this.#maintainHere(decodeJson(bytes)));
+      default:
+        return failureFrame(UNKNOWN_CALL);
+    }
+  }
+
+  async #isShard({ database, number }: Addressee): Promise<boolean> {
+    return (
+      !this.#object.isEmpty() && this.#loaded(({ identity }) => identity?.database === database && identity.number === number)
+    );
+  }
+
+  async #respond(addressee: Addressee, result: () => unknown): Promise<Uint8Array> {
+    return (await this.#isShard(addressee)) ? successFrame(encodeJson(await result())) : goneFrame();
+  }
+
+  /** The application's constructor may have created a database in the new object, which the engine would not accept as a child. */
+  #becomeChild(): Promise<void> {
+    const clear = async (): Promise<void> => {
+      if (this.#role !== 'root') return;
+      this.#role = 'child';
+      if (this.#object.isEmpty() || (await this.#loaded(({ identity }) => identity !== undefined))) return;
+      await this.#object.eraseDatabase();
+    };
+    this.#clearing ??= clear();
+    return this.#clearing;
+  }
+
+  async #receive(addressee: Addressee, message: Uint8Array): Promise<Uint8Array> {
+    let isShard = false;
+    const reply = this.#object.isEmpty()
+      ? await this.#replyWithoutDatabase(message)
+      : await this.#loaded((carrier) => {
+          isShard = carrier.identity !== undefined;
+          // Its reply might confirm a change that is only in memory.
+          const fault = carrier.session.storageState()?.fault;
+          if (fault === undefined) return carrier.execute(ShardOperation.Peer, message);
+          carrier.session.tick();
+          throw new Error(fault);
+        });
+    // A split that was abandoned before it reached this object, or a late message to an erased one. It may have woken the constructor.
+    if (!isShard && this.#peers.isNamed(addressee)) await this.#erase(true);
+    void this.#handover?.run(this.#carrier?.identity);
+    return reply;
+  }
+
+  /** A load would create a database, so an engine in memory replies. */
+  async #replyWithoutDatabase(message: Uint8Array): Promise<Uint8Array> {
+    const { settings } = this.#object;
+    const module = await engineModule();
+    const session = new Session(new module.Engine(engineOptions(settings)), module, makeClock('real', 0), {
+      seed: 0,
+      sequence: 0,
+    });
+    try {
+      const reply = session.executeOnce(ShardOperation.Peer, message, { read: copyOf });
+      if (reply instanceof Pending) throw new Error('the database was deleted');
+      return reply;
+    } finally {
+      await session.drain(false);
+      await session.close();
+    }
+  }
+
+  async #erase(isChild = this.#role !== 'root'): Promise<void> {
+    if (isChild) this.#role = 'erased child';
+    await this.#object.erase();
+    this.#carrier = undefined;
+  }
+
+  /** Deletes every shard, the root last. Once the root has begun, it finishes even if this call fails. */
+  async destroy(): Promise<void> {
+    if (this.#object.isEmpty()) return this.#erase();
+    await this.#loaded(async (carrier) => {
+      const { identity } = carrier;
+      if (identity === undefined) await this.#erase();
+      else if (identity.number === ROOT) await carrier.execute(ShardOperation.Destroy, NO_BYTES);
+      // This shard's engine is erased before the root responds.
+      else await this.#peers.callUntimed(identity, ROOT, 'destroy', NO_BYTES);
+    });
+  }
+
+  async maintain<Result>(task: MaintenanceTask): Promise<Result[]> {
+    const list = await this.#loaded((carrier) => carrier.execute(ShardOperation.Shards, NO_BYTES));
+    const identity = this.#carrier?.identity;
+    const results: unknown[] = [];
+    for (const { number } of decodeJson<{ number: number }[]>(list)) {
+      if (identity === undefined || number === identity.number) results.push(await this.#maintainHere(task));
+      else results.push(decodeJson(await this.#peers.callUntimed(identity, number, 'maintain', encodeJson(task))));
+    }
+    return results as Result[];
+  }
+
+  async #maintainHere(task: MaintenanceTask): Promise<unknown> {
+    return this.#object.instance().database.backend.control<unknown>(`database.${task}`, [], maintenanceTasks[task]);
+  }
+}
