@@ -22,6 +22,8 @@ pub enum Feature {
     PartiQl,
     /// Fault injection, the simulated network, throttling and transient states; with them, elections and repair.
     Simulation,
+    /// One database over many shards.
+    Spread,
     /// Exports, imports and bulk operations.
     Transfers,
     /// Vector indexes.
@@ -44,6 +46,7 @@ impl Feature {
             Feature::Metrics => cfg!(feature = "metrics"),
             Feature::PartiQl => cfg!(feature = "partiql"),
             Feature::Simulation => cfg!(feature = "simulation"),
+            Feature::Spread => cfg!(feature = "spread"),
             Feature::Transfers => cfg!(feature = "transfers"),
             Feature::Vectors => cfg!(feature = "vectors"),
         }
@@ -87,6 +90,7 @@ impl fmt::Display for MissingFeature {
             Feature::Metrics => "metrics, Contributor Insights or auto scaling",
             Feature::PartiQl => "PartiQL",
             Feature::Simulation => "cluster simulation",
+            Feature::Spread => "spread databases",
             Feature::Transfers => "exports, imports or bulk operations",
             Feature::Vectors => "vector indexes",
         };

@@ -33,6 +33,7 @@
 //! | `global` | replication of global tables, and the quorum of STRONG ones |
 //! | `lab` | fault injection and exploration, for testing applications |
 //! | `request_log` | the most recent requests, while somebody reads them |
+//! | `shard` | one database over many Durable Objects: routing, transactions, index propagation, splits |
 //! | `region` | composes the executor and the features; fork and restore |
 //! | `transfer` | the data of exports, imports and bulk puts |
 //! | `persistence` | the write-ahead log, checkpoints and recovery |
@@ -69,6 +70,7 @@ pub mod request;
 pub mod request_log;
 pub mod rows;
 pub mod runs;
+pub mod shard;
 pub mod sigv4;
 pub mod sim;
 pub mod sort;

@@ -42,6 +42,7 @@ const LAYERS: &[&str] = &[
     "global",
     "lab",
     "request_log",
+    "shard",
     "region",
     "transfer",
     "persistence",
@@ -72,6 +73,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "restore",
     "backup",
     "paging",
+    "local",
     "deliver",
 ];
 

@@ -31,6 +31,7 @@
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
 //! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
+//! | `local` | the cluster as the local storage of a shard |
 //! | `deliver` | message dispatch; starting and stopping actors |
 
 mod admin;
@@ -44,6 +45,7 @@ mod expiry;
 mod fast_path;
 mod faults;
 mod inspect;
+pub mod local;
 mod message;
 pub mod paging;
 mod restore;
@@ -74,6 +76,7 @@ pub use message::{
 };
 pub use restore::{RestoreError, TableBuilder};
 pub use router::Completion;
+pub use runtime::ExpiryFilter;
 pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{EventKind, Trace, TraceEvent, TraceLevel};

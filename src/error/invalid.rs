@@ -1,6 +1,6 @@
 //! Causes of a ValidationException, and the envelope around some of their messages.
 
-use super::{MemberFaults, annotation, backup, item, key, stream, table, transfer, vector};
+use super::{MemberFaults, annotation, backup, item, key, spread, stream, table, transfer, vector};
 use crate::expression;
 use crate::features::{Feature, MissingFeature};
 use crate::partiql::StatementFault;
@@ -78,6 +78,8 @@ pub enum Invalid {
     Key(key::KeyFault),
     /// A vector, or a search among vectors.
     Vector(vector::VectorFault),
+    /// A feature that a spread database lacks, or the error of another shard.
+    Spread(spread::SpreadFault),
     /// A feature that this build lacks.
     Feature(MissingFeature),
 }
@@ -106,6 +108,7 @@ impl Invalid {
             | Invalid::Statement(_)
             | Invalid::Key(_)
             | Invalid::Vector(_)
+            | Invalid::Spread(_)
             | Invalid::Feature(_) => {}
         }
         self
@@ -156,6 +159,7 @@ impl fmt::Display for Invalid {
             Invalid::Update(fault) => f.write_str(&fault.message()),
             Invalid::Statement(fault) => message_of(Feature::PartiQl, fault).fmt(f),
             Invalid::Key(fault) => fault.fmt(f),
+            Invalid::Spread(fault) => message_of(Feature::Spread, fault).fmt(f),
             Invalid::Feature(missing) => missing.fmt(f),
             Invalid::Vector(fault) => message_of(Feature::Vectors, fault).fmt(f),
         }
@@ -209,5 +213,6 @@ causes! {
     StatementFault => Statement,
     key::KeyFault => Key,
     vector::VectorFault => Vector,
+    spread::SpreadFault => Spread,
     MissingFeature => Feature,
 }

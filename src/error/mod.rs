@@ -15,6 +15,7 @@ pub mod key;
 pub mod member;
 pub mod resource;
 pub mod serialization;
+pub mod spread;
 pub mod stream;
 pub mod table;
 pub mod throttling;
@@ -104,6 +105,8 @@ pub enum Error {
     InvalidExportTimeException(NoTransfer),
     ImportNotFoundException(NoTransfer),
     ImportConflictException,
+    // Spread databases.
+    Relayed(Box<spread::RelayedError>),
 }
 
 impl Error {
@@ -167,6 +170,7 @@ impl Error {
             Error::InvalidExportTimeException(_) => "InvalidExportTimeException",
             Error::ImportNotFoundException(_) => "ImportNotFoundException",
             Error::ImportConflictException => "ImportConflictException",
+            Error::Relayed(error) => error.name,
         }
     }
 
@@ -225,6 +229,7 @@ impl Error {
             | Error::ImportNotFoundException(cause) => invalid::message_of(Feature::Transfers, cause).to_string().into(),
             Error::ExportConflictException => transfer::conflict("Export").into(),
             Error::ImportConflictException => transfer::conflict("Import").into(),
+            Error::Relayed(error) => error.message.clone().into(),
         };
         Some(sentence)
     }
@@ -290,7 +295,8 @@ impl Error {
             | Error::ExportConflictException
             | Error::InvalidExportTimeException(_)
             | Error::ImportNotFoundException(_)
-            | Error::ImportConflictException => "com.amazonaws.dynamodb.v20120810",
+            | Error::ImportConflictException
+            | Error::Relayed(_) => "com.amazonaws.dynamodb.v20120810",
         }
     }
 }

@@ -22,6 +22,11 @@ pub enum Unavailable {
         /// Why it cannot catch up.
         reason: String,
     },
+    /// A shard of a spread database cannot serve the request.
+    Shard {
+        /// The whole message.
+        message: String,
+    },
 }
 
 impl fmt::Display for Unavailable {
@@ -38,6 +43,7 @@ impl fmt::Display for Unavailable {
             Unavailable::Storage { reason } => {
                 write!(f, "Writes are unavailable: {reason}. Reads still work")
             }
+            Unavailable::Shard { message } => f.write_str(message),
             Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),
         }
     }

@@ -46,6 +46,11 @@ impl MemoryEstimate {
         }
     }
 
+    /// The memory needed to execute writes.
+    pub fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> Self {
+        of_writes(writes)
+    }
+
     /// Adds the journal's next commit batch, which holds `unpersisted` bytes so far.
     #[inline]
     pub(super) fn with_journal(self, unpersisted: Option<usize>) -> Self {
@@ -105,13 +110,13 @@ const ENTRY_BYTES: usize = 256;
 #[inline]
 fn of_writes<'a>(writes: impl Iterator<Item = &'a Write>) -> MemoryEstimate {
     let growth = writes.map(|write| match &write.action {
-        Action::Put(item) => item.bytes().len() + ROW_BYTES,
+        Action::Put(item) | Action::Migrate(Some(item)) => item.bytes().len() + ROW_BYTES,
         Action::Update { key, .. } => key.bytes().len() + ROW_BYTES,
         Action::Replace(replacement) => replacement
             .item
             .as_ref()
             .map_or(0, |item| item.bytes().len() + ROW_BYTES),
-        Action::Delete | Action::Expire { .. } | Action::Check => 0,
+        Action::Delete | Action::Expire { .. } | Action::Migrate(None) | Action::Check => 0,
     });
     match growth.sum() {
         0 => MemoryEstimate::Delete,

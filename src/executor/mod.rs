@@ -43,6 +43,8 @@ pub struct Executor {
     pub pending: Pending,
     /// Receives the outcome of each request, if set.
     pub observer: Option<Rc<dyn ExecutionObserver>>,
+    /// In a shard, the catalog of the whole database, which requests are planned against instead of the cluster's.
+    pub shared_catalog: Option<Rc<Catalog>>,
     origin: Origin,
     seed: u64,
     memory: Rc<dyn HostMemory>,
@@ -61,6 +63,7 @@ impl Executor {
             cluster,
             pending: Pending::default(),
             observer: None,
+            shared_catalog: None,
             origin,
             seed,
             memory,
@@ -150,7 +153,16 @@ impl Executor {
     #[inline]
     pub fn plan(&mut self, request: Request<'_>) -> Result<Plan, Error> {
         let origin = request.caller.map_or(&self.origin, |caller| &caller.origin);
-        self.planner.plan(request, self.cluster.catalog(), origin)
+        let catalog = self.shared_catalog.as_ref().unwrap_or(self.cluster.catalog());
+        self.planner.plan(request, catalog, origin)
+    }
+
+    /// As [`Executor::plan`], against another catalog and without the caches.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn plan_against(&self, request: Request<'_>, catalog: &Rc<Catalog>) -> Result<Plan, Error> {
+        Planner::default().plan(request, catalog, self.origin_of(request))
     }
 
     /// Executes a plan, or records the error of a request that has none.
@@ -251,7 +263,10 @@ impl Executor {
     #[inline(never)]
     fn complete(&mut self, completion: Completion) {
         let Some(request) = self.pending.in_flight.remove(&completion.ticket) else {
-            return self.reports.push_back(completion);
+            return match &mut self.pending.awaited {
+                Some((ticket, outcome)) if *ticket == completion.ticket => *outcome = Some(completion.result),
+                Some(_) | None => self.reports.push_back(completion),
+            };
         };
         request
             .meter

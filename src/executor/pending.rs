@@ -4,6 +4,7 @@ use super::{Completed, RequestMeter};
 use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::ordered::OrderedMap;
+use crate::request::plan::Outcome;
 use crate::request::respond::Reply;
 use crate::table::Origin;
 use crate::time::{Span, Time};
@@ -40,6 +41,8 @@ pub struct Pending {
     delayed: OrderedMap<(Time, Ticket), Completed>,
     /// Responses for the host to take. A feature that issues its own tickets adds their responses here.
     pub completed: VecDeque<Completed>,
+    /// Work without a caller whose outcome a shard is waiting for, and that outcome once it is known.
+    pub awaited: Option<(Ticket, Option<Result<Outcome, Error>>)>,
 }
 
 impl Pending {

@@ -19,6 +19,7 @@ use crate::persistence::{Checkpoint, Fallback, Journal, Preload};
 use crate::region::Region;
 use crate::request::Operation;
 use crate::request_log::RequestLog;
+use crate::shard::{Input, Shard, ShardState};
 use crate::store::answer::Outcome;
 use crate::table::Origin;
 use crate::time::{CallersClock, Time};
@@ -42,7 +43,8 @@ enum Register {
     Address = 1,
     Length = 2,
     Ticket = 3,
-    /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is.
+    /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is, 16 if
+    /// the shard needs the host.
     Timed = 4,
     Recorded = 5,
     Noted = 6,
@@ -95,7 +97,7 @@ pub struct Engine {
     /// Exchanges whose operation is pending.
     exchanges: OrderedMap<Ticket, Exchange>,
     registers: Box<[u32; REGISTERS]>,
-    request: Vec<u8>,
+    pub(super) request: Vec<u8>,
     response: Vec<u8>,
     /// Counts the states that [`Engine::revision`] has seen; the newest of them.
     pub(super) revision: u32,
@@ -113,12 +115,9 @@ impl Engine {
     pub fn new(options: JsValue) -> Result<Engine, JsValue> {
         let options = EngineOptions::read(options)?;
         let memory = Rc::new(options.memory());
-        Ok(Engine::around(
-            Region::new(options.region(&memory)?),
-            memory,
-            options.edge(),
-            options.seed,
-        ))
+        let mut region = Region::new(options.region(&memory)?);
+        attach_shard(&mut region, &options, None)?;
+        Ok(Engine::around(region, memory, options.edge(), options.seed))
     }
 
     pub(super) fn around(region: Region, memory: Rc<Memory>, edge: Edge, seed: u64) -> Engine {
@@ -182,7 +181,8 @@ impl Engine {
                 let (log, request) = (open_log(self.request_log.as_deref()), Request::new(operation, tree));
                 handle_logged(&mut self.region, &mut self.fallback, log, self.revision, now, request)
             }
-            (None, _) | (_, None) => (CallResult::rejected(Error::UnknownOperationException), false),
+            (None, Some(bytes)) => (call_shard(&mut self.region, operation, bytes, now), false),
+            (_, None) => (CallResult::rejected(Error::UnknownOperationException), false),
         };
         self.is_response_late = false;
         let status = self.load_call(call);
@@ -475,7 +475,15 @@ impl Engine {
             let needs_blocks = cluster.is_stalled() || pager.has_requests() || self.fallback.has_pending();
             u32::from(needs_blocks) | u32::from(Journal::has_backlog(&self.region)) << 1
         });
-        self.set(Register::Timed, is_timed | u32::from(has_transfer) << 1 | paged << 2);
+        let mut flags = is_timed | u32::from(has_transfer) << 1 | paged << 2;
+        if let Some(shard) = self.region.shard.get() {
+            flags |= u32::from(shard.needs_host() || !self.region.executor.pending.completed.is_empty()) << 4;
+            // A view of the stored rows would ignore the shard's range and locks.
+            if shard.is_split() {
+                self.fallback.disable();
+            }
+        }
+        self.set(Register::Timed, flags);
     }
 
     fn set(&mut self, register: Register, word: u32) {
@@ -513,6 +521,42 @@ impl Engine {
         let region = self.readable()?.at(second as u64);
         Ok(region.map(|region| self.copy(region)))
     }
+}
+
+/// Makes a region a shard if the options say so. `state` is what recovery has found.
+pub(super) fn attach_shard(
+    region: &mut Region,
+    options: &EngineOptions,
+    state: Option<Box<ShardState>>,
+) -> Result<(), JsValue> {
+    if let Some(settings) = options.spread() {
+        let shard = Shard::new(
+            settings,
+            *state.unwrap_or_default(),
+            &mut region.executor,
+            &mut region.live,
+        );
+        region.shard = shard.map_err(super::snapshot::corrupt)?.into();
+    } else if state.is_some() {
+        let error = js_sys::Error::new(
+            "the database is spread over several Durable Objects, and is unchanged. Open it in a SnowglobeObject with static spread",
+        );
+        error.set_name("SpreadRequiredError");
+        return Err(error.into());
+    }
+    Ok(())
+}
+
+/// Runs an operation that only a shard has. The numbers are part of the boundary's contract.
+#[cold]
+fn call_shard(region: &mut Region, operation: usize, bytes: &[u8], now: Time) -> CallResult {
+    let (shard, input) = match (region.shard.get_mut(), operation) {
+        (Some(shard), 1000) => (shard, Input::Message(bytes)),
+        (Some(shard), 1001) => (shard, Input::ListShards),
+        (Some(shard), 1002) => (shard, Input::Destroy),
+        _ => return CallResult::rejected(Error::UnknownOperationException),
+    };
+    shard.handle(&mut region.executor, &mut region.live, now, input)
 }
 
 /// The request log, if it is open. A build without metrics cannot open it, so the compiler removes what records.

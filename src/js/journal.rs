@@ -1,7 +1,7 @@
 //! The journal for the package's persistence: groups, checkpoints, and a database made of them again. JavaScript reads and writes the
 //! store, and names the values in it.
 
-use super::engine::Engine;
+use super::engine::{Engine, attach_shard};
 use super::memory::Memory;
 use super::options::EngineOptions;
 use super::paging::{self, ReadRound, is_done};
@@ -399,7 +399,8 @@ impl ReplayJob {
     /// # Errors
     /// A JS `Error` if what was read cannot be in a database.
     pub fn finish(self) -> Result<Engine, JsValue> {
-        let (region, journal) = self.replay.finish().map_err(corrupt)?;
+        let (mut region, mut journal) = self.replay.finish().map_err(corrupt)?;
+        attach_shard(&mut region, &self.options, journal.shard_state.take())?;
         let mut engine = Engine::around(region, self.memory, self.options.edge(), self.options.seed);
         engine.journal = journal;
         Ok(engine)

@@ -24,6 +24,8 @@ mod regions;
 pub mod request_log;
 #[cfg(feature = "backups")]
 mod salvage;
+#[cfg(feature = "spread")]
+mod shard;
 pub mod snapshot;
 mod subscriptions;
 #[cfg(feature = "transfers")]

@@ -7,6 +7,7 @@ use crate::executor::HostMemory;
 use crate::features::Feature;
 use crate::http::{DEFAULT_ACCOUNT, Edge};
 use crate::region::{ClockStart, RegionOptions};
+use crate::shard;
 use crate::sigv4::{Credentials, Secret};
 use crate::table::Origin;
 use crate::time::{Span, Time};
@@ -39,6 +40,18 @@ pub struct EngineOptions {
     budget: Option<Budget>,
     clock: ClockOptions,
     cluster: ClusterOptions,
+    #[cfg_attr(not(feature = "spread"), serde(skip))]
+    spread: Option<SpreadOptions>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct SpreadOptions {
+    split_bytes: f64,
+    /// The load at which a shard splits, for tests.
+    split_rate: Option<u32>,
+    address: String,
+    entropy: f64,
 }
 
 /// How the clock starts.
@@ -173,6 +186,17 @@ impl EngineOptions {
                 callers_now: self.clock.callers_now_ms.map(Time::from_ms),
                 callers_until_seconds: self.clock.callers_until_seconds as u64,
             },
+        })
+    }
+
+    /// The settings of `static spread`.
+    pub fn spread(&self) -> Option<shard::Settings> {
+        let options = self.spread.as_ref().filter(|_| Feature::Spread.is_built())?;
+        Some(shard::Settings {
+            split_bytes: options.split_bytes as u64,
+            split_rate: options.split_rate.unwrap_or(shard::SPLIT_RATE),
+            address: options.address.clone(),
+            entropy: options.entropy as u64,
         })
     }
 

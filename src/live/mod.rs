@@ -10,10 +10,12 @@ mod streams;
 pub use streams::{ShardInfo, StreamInfo, list_streams};
 
 use crate::cluster::ImageVersion;
-use crate::error::Error;
+use crate::error::spread::{SpreadFault, Unsupported};
+use crate::error::{Error, Unavailable};
 use crate::executor::{Executor, OwnedRequest, Request, SnapshotQuery};
+use crate::features::Feature;
 use crate::request::plan::{Source, Walk};
-use crate::rows::{ChangedRow, Rebase, TableSnapshot};
+use crate::rows::{ChangedRow, Hashes, Rebase, TableSnapshot};
 use crate::table::Table;
 use query::LiveQuery;
 use std::collections::VecDeque;
@@ -36,6 +38,32 @@ pub struct LiveQueries {
     catalog: u64,
     /// The committed state that the results reflect.
     version: ImageVersion,
+    /// Set in a database with `spread`.
+    scope: Option<Scope>,
+}
+
+/// The rows that the live queries of a shard can read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Scope {
+    /// The hashes that the shard serves.
+    pub hashes: Option<Hashes>,
+    /// Whether index entries are in entry tables. Their snapshots cannot be compared with those of derived indexes.
+    pub has_entry_tables: bool,
+}
+
+impl Scope {
+    fn check(&self, walk: &Walk) -> Result<(), Error> {
+        let hash = walk.hashes.start();
+        if hash != walk.hashes.end() {
+            return Err(Error::invalid(SpreadFault::Requested(Unsupported::LiveScans)));
+        }
+        if self.hashes.as_ref().is_some_and(|hashes| hashes.contains(&hash.0)) {
+            return Ok(());
+        }
+        let message =
+            "Another shard owns the key of this live query. Use acceptLive(), which follows the key".to_owned();
+        Err(Error::ServiceUnavailable(Unavailable::Shard { message }))
+    }
 }
 
 /// A table or index that has live queries.
@@ -63,12 +91,33 @@ impl LiveQueries {
     /// The operation's own error; UnknownOperationException unless it is GetItem, Query or Scan.
     pub fn open(&mut self, executor: &mut Executor, request: Request<'_>) -> Result<LiveId, Error> {
         let plan = executor.plan(request).and_then(SnapshotQuery::new)?;
+        if let Some(scope) = self.scope.as_ref().filter(|_| Feature::Spread.is_built()) {
+            scope.check(&plan.walk)?;
+        }
         // The new query shares its source's snapshot, which must be current.
         self.refresh(executor);
         self.last_id = self.last_id.wrapping_add(1);
         let id = LiveId(self.last_id);
         self.start(executor, LiveQuery::new(id, OwnedRequest::new(request), plan));
         Ok(id)
+    }
+
+    /// Changes the scope. The queries within it start again with a whole result, and the others end.
+    pub fn restrict(&mut self, executor: &mut Executor, scope: Scope) {
+        if self.scope.as_ref() == Some(&scope) {
+            return;
+        }
+        for query in std::mem::take(&mut self.sources)
+            .into_iter()
+            .flat_map(|watched| watched.queries)
+        {
+            let plan = executor.plan(query.request.as_request()).and_then(SnapshotQuery::new);
+            match plan.and_then(|plan| scope.check(&plan.walk).map(|()| plan)) {
+                Ok(plan) => self.start(executor, LiveQuery::new(query.id, query.request, plan)),
+                Err(error) => self.updates.push_back((query.id, Err(error))),
+            }
+        }
+        self.scope = Some(scope);
     }
 
     /// Closes a live query, if it is open, and discards its queued updates.

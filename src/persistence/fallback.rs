@@ -57,6 +57,11 @@ impl Fallback {
         }
     }
 
+    /// Makes reads wait for the storage from now on, instead of falling back.
+    pub fn disable(&mut self) {
+        self.states.clear();
+    }
+
     /// Records the state of the batch that the journal has just written.
     pub fn capture(&mut self, journal: &Journal, region: &Region, revision: u32) {
         if !self.states.is_empty() {

@@ -14,6 +14,7 @@ use crate::region::Region;
 use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
 use crate::runs::Log;
+use crate::shard::ShardState;
 use crate::store::Corrupt;
 use crate::store::records::{Extensions, RecordWriter};
 use crate::store::snapshot::RegionRecord;
@@ -31,6 +32,8 @@ pub struct Journal {
     pub dedup: DedupCache,
     /// The positions of named stream subscriptions.
     pub subscriptions: Subscriptions,
+    /// The recovered state of a shard. The region must not serve before a [`crate::shard::Shard`] has taken it.
+    pub shard_state: Option<Box<ShardState>>,
     /// The segments in the storage.
     pub inventory: Inventory,
     /// The length of the last catalogue.
@@ -151,6 +154,9 @@ impl Journal {
         }
         self.ledger = committed.ledger;
         self.subscriptions.write_changes(out)?;
+        if let Some(shard) = region.shard.get() {
+            shard.state().write_changes(out);
+        }
         let has_changed = out.len() > before;
         if has_changed {
             self.dedup.write_changes(out);
@@ -186,6 +192,9 @@ impl Journal {
         }
         self.transfers = cluster.latest_catalog().transfers().to_vec();
         self.subscriptions.mark_persisted();
+        if let Some(shard) = region.shard.get() {
+            shard.state().mark_persisted();
+        }
         self.versions = StoredVersions::of(&region.global);
         self.set_back = None;
         self.streams = OrderedMap::new();

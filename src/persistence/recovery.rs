@@ -370,6 +370,11 @@ impl Replay {
             Record::Transfer(transfer) => drop(self.transfers.insert(transfer.id, Rc::from(transfer))),
             Record::Answer(answer) => self.journal.dedup.load(*answer),
             Record::Subscription(change) => self.journal.subscriptions.load(*change),
+            Record::EntryKey(id, key) => self.definition(id)?.entry_key = Some(Rc::from(key)),
+            Record::ShardState(key, value) => {
+                Feature::Spread.assert_built();
+                self.journal.shard_state.get_or_insert_default().load(key, value);
+            }
             Record::Token(token) => self.tokens.push(*token),
             Record::Second(id, second) => self.table(id)?.end_second(second),
             Record::Backup(backup, origin) => self.put_backup(*backup, origin)?,

@@ -1,7 +1,8 @@
 //! Composes a region from the executor and its features, and forks and restores it.
 //!
 //! Each feature owns its state and borrows the executor. A request passes through them in a fixed order: exploration, planning, the
-//! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch.
+//! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch. Once a database has split, its shard
+//! serves all requests instead.
 
 mod queue;
 mod restore;
@@ -29,6 +30,7 @@ use crate::replica::HEARTBEAT;
 use crate::request::Operation;
 use crate::request::plan::Plan;
 use crate::runs::{Cache, Pager};
+use crate::shard::{Input, ShardSlot};
 use crate::store::snapshot::RegionImage;
 use crate::table::{Catalog, Origin};
 use crate::time::{CallersClock, Span, Time};
@@ -103,6 +105,8 @@ pub struct Region {
     pub live: LiveQueries,
     /// The requests that are waiting for stored rows.
     pub queue: RequestQueue,
+    /// Its part in a spread database.
+    pub shard: ShardSlot,
 }
 
 impl Region {
@@ -141,6 +145,7 @@ impl Region {
             live: LiveQueries::default(),
             global: GlobalTables::default(),
             queue: RequestQueue::default(),
+            shard: ShardSlot::default(),
         }
     }
 
@@ -165,6 +170,14 @@ impl Region {
     /// Runs a request through all features.
     #[inline]
     pub fn handle(&mut self, now: Time, request: Request<'_>) -> CallResult {
+        if let Some(shard) = self.shard.get_mut() {
+            if shard.is_split() {
+                return shard.handle(&mut self.executor, &mut self.live, now, Input::Request(request));
+            }
+            let result = self.run(now, request);
+            self.shard.run(&mut self.executor, &mut self.live, now);
+            return result;
+        }
         let Some(mut explorer) = take_explorer(&mut self.explorer) else {
             return self.run(now, request);
         };
@@ -201,6 +214,8 @@ impl Region {
             }
         }
         self.queue.prefetch(&self.executor.cluster);
+        let now = self.now();
+        self.shard.run(&mut self.executor, &mut self.live, now);
         self.live.resume(&self.executor);
     }
 
@@ -214,6 +229,7 @@ impl Region {
         }
         self.executor.pending.release(now);
         self.step_quorum(now);
+        self.shard.run(&mut self.executor, &mut self.live, now);
         if let Some(explorer) = self.explorer.as_mut().filter(|_| Feature::Simulation.is_built()) {
             explorer.redirect(&mut self.executor);
         }
@@ -383,9 +399,13 @@ impl Region {
             executor,
             faults,
             global,
+            shard,
             ..
         } = self;
         let mut planned = executor.plan(request);
+        if let Some(shard) = shard.get() {
+            planned = shard.admit_unsplit(executor, now, request, planned);
+        }
         if Feature::GlobalTables.is_built()
             && let Some(result) = global.route(executor, now, request, &mut planned)
         {

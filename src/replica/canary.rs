@@ -28,6 +28,42 @@ pub enum Canary {
     TrimEarly,
     /// A mirror that parts from its leader does not know that it has applied the newest entry.
     PartBehind,
+    /// A shard serves hashes outside its stored range.
+    ServeAnyHash,
+    /// A new shard serves before it is activated.
+    ServeBeforeActivation,
+    /// A participant does not store its locks.
+    VolatileLocks,
+    /// A participant releases its locks without asking the lead.
+    UnlockOnTimeout,
+    /// A lead commits after it has told a participant that the transaction is cancelled.
+    CommitAbandoned,
+    /// A lead does not store its decision.
+    VolatileDecision,
+    /// A participant applies a decision to a repeated prepare.
+    IgnoreNonce,
+    /// A read transaction does not validate its reads.
+    SkipValidation,
+    /// TTL deletes rows that are locked, held or on another shard.
+    ExpireAnyRow,
+    /// Index changes are not stored with the write that causes them.
+    VolatileOutbox,
+    /// A shard applies repeated index changes again.
+    ReapplyIndexChanges,
+    /// A split does not copy the changes that follow its scan.
+    SplitWithoutChanges,
+    /// A split does not wait for locks and decisions.
+    SplitWithLocks,
+    /// A split does not wait for the index changes of the moving rows.
+    SplitWithOutbox,
+    /// A split does not hand over idempotency tokens.
+    SplitWithoutTokens,
+    /// A split does not hand over the numbers of applied index changes.
+    SplitWithoutSenders,
+    /// A new shard applies a piece that a later one has overtaken.
+    ApplyLatePieces,
+    /// The root responds before all shards have a new catalog.
+    SkipCatalogPush,
 }
 
 #[cfg(not(target_arch = "wasm32"))]

@@ -39,6 +39,7 @@ mod watch;
 
 pub use crate::rows::Row;
 pub use canary::Canary;
+pub(crate) use canary::is_in;
 #[cfg(not(target_arch = "wasm32"))]
 pub use canary::put_in;
 pub use early::{EARLY_MAX, Early};
@@ -58,7 +59,7 @@ pub use sessions::{Known, Sessions};
 pub use state::{Measure, State};
 pub use timing::{HEARTBEAT, Timing};
 pub use transaction::{Collections, Decision, Foreseen, Prepare, Seen};
-pub use walk::{SuspendedWalk, shown_item};
+pub use walk::{SuspendedWalk, offer_nearest, shown_item};
 
 use crate::error::Error;
 use crate::request::plan::{Get, Walk, Walked, Write, Written};

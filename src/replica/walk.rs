@@ -136,7 +136,7 @@ fn evaluate(walk: &Walk, row: &Row, page: &mut Walked) {
     if passes {
         page.matched += 1;
         match &walk.search {
-            Some(search) => keep_nearest(search, row, page),
+            Some(search) => offer_nearest(search, row.key(), row.item(), page),
             None if walk.count_only => {}
             None => page.rows.push(item),
         }
@@ -151,14 +151,14 @@ fn read_size(walk: &Walk, row: &Row) -> usize {
     }
 }
 
-fn keep_nearest(search: &Search, row: &Row, page: &mut Walked) {
+/// Keeps an entry of a vector index if it is among the nearest of a page.
+pub fn offer_nearest(search: &Search, key: &[u8], entry: &Item, page: &mut Walked) {
     Feature::Vectors.assert_built();
-    let vector = stored_vector(row.item().attributes(), &search.attribute);
+    let vector = stored_vector(entry.attributes(), &search.attribute);
     assert!(vector.is_some(), "an entry of a vector index has its vector");
     if let Some(vector) = vector {
         let score = search.query.score(vector);
-        page.nearest
-            .offer(&search.query, search.most, score, row.key(), row.item());
+        page.nearest.offer(&search.query, search.most, score, key, entry);
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) fn write(record: &StreamRecord, out: &mut Vec<u8>) {
         ChangeKind::Remove => 2,
     };
     let expired = match record.author {
-        Author::Caller => 0,
+        Author::Caller | Author::Migration => 0,
         Author::TimeToLive => EXPIRED,
     };
     let images = if record.new.is_some() { NEW } else { 0 } | if record.old.is_some() { OLD } else { 0 };

@@ -38,6 +38,8 @@
 //! | 23 history | table:varint field* | in a catalogue: the log of a table's PITR history |
 //! | 24 records | stream:varint lane:varint field* | in a catalogue: the log of a shard chain |
 //! | 25 garbage | location* | in a catalogue: stored segments that it does not use |
+//! | 26 entry key | table:varint definition | the table before holds the entries of an index (`table/entry_table.rs`) |
+//! | 27 shard state | key:bytes value | a value of a shard's protocol state, or its removal if the value is empty (`shard/state.rs`) |
 //! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
 //! | 129 transfer | definition | an export or an import was begun, or has become this |
 //! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
@@ -67,8 +69,8 @@ use crate::ordered::OrderedMap;
 use crate::rows::Row;
 use crate::store::snapshot::RegionRecord;
 use crate::table::{
-    Ancestors, Backup, ChangeStream, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings, ReplicaSync,
-    RowVersion, Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
+    Ancestors, Backup, ChangeStream, EntryKey, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings,
+    ReplicaSync, RowVersion, Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
 };
 use crate::time::Time;
 use crate::value::Item;
@@ -151,6 +153,10 @@ pub enum Record {
     WitnessedRow(Box<WitnessedRow>),
     /// The item that the next put or delete of a table replaces, with its size.
     Stored(TableId, Item, usize),
+    /// A table holds the entries of an index.
+    EntryKey(TableId, Box<EntryKey>),
+    /// A key and a value of a shard's protocol state. An empty value removes the key.
+    ShardState(Vec<u8>, Vec<u8>),
     /// Encoded runs.
     Runs(RunsOf, Vec<u8>),
     /// An entry of [`Extensions`], or its removal if it is empty.
@@ -215,6 +221,8 @@ const TREES: u8 = 22;
 const HISTORY: u8 = 23;
 const RECORDS: u8 = 24;
 const GARBAGE: u8 = 25;
+const ENTRY_KEY: u8 = 26;
+const SHARD_STATE: u8 = 27;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
@@ -291,6 +299,11 @@ impl RecordWriter {
         self.kind(TABLE);
         self.definition::<v2::Table>(&Stored::of(table.clone()))?;
         self.extension(TABLE, table.id.0);
+        if let Some(key) = table.entry_key.as_ref().filter(|_| Feature::Spread.is_built()) {
+            self.kind(ENTRY_KEY);
+            self.content.varint(table.id.0 as usize);
+            self.definition::<(v2::KeySchema, bool)>(&(Stored::of(key.schema.clone()), key.is_vector))?;
+        }
         if !Feature::GlobalTables.is_built() && !Feature::Metrics.is_built() {
             return Ok(());
         }
@@ -534,6 +547,13 @@ impl RecordWriter {
         self.record(SECOND, content.bytes());
     }
 
+    /// A value of a shard's protocol state. An empty one removes the key.
+    pub fn shard_state(&mut self, key: &[u8], value: &[u8]) {
+        self.kind(SHARD_STATE);
+        self.content.text(key);
+        self.content.entries(value);
+    }
+
     /// The database was opened at this time, which is before the stored one.
     pub fn set_back(&mut self, time: Time) {
         self.record(SET_BACK, &time.micros().to_le_bytes());
@@ -683,6 +703,13 @@ fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
         }
         SCALING if !Feature::Metrics.is_built() => Record::Missing(Feature::Metrics),
         TRANSFER if !Feature::Transfers.is_built() => Record::Missing(Feature::Transfers),
+        ENTRY_KEY | SHARD_STATE if !Feature::Spread.is_built() => Record::Missing(Feature::Spread),
+        ENTRY_KEY => {
+            let (table, (schema, is_vector)) = (table(cursor)?, definition::<(v2::KeySchema, bool)>(cursor)?);
+            let schema = schema.live();
+            Record::EntryKey(table, Box::new(EntryKey { schema, is_vector }))
+        }
+        SHARD_STATE => Record::ShardState(cursor.text().ok()?.to_vec(), rest(cursor)?.to_vec()),
         STORED => {
             let (table, size) = (table(cursor)?, cursor.varint().ok()?);
             Record::Stored(table, item(cursor)?, size)

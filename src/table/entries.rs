@@ -45,6 +45,9 @@ pub struct LocalRow<'k> {
 impl Table {
     /// The row that `attributes` (an item or a key) belongs to; `None` if it lacks the key or holds one of other types.
     pub fn row_key(&self, attributes: Map<'_>) -> Option<RowKey> {
+        if let Some(key) = &self.entry_key {
+            return key.of(self, attributes);
+        }
         let partition = key_parts(&self.schema.partition, attributes)?;
         let sort = key_parts(&self.schema.sort, attributes)?;
         Some(self.row_key_of(&partition, &sort))
@@ -87,8 +90,12 @@ impl Table {
 
     /// Where `item` sorts in a global index: the index's key, then what tells apart the items that share it.
     pub fn global_key(&self, index: &GlobalIndex, item: Map<'_>) -> Option<RowKey> {
-        let partition = key_parts(&index.schema.partition, item)?;
-        let sort = key_parts(&index.schema.sort, item)?;
+        self.index_key(&index.schema, item)
+    }
+
+    pub(super) fn index_key(&self, schema: &KeySchema, item: Map<'_>) -> Option<RowKey> {
+        let partition = key_parts(&schema.partition, item)?;
+        let sort = key_parts(&schema.sort, item)?;
         // An item that was there before the index may hold values that are too large for its key: it is left out.
         if key::size_bytes(&partition) > limits::PARTITION_KEY_BYTES_MAX
             || key::size_bytes(&sort) > limits::SORT_KEY_BYTES_MAX
@@ -101,7 +108,7 @@ impl Table {
         let hash = key::write_partition_key(&partition, &mut bytes);
         key::append_parts(&sort, &mut bytes);
         // The index's key may hold all of the table's: then no two items share it.
-        let is_told = |key: &KeyAttribute| index.schema.contains(key.name.as_bytes());
+        let is_told = |key: &KeyAttribute| schema.contains(key.name.as_bytes());
         if !self.schema.attributes().all(is_told) {
             bytes.extend_from_slice(&key::hash(&own).0.to_be_bytes());
         }
@@ -187,7 +194,10 @@ impl Table {
 
     /// The key attributes among `attributes`, in the schema's order: what stands for a row that has nothing else.
     pub fn key_of(&self, attributes: Map<'_>) -> Item {
-        self.schema.key_of(attributes)
+        match &self.entry_key {
+            None => self.schema.key_of(attributes),
+            Some(key) => self.paging_key(Some(&key.schema), attributes),
+        }
     }
 
     /// The partition key attributes among `attributes`: what names an item collection.

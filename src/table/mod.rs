@@ -12,6 +12,7 @@ mod catalog;
 mod change;
 mod cooling;
 mod entries;
+mod entry_table;
 mod global;
 mod kinesis;
 mod place;
@@ -35,6 +36,7 @@ pub use catalog::{Catalog, bare_name};
 pub use change::*;
 pub use cooling::Changes;
 pub use entries::{LocalRow, Parts, key_parts};
+pub use entry_table::EntryKey;
 pub use global::*;
 pub use kinesis::*;
 pub use place::TableOrIndex;
@@ -137,6 +139,8 @@ pub struct Table {
     pub regions: Option<Rc<RegionSettings>>,
     /// How its capacity moves by itself, if it does.
     pub scaling: Option<Rc<Scaling>>,
+    /// Set for an internal table whose rows are the entries of an index.
+    pub entry_key: Option<Rc<EntryKey>>,
 }
 
 /// Where a row of a table, or an entry of a global index, is: which partition (by hash), and where in its B-tree.
@@ -158,7 +162,7 @@ pub struct IndexRow {
 }
 
 /// What a table or an index holds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Counts {
     /// Number of items or entries.
     pub items: u64,

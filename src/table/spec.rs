@@ -174,6 +174,7 @@ impl TableSpec {
             sync: None,
             regions: self.mode.map(|mode| Rc::new(RegionSettings::of_mode(mode))),
             scaling: None,
+            entry_key: None,
         }
     }
 }

@@ -269,6 +269,8 @@ pub enum Author {
     Caller,
     /// The service's own: the item had expired.
     TimeToLive,
+    /// The row has moved to or from another shard. Streams do not record that.
+    Migration,
 }
 
 /// What happened to an item.

@@ -172,13 +172,12 @@ impl Table {
     }
 
     /// Where `item` sorts in a vector index: its partition key, if it has one, then the table's key.
-    fn vector_key(&self, definition: &VectorDefinition, item: Map<'_>) -> Option<RowKey> {
+    pub(super) fn vector_key(&self, hashes: &[KeyAttribute], item: Map<'_>) -> Option<RowKey> {
         Feature::Vectors.assert_built();
-        let hashes: Vec<KeyAttribute> = definition.partition().cloned().collect();
         if hashes.is_empty() {
             return self.row_key(item);
         }
-        let partition = key_parts(&hashes, item)?;
+        let partition = key_parts(hashes, item)?;
         if key::size_bytes(&partition) > limits::PARTITION_KEY_BYTES_MAX {
             return None;
         }
@@ -198,7 +197,7 @@ impl Table {
         let attributes = item.attributes();
         let name = definition.attribute.as_bytes();
         let vector = vector::read(attributes.get(name)?, definition.dimensions).ok()?;
-        let key = self.vector_key(definition, attributes)?;
+        let key = self.vector_key(&definition.partition().cloned().collect::<Vec<_>>(), attributes)?;
         let shown = || {
             attributes
                 .iter()

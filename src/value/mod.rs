@@ -4,6 +4,19 @@
 //! admission it is an [`Item`] (stored, shared, never copied again) or a [`Value`]. A B-tree sorts by a `key::OrderedBytes`.
 
 pub mod admit;
+impl serde::Serialize for Item {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(self.bytes())
+    }
+}
+
+impl<'de> serde::Deserialize<'de> for Item {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes = <&serde_bytes::Bytes>::deserialize(deserializer)?;
+        Item::from_stored(bytes).ok_or_else(|| serde::de::Error::custom("not an item"))
+    }
+}
+
 #[cfg(test)]
 pub(crate) mod arbitrary;
 pub mod depth;

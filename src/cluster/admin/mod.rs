@@ -9,6 +9,7 @@ mod backups;
 mod builds;
 mod growth;
 mod indexes;
+mod install;
 mod leaders;
 mod ledger;
 mod output;

@@ -82,7 +82,7 @@ impl Claim {
                 .item
                 .as_ref()
                 .map_or(0, |item| write.table.stored_size(item)),
-            Action::Update { .. } | Action::Delete | Action::Expire { .. } | Action::Check => 0,
+            Action::Update { .. } | Action::Delete | Action::Expire { .. } | Action::Migrate(_) | Action::Check => 0,
         })
     }
 

@@ -118,11 +118,11 @@ impl Router {
             Work::BatchGet(gets) => self.submit_gets(ticket, gets, out),
             Work::Write(write) => self.submit_write(ticket, write, out),
             Work::BatchWrite(writes) => self.submit_writes(ticket, writes, out),
-            Work::Walk(walk) => self.submit_walk(ticket, walk, Vec::new(), out),
+            Work::Walk(walk) => self.submit_walk(ticket, walk, Vec::new(), Box::default(), out),
             Work::Walks(mut walks) => {
                 walks.reverse();
                 match walks.pop() {
-                    Some(first) => self.submit_walk(ticket, Rc::new(first), walks, out),
+                    Some(first) => self.submit_walk(ticket, Rc::new(first), walks, Box::default(), out),
                     None => self.complete(ticket, Ok(Outcome::Walked(Box::default())), out),
                 }
             }
@@ -267,8 +267,22 @@ impl Router {
         }
     }
 
+    /// Continues a page that another shard has begun.
+    pub fn submit_page(&mut self, walk: Walk, page: Box<Walked>, out: &mut Runtime) -> Ticket {
+        self.tickets = self.tickets.wrapping_add(1);
+        self.submit_walk(Ticket(self.tickets), Rc::new(walk), Vec::new(), page, out);
+        Ticket(self.tickets)
+    }
+
     #[inline(never)]
-    fn submit_walk(&mut self, ticket: Ticket, walk: Rc<Walk>, further: Vec<Walk>, out: &mut Runtime) {
+    fn submit_walk(
+        &mut self,
+        ticket: Ticket,
+        walk: Rc<Walk>,
+        further: Vec<Walk>,
+        page: Box<Walked>,
+        out: &mut Runtime,
+    ) {
         let left = (*walk.hashes.start(), *walk.hashes.end());
         let end = left.0;
         let visiting = Visiting {
@@ -280,7 +294,7 @@ impl Router {
         let request = self
             .requests
             .open(ticket, out.now(), Gathered::Walk(Box::new(visiting)));
-        self.visit(request, Box::default(), out);
+        self.visit(request, page, out);
     }
 
     /// Sends a page to the partition that it visits next: whoever owns the hash now.

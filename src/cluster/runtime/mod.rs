@@ -24,6 +24,7 @@ use network::{Links, Network};
 use random::{Purpose, Random};
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
+use std::rc::Rc;
 use trace::{EventKind, Trace, TraceEvent, TraceLevel};
 use traffic::TrafficLog;
 
@@ -51,6 +52,8 @@ pub struct Runtime {
     pub collection_bytes_max: u64,
     /// How long TTL keeps an item after it has expired.
     pub ttl_lag: Span,
+    /// Set in a shard.
+    pub expiry_filter: Option<Rc<dyn ExpiryFilter>>,
     /// Number of changes to the network and its faults.
     network_changes: u64,
     random: Random,
@@ -58,6 +61,12 @@ pub struct Runtime {
     metrics: Metrics,
     budget: WorkBudget,
     pub paging: Option<Box<stall::Paging>>,
+}
+
+/// Protects rows from TTL. A later sweep tries them again.
+pub trait ExpiryFilter: std::fmt::Debug {
+    /// Whether an expired row may be deleted now.
+    fn may_delete(&self, table: crate::table::TableId, key: &crate::table::RowKey) -> bool;
 }
 
 /// A message that is delivered before time advances.
@@ -128,6 +137,7 @@ impl Runtime {
             heartbeat: HEARTBEAT,
             collection_bytes_max: limits::COLLECTION_BYTES_MAX,
             ttl_lag: Span::ZERO,
+            expiry_filter: None,
             network_changes: 0,
             random: Random::new(seed, Purpose::Network),
             trace: Trace::default(),

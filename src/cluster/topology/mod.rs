@@ -164,9 +164,10 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// The partitions of a table or index.
+    /// The partitions of a table or index. In a shard, those of an index are its entry table's.
     pub fn get(&self, place: TableOrIndex) -> Option<&Rc<Partitions>> {
-        self.places.get(&place)
+        let entries = || self.places.get(&TableOrIndex::table(place.index?.entry_table()));
+        self.places.get(&place).or_else(entries)
     }
     /// Adds a table or index.
     pub fn insert(&mut self, place: TableOrIndex, partitions: Partitions) {

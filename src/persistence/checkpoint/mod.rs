@@ -142,6 +142,9 @@ impl Journal {
         }
         self.dedup.write_all(&mut records);
         self.subscriptions.write_all(&mut records)?;
+        if let Some(shard) = region.shard.get() {
+            shard.state().write_all(&mut records);
+        }
         for token in self.ledger.overlay(None).filter_map(|change| token_of(change.row, now)) {
             records.token(&token)?;
         }
@@ -216,6 +219,9 @@ impl Journal {
         paging::rebase(region.cluster_mut(), &rebase);
         region.live.rebase(&rebase);
         region.global.rebase(&rebase);
+        if let Some(shard) = region.shard.get() {
+            shard.rebase(&rebase);
+        }
         fallback.rebase(&rebase);
         for (_, stored) in self.tables.iter_mut() {
             rebase.snapshot(&mut stored.rows);

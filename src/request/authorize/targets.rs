@@ -184,7 +184,7 @@ pub(super) fn targets<'a>(request: &Request<'a>, plan: &'a Plan, catalog: &'a Ca
 
 fn write_action(operation: Operation, write: &Write) -> &'static str {
     let (in_transaction, as_statement) = match write.action {
-        Action::Put(_) | Action::Replace(_) => (Operation::PutItem.name(), "PartiQLInsert"),
+        Action::Put(_) | Action::Replace(_) | Action::Migrate(_) => (Operation::PutItem.name(), "PartiQLInsert"),
         Action::Update { .. } => (Operation::UpdateItem.name(), "PartiQLUpdate"),
         Action::Delete | Action::Expire { .. } => (Operation::DeleteItem.name(), "PartiQLDelete"),
         Action::Check => ("ConditionCheckItem", SELECT),

@@ -37,6 +37,7 @@ pub fn evaluate(write: &Write, before: Option<&Item>) -> Result<Evaluated, Error
             Some(_) | None => failed(),
         },
         Action::Replace(replacement) if replacement.expected.as_ref() == before => left(replacement.item.clone()),
+        Action::Migrate(item) => left(item.clone()),
         Action::Check if holds => left(before.cloned()),
         Action::Update { update: None, key, .. } if holds => {
             let item = before.unwrap_or(key);
@@ -85,6 +86,7 @@ pub fn attempted(action: &Action, before: Option<&Item>) -> Option<Item> {
         } => update.apply(before, key).ok().map(|updated| updated.item),
         Action::Update { update: None, key, .. } => Some(before.unwrap_or(key).clone()),
         Action::Replace(replacement) => replacement.item.clone(),
+        Action::Migrate(item) => item.clone(),
         Action::Delete | Action::Expire { .. } | Action::Check => None,
     }
 }

@@ -255,7 +255,7 @@ impl Meaning {
                 legacy: *legacy,
             },
             Action::Delete => Change::Delete,
-            Action::Expire { .. } | Action::Replace(_) | Action::Check => return None,
+            Action::Expire { .. } | Action::Replace(_) | Action::Migrate(_) | Action::Check => return None,
         };
         Some(Meaning::Write {
             change,

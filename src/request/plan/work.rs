@@ -110,6 +110,8 @@ pub enum Action {
     },
     /// Applies a write of another region, unless the item has changed.
     Replace(Box<Replacement>),
+    /// Puts or deletes a row that moves between shards.
+    Migrate(Option<Item>),
     /// Leaves the item as it is: only in transactions, where a condition is all that an action may be.
     Check,
 }
@@ -131,6 +133,7 @@ impl Action {
                 Author::Caller
             }
             Action::Expire { .. } => Author::TimeToLive,
+            Action::Migrate(_) => Author::Migration,
         }
     }
 }
@@ -251,7 +254,7 @@ pub struct Search {
 }
 
 /// A page.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct Walked {
     /// The rows that passed the filter; what the index holds of them unless the walk fetched base items. Empty when counting.
     pub rows: Vec<Item>,
@@ -268,6 +271,7 @@ pub struct Walked {
     /// The same as they are read, each by whole read units.
     pub fetched_units_bytes: usize,
     /// What a search found.
+    #[serde(skip)]
     pub nearest: Nearest,
     /// The last row evaluated, if the page ended before the walk did. Any image that has the keys of table and index.
     pub last: Option<Item>,

@@ -232,7 +232,7 @@ fn described<'a>(reply: &'a RecordsReply, record: &'a StreamRecord) -> Record<'a
         event_source: "aws:dynamodb",
         event_version: "1.1",
         user_identity: match record.author {
-            Author::Caller => None,
+            Author::Caller | Author::Migration => None,
             Author::TimeToLive => Some(Identity {
                 principal_id: "dynamodb.amazonaws.com",
                 identity_type: "Service",

@@ -14,7 +14,7 @@ use crate::cluster::runtime::Runtime;
 use crate::error::Error;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::runs::{Log, Unread};
-use crate::table::{ChangeStream, History, KeySchema, StreamId, StreamRecord, StreamView, TableName};
+use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView, TableName};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
@@ -118,6 +118,15 @@ impl ShardChain {
             after.record(&self.recording, entry, now);
         }
         after.records.iter().cloned().collect()
+    }
+
+    /// Closes the open shard and opens its child. Returns the closed one.
+    pub(in crate::cluster) fn roll_over(&mut self, out: &mut Runtime) -> Option<Shard> {
+        self.history.is_open().then(|| self.history.close(out.now()))?;
+        let closed = *self.history.shards.last()?;
+        self.history.open(self.stream(), Some(closed.id), out.now().whole_ms());
+        self.report_shards(out);
+        Some(closed)
     }
 
     /// Returns the number of new records.

@@ -3,7 +3,7 @@
 use super::{RETENTION, Recording, SHARD_LIFE_MS};
 use crate::cluster::message::ShardChainId;
 use crate::replica::{self, Entry, RowChange};
-use crate::table::{ChangeKind, History, Shard, ShardEnd, ShardId, StreamId, StreamRecord};
+use crate::table::{Author, ChangeKind, History, Shard, ShardEnd, ShardId, StreamId, StreamRecord};
 use crate::time::Time;
 use crate::value::{Item, equal_maps};
 use std::rc::Rc;
@@ -113,6 +113,7 @@ impl History {
 /// The event type of a change; `None` if the item is unchanged.
 fn kind_of(change: &RowChange) -> Option<ChangeKind> {
     match (&change.before, &change.after) {
+        _ if change.author == Author::Migration => None,
         (None, None) => None,
         (None, Some(_)) => Some(ChangeKind::Insert),
         (Some(_), None) => Some(ChangeKind::Remove),

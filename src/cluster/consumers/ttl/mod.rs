@@ -179,7 +179,9 @@ impl Sweeper {
     /// Sends the leader deletions for the expired rows.
     fn sweep(&mut self, due: Vec<Due>, out: &mut Runtime) {
         let mut writes = Vec::new();
-        for (part, row) in (0..).zip(due) {
+        let filter = out.expiry_filter.as_ref().filter(|_| Feature::Spread.is_built());
+        let may_delete = |row: &Due| filter.is_none_or(|filter| filter.may_delete(self.table.id, &row.key));
+        for (part, row) in (0..).zip(due.into_iter().filter(may_delete)) {
             let action = Action::Expire {
                 attribute: self.queue.attribute().clone(),
                 expiry: row.stated,

@@ -104,7 +104,7 @@ structures! {
         id, name, uuid, created_ms, status, schema, attributes, local_indexes, global_indexes, vector_indexes,
         billing, on_demand_since_ms, throughput, on_demand, warm, warm_updating, class, class_changed_ms, stream,
         deletion_protection, encryption, tags, time_to_live, kinesis, policy, stream_policy, insights;
-        but updates, former, restoring, global, owed, sync, regions, scaling; once hash_seed = 0
+        but updates, former, restoring, global, owed, sync, regions, scaling, entry_key; once hash_seed = 0
     }
     KeyAttribute = table::KeyAttribute { name, key_type }
     KeySchema = table::KeySchema { partition, sort }

@@ -1,0 +1,67 @@
+//! Errors of spread databases.
+
+use std::fmt;
+
+/// A feature that a spread database does not have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each is named in its message")]
+pub enum Unsupported {
+    Backups,
+    PointInTimeRecovery,
+    Transfers,
+    GlobalTables,
+    AutoScaling,
+    Kinesis,
+    ContributorInsights,
+    SimulatedPartitions,
+    LiveScans,
+}
+
+/// The cause of a ValidationException in a spread database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SpreadFault {
+    /// A request needs the feature.
+    Requested(Unsupported),
+    /// The database uses the feature already.
+    InUse(Unsupported),
+    /// The message of an error on another shard.
+    Relayed(String),
+}
+
+/// A client error that another shard has returned. It has no members besides its message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RelayedError {
+    /// The name of the exception.
+    pub name: &'static str,
+    /// Its message.
+    pub message: String,
+}
+
+impl fmt::Display for Unsupported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Unsupported::Backups => "backups",
+            Unsupported::PointInTimeRecovery => "point-in-time recovery",
+            Unsupported::Transfers => "S3 exports, imports or bulk operations",
+            Unsupported::GlobalTables => "global tables",
+            Unsupported::AutoScaling => "auto scaling",
+            Unsupported::Kinesis => "Kinesis destinations",
+            Unsupported::ContributorInsights => "Contributor Insights",
+            Unsupported::SimulatedPartitions => "tables with several simulated partitions",
+            Unsupported::LiveScans => "live Scans. A live query needs one partition key",
+        })
+    }
+}
+
+impl fmt::Display for SpreadFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SpreadFault::Requested(feature) => write!(f, "A database with static spread does not support {feature}"),
+            SpreadFault::InUse(feature) => write!(
+                f,
+                "static spread does not support {feature}, which this database uses. Its data is unchanged. Remove static spread, or stop using the feature"
+            ),
+            SpreadFault::Relayed(message) => f.write_str(message),
+        }
+    }
+}

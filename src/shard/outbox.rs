@@ -1,0 +1,229 @@
+//! Propagates changes to GSIs and vector indexes, whose entries live on the shard of their own key.
+//!
+//! Each change is numbered, and stored in the same commit batch as its cause. A batch has all the oldest unacknowledged changes that the
+//! map assigns to a target, and one batch per target is in flight. A target rejects a batch whole unless it owns every key. So the highest
+//! number that it has applied covers all earlier changes in its range, which stays true for both halves of a split.
+
+use super::map::{ShardMap, ShardNumber};
+use super::message::{Fault, Reply};
+use super::node::Node;
+use super::retry::Backoff;
+use super::rows::{self, RowId, RowImage};
+use super::state::{Section, decode, number_of};
+use crate::ordered::OrderedMap;
+use crate::replica::{Canary, is_in};
+use crate::request::plan::Action;
+use crate::rows::{ChangedRow, Row};
+use crate::sort;
+use crate::table::{FedIndex, IndexRow, Table};
+use crate::value::key::hash_of;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// At this size, writes to tables with indexes are throttled.
+const OUTBOX_BYTES_MAX: usize = 16 << 20;
+const BATCH_BYTES_MAX: usize = 1 << 20;
+
+#[derive(Debug)]
+struct Change {
+    number: u64,
+    /// The hash of the item that has changed.
+    source: u64,
+    entry: RowImage,
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    changes: VecDeque<Change>,
+    has_sender: bool,
+}
+
+/// The unacknowledged changes, by target.
+#[derive(Debug, Default)]
+pub struct Outbox {
+    queues: OrderedMap<ShardNumber, Queue>,
+    bytes: usize,
+}
+
+impl Outbox {
+    pub fn is_empty(&self) -> bool {
+        self.bytes == 0
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.bytes >= OUTBOX_BYTES_MAX
+    }
+
+    /// Whether a backfill may add to it, and leave room for writes.
+    pub fn has_room_for_backfill(&self) -> bool {
+        self.bytes < OUTBOX_BYTES_MAX / 8
+    }
+
+    /// Whether it has a change up to this number.
+    pub fn has_any_up_to(&self, number: u64) -> bool {
+        let mut oldest = self.queues.values().filter_map(|queue| queue.changes.front());
+        oldest.any(|change| change.number <= number)
+    }
+
+    /// Whether it has a change of an item at or above this hash.
+    pub fn has_any_from(&self, hash: u64) -> bool {
+        let mut changes = self.queues.values().flat_map(|queue| &queue.changes);
+        changes.any(|change| change.source >= hash)
+    }
+
+    fn push(&mut self, map: &ShardMap, change: Change) {
+        self.bytes += change.entry.size_bytes();
+        let queue = self
+            .queues
+            .get_or_insert_with(map.owner(change.entry.row.hash()), Queue::default);
+        queue.changes.push_back(change);
+    }
+
+    /// Reassigns the changes after the map has grown.
+    pub fn redistribute(&mut self, map: &ShardMap) {
+        let mut changes: Vec<Change> =
+            (self.queues.iter_mut().flat_map(|(_, queue)| queue.changes.drain(..))).collect();
+        sort::by_key(&mut changes, |change| change.number);
+        self.bytes = 0;
+        changes.into_iter().for_each(|change| self.push(map, change));
+    }
+
+    fn claim_target(&mut self) -> Option<ShardNumber> {
+        let mut queues = self.queues.iter_mut();
+        let (target, queue) = queues.find(|(_, queue)| !queue.has_sender && !queue.changes.is_empty())?;
+        queue.has_sender = true;
+        Some(*target)
+    }
+
+    /// The next batch for a target. Without one, its sender ends.
+    fn next_batch(&mut self, target: ShardNumber) -> Option<Propagate> {
+        let mut bytes = 0;
+        let changes = self.queues.get(&target)?.changes.iter().take_while(|change| {
+            let fits = bytes < BATCH_BYTES_MAX;
+            bytes += change.entry.size_bytes();
+            fits
+        });
+        let batch: Vec<_> = changes.map(|change| (change.number, change.entry.clone())).collect();
+        if batch.is_empty() {
+            self.queues.remove(&target);
+            return None;
+        }
+        Some(Propagate(batch))
+    }
+
+    fn acknowledge(&mut self, node: &Node, target: ShardNumber, last: u64) {
+        let Some(queue) = self.queues.get_mut(&target) else {
+            return;
+        };
+        while let Some(change) = queue.changes.pop_front_if(|change| change.number <= last) {
+            self.bytes -= change.entry.size_bytes();
+            node.state().remove(Section::Outbox.numbered(change.number));
+        }
+    }
+}
+
+/// Loads the stored changes.
+pub fn recover(node: &Node) -> Option<()> {
+    for (key, value) in node.state().section(Section::Outbox) {
+        let (number, (source, entry)) = (number_of(key)?, decode(value)?);
+        node.outbox
+            .borrow_mut()
+            .push(&node.map(), Change { number, source, entry });
+    }
+    Some(())
+}
+
+/// The number of the last change.
+pub fn last_number(node: &Node) -> u64 {
+    node.state().get(&Section::LastChange.key(&[])).unwrap_or(0)
+}
+
+/// Queues the changes of all indexes that follow from the change of an item.
+pub fn record(node: &Node, table: &Table, change: ChangedRow<'_>) {
+    for index in table.fed_indexes().filter_map(|index| table.fed_index(index.id)) {
+        record_in(node, table, &index, change.before, change.after);
+    }
+}
+
+/// The same for one index.
+pub fn record_in(node: &Node, table: &Table, index: &FedIndex, before: Option<&Row>, after: Option<&Row>) {
+    let source = after
+        .or(before)
+        .and_then(|row| hash_of(row.key()))
+        .map_or(0, |hash| hash.0);
+    let [before, after] = [before, after].map(|row| index.entry(table, row?.item()));
+    if before == after {
+        return;
+    }
+    let is_replaced = |old: &IndexRow| after.as_ref().is_some_and(|new| new.key == old.key);
+    let deleted = before.filter(|old| !is_replaced(old)).map(|old| (old.key, None));
+    for (key, item) in deleted.into_iter().chain(after.map(|new| (new.key, Some(new.item)))) {
+        let row = RowId::new(index.id().entry_table(), key.bytes.as_bytes());
+        let (number, entry) = (last_number(node) + 1, RowImage { row, item });
+        node.state().put(Section::LastChange.key(&[]), &number);
+        if !is_in(Canary::VolatileOutbox) {
+            node.state().put(Section::Outbox.numbered(number), &(source, &entry));
+        }
+        node.outbox
+            .borrow_mut()
+            .push(&node.map(), Change { number, source, entry });
+    }
+}
+
+/// Starts a sender for each target that has changes.
+pub async fn run(node: Rc<Node>) {
+    loop {
+        let target = node.wait(|| node.outbox.borrow_mut().claim_target()).await;
+        node.spawn(send(Rc::clone(&node), target));
+    }
+}
+
+async fn send(node: Rc<Node>, target: ShardNumber) {
+    let mut backoff = Backoff::default();
+    while node.is_active() {
+        let Some(batch) = node.outbox.borrow_mut().next_batch(target) else {
+            return;
+        };
+        let (last, routes) = (
+            batch.0.last().map_or(0, |(number, _)| *number),
+            node.map().routes().len(),
+        );
+        match node.call(target, batch).await {
+            Ok(()) => {
+                node.outbox.borrow_mut().acknowledge(&node, target, last);
+                backoff = Backoff::default();
+            }
+            Err(Fault::Moved(_)) if node.map().routes().len() > routes => {}
+            Err(_) => backoff.wait(&node).await,
+        }
+    }
+}
+
+/// Numbered changes of index entries, in order.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Propagate(Vec<(u64, RowImage)>);
+
+impl Propagate {
+    pub(super) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<()> {
+        node.until(|| !node.fence.holds_all()).await;
+        node.check_owner(self.0.iter().map(|(_, entry)| entry.row.hash()))?;
+        let key = Section::Sender.numbered(from);
+        let applied = node
+            .state()
+            .get::<u64>(&key)
+            .filter(|_| !is_in(Canary::ReapplyIndexChanges));
+        let new = self.0.into_iter().filter(|(number, _)| Some(*number) > applied);
+        let (numbers, entries): (Vec<u64>, Vec<RowImage>) = new.unzip();
+        let Some((last, first)) = numbers.last().zip(entries.first()) else {
+            return Ok(());
+        };
+        if from != node.number() {
+            node.record_load(first.row.hash());
+        }
+        rows::admit_images(node, &entries)?;
+        rows::apply(node, &entries, Action::Migrate).await?;
+        node.state().put(key, last);
+        Ok(())
+    }
+}

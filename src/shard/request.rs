@@ -1,0 +1,203 @@
+//! Routes a request to its lead, the owner of its first key. The lead divides the work among the shards, and builds the response.
+
+use super::map::{ROOT, ShardNumber};
+use super::message::{Fault, Reply};
+use super::node::Node;
+use super::retry::{Retry, at_most_once};
+use super::state::Role;
+use super::{control, rows, streams, support, transaction, walk};
+use crate::error::Error;
+use crate::executor::{Caller, MemoryEstimate, OwnedRequest, Request, RequestMeter};
+use crate::request::plan::{Outcome, Plan, Work};
+use crate::request::policy::Environment;
+use crate::request::respond::respond;
+use crate::request::{Operation, Service};
+use crate::table::Origin;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use std::rc::Rc;
+
+/// A request that its sender has authorized. Planning is deterministic, so the receiver plans it again.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Forward {
+    operation: String,
+    /// The region and the account in ARNs.
+    origin: (Rc<str>, Rc<str>),
+    tree: ByteBuf,
+}
+
+impl Forward {
+    pub fn new(node: &Node, request: Request<'_>) -> Self {
+        let origin = node.executor().origin_of(request).clone();
+        Forward {
+            operation: request.operation.name().to_owned(),
+            origin: (origin.region, origin.account),
+            tree: ByteBuf::from(request.tree),
+        }
+    }
+
+    pub fn into_request(self) -> Result<OwnedRequest, Error> {
+        let caller = Caller {
+            origin: Origin::new(&self.origin.0, &self.origin.1),
+            principal: None,
+            environment: Environment::default(),
+        };
+        Ok(OwnedRequest::new(Request {
+            caller: Some(&caller),
+            operation: Operation::named(&self.operation).ok_or(Error::UnknownOperationException)?,
+            tree: &self.tree,
+        }))
+    }
+
+    pub(super) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<ByteBuf> {
+        node.check_active()?;
+        let request = self.into_request()?;
+        execute(node, request.as_request(), true).await.map(ByteBuf::from)
+    }
+}
+
+/// Whether an operation never writes.
+pub fn is_read(operation: Operation) -> bool {
+    let prefixes = [
+        "Get",
+        "BatchGet",
+        "TransactGet",
+        "Query",
+        "Scan",
+        "Search",
+        "Describe",
+        "List",
+    ];
+    prefixes.iter().any(|prefix| operation.name().starts_with(prefix))
+}
+
+/// The hash of the first item that work accesses.
+pub fn first_hash(work: &Work) -> Option<u64> {
+    let hash = match work {
+        Work::Get(get) => get.key.hash,
+        Work::BatchGet(gets) => gets.first()?.key.hash,
+        Work::TransactGet(gets) => gets.iter().flatten().next()?.key.hash,
+        Work::Write(write) => write.key.hash,
+        Work::BatchWrite(writes) => writes.first()?.key.hash,
+        Work::TransactWrite(transaction) => transaction.actions.iter().flatten().next()?.key.hash,
+        Work::Walk(walk) => *walk.hashes.start(),
+        Work::Walks(walks) => *walks.first()?.hashes.start(),
+        Work::Shard(_) | Work::Control(_) | Work::Answer => return None,
+    };
+    Some(hash.0)
+}
+
+/// The shard that leads some work, by this shard's map.
+pub fn lead(node: &Node, work: &Work) -> ShardNumber {
+    match first_hash(work) {
+        Some(hash) => node.map().owner(hash),
+        None if matches!(work, Work::Control(_)) => ROOT,
+        None => node.number(),
+    }
+}
+
+/// Responds to a client's request.
+pub async fn serve(node: Rc<Node>, request: OwnedRequest) -> Result<Vec<u8>, Error> {
+    let result = execute(&node, request.as_request(), false).await;
+    result.map_err(|fault| match fault {
+        Fault::Error(error) => error,
+        Fault::Moved(_) | Fault::Behind | Fault::Ahead(_) | Fault::Busy | Fault::Gone | Fault::Lost => {
+            Error::InternalServerError
+        }
+    })
+}
+
+/// Returns a response, an error or, for a forwarded request, a redirect. A request is never forwarded twice.
+async fn execute(node: &Rc<Node>, request: Request<'_>, is_forwarded: bool) -> Reply<Vec<u8>> {
+    let mut retry = Retry::new(node);
+    loop {
+        let attempt = async {
+            if !matches!(node.role(), Role::Active | Role::Copying) {
+                return Err(Fault::Gone);
+            }
+            let (plan, lead) = route(node, request, is_forwarded).await?;
+            match lead == node.number() {
+                true => run(node, request, plan, &retry).await.map(Some),
+                false if is_forwarded => Ok(None),
+                false => forward(node, lead, request, plan).await.map(Some),
+            }
+        };
+        match attempt.await {
+            Ok(response) => return response.ok_or_else(|| node.redirect()),
+            Err(fault) => retry.after(node, fault).await?,
+        }
+    }
+}
+
+async fn route(node: &Rc<Node>, request: Request<'_>, is_forwarded: bool) -> Reply<(Plan, ShardNumber)> {
+    let (plan, lead) = if request.operation.service() == Service::Streams {
+        streams::route(node, request, is_forwarded).await?
+    } else {
+        let planned = node.executor().plan(request);
+        let plan = support::check(request, planned)?;
+        let lead = lead(node, &plan.work);
+        (plan, lead)
+    };
+    // The root does not push its catalog to a shard that is still being copied.
+    Ok((
+        plan,
+        if node.role() == Role::Copying && lead == node.number() {
+            ROOT
+        } else {
+            lead
+        },
+    ))
+}
+
+async fn forward(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>, plan: Plan) -> Reply<Vec<u8>> {
+    let is_idempotent = match &plan.work {
+        Work::TransactWrite(transaction) => transaction.token.is_some(),
+        Work::Write(_) | Work::BatchWrite(_) => false,
+        Work::Control(_) => is_read(request.operation),
+        Work::Get(_)
+        | Work::BatchGet(_)
+        | Work::TransactGet(_)
+        | Work::Walk(_)
+        | Work::Walks(_)
+        | Work::Shard(_)
+        | Work::Answer => true,
+    };
+    let is_write = !is_read(request.operation);
+    drop(plan);
+    let mut reply = node.call(lead, Forward::new(node, request)).await;
+    if is_write && is_idempotent && matches!(reply, Err(Fault::Lost)) {
+        // The first attempt may still commit, so only a success of the second is certain.
+        reply = node.call(lead, Forward::new(node, request)).await.or(Err(Fault::Lost));
+    }
+    let reply = reply.map(ByteBuf::into_vec);
+    if is_write { reply.map_err(at_most_once) } else { reply }
+}
+
+/// Executes a plan as its lead. A fault other than an error means that nothing was written.
+async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, retry: &Retry) -> Reply<Vec<u8>> {
+    let meter = {
+        let executor = node.executor();
+        executor.admit(MemoryEstimate::of(&work, &executor.cluster))?;
+        RequestMeter::start(&executor.cluster, node.now(), request.operation, &work)
+    };
+    let outcome = match work {
+        Work::Get(get) => rows::get(node, get).await,
+        Work::Write(write) => rows::write(node, write).await,
+        Work::BatchGet(gets) => rows::batch_get(node, &gets).await,
+        Work::BatchWrite(writes) => rows::batch_write(node, &writes).await,
+        Work::Walk(walk) => walk::page(node, request, std::slice::from_ref(&*walk)).await,
+        Work::Walks(walks) => walk::page(node, request, &walks).await,
+        Work::TransactWrite(transaction) => transaction::write(node, &transaction, retry).await,
+        Work::TransactGet(gets) => transaction::read(node, &gets, retry).await,
+        Work::Control(control) => control::execute(node, control).await,
+        Work::Shard(_) => node.submit(work).await.map_err(Fault::Error),
+        Work::Answer => Ok(Outcome::Answered),
+    };
+    let result = match outcome {
+        Ok(outcome) => Ok(outcome),
+        Err(Fault::Error(error)) => Err(error),
+        Err(fault) => return Err(fault),
+    };
+    meter.finish(&mut node.executor().cluster.counters(), node.now(), &result);
+    Ok(respond(reply, result?)?)
+}

@@ -1,0 +1,127 @@
+//! The child's side of a split. It serves nothing before it is activated.
+
+use super::ConfirmChild;
+use crate::error::Error;
+use crate::replica::{Canary, is_in};
+use crate::request::plan::Action;
+use crate::shard::catalog::{self, Definitions};
+use crate::shard::map::{ROOT, Route, ShardNumber};
+use crate::shard::message::{Fault, Reply};
+use crate::shard::node::Node;
+use crate::shard::rows::{self, RowImage};
+use crate::shard::state::{Meta, Role, Section};
+use crate::shard::streams::{self, StreamShard};
+use crate::time::Span;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use std::rc::Rc;
+
+const CONFIRM_INTERVAL: Span = Span::from_ms(60_000);
+
+/// Makes an empty object a shard that is being copied.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Begin {
+    pub(super) meta: Meta,
+    pub(super) routes: Vec<Route>,
+    pub(super) catalog: ByteBuf,
+}
+
+impl Begin {
+    pub(in crate::shard) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<()> {
+        if node.is_split() {
+            return Ok(());
+        }
+        let is_empty = {
+            let executor = node.executor();
+            executor.catalog().is_empty() && executor.catalog().streams().is_empty()
+        };
+        if !is_empty || !node.is_active() {
+            return Err(Fault::Busy);
+        }
+        let Meta {
+            database, number, role, ..
+        } = self.meta;
+        let is_valid =
+            database != 0 && role == Role::Copying && (ROOT + 1..=streams::SHARD_NUMBER_MAX).contains(&number);
+        let definitions = Definitions::decode(&self.catalog)
+            .filter(|_| is_valid)
+            .ok_or(Error::InternalServerError)?;
+        node.update_meta(|meta| *meta = self.meta);
+        node.learn(&self.routes);
+        catalog::install(node, definitions);
+        Ok(())
+    }
+}
+
+/// Rows, idempotency tokens and the numbers of applied index changes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Piece {
+    pub(super) number: u64,
+    pub(super) images: Vec<RowImage>,
+    /// Keys and values of the stored state.
+    pub(super) values: Vec<(ByteBuf, ByteBuf)>,
+}
+
+impl Piece {
+    pub(in crate::shard) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<()> {
+        if node.role() != Role::Copying {
+            return Err(Fault::Gone);
+        }
+        let key = Section::LastPiece.key(&[]);
+        if node.state().get(&key) >= Some(self.number) && !is_in(Canary::ApplyLatePieces) {
+            return Ok(());
+        }
+        rows::admit_images(node, &self.images)?;
+        rows::apply(node, &self.images, Action::Migrate).await?;
+        let is_movable = |key: &[u8]| {
+            [Section::Token, Section::Sender]
+                .iter()
+                .any(|section| key.starts_with(&section.key(&[])))
+        };
+        for (key, value) in self.values.into_iter().filter(|(key, _)| is_movable(key)) {
+            node.state().put_bytes(key.into_vec(), value.into_vec());
+        }
+        node.state().put(key, &self.number);
+        Ok(())
+    }
+}
+
+/// Tells a child that its parent has committed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Activate {
+    /// A child that late messages have created again lacks it.
+    pub(super) last_piece: u64,
+    pub(super) routes: Vec<Route>,
+    /// The stream shards that the child's continue.
+    pub(super) parents: Vec<StreamShard>,
+}
+
+impl Activate {
+    pub(in crate::shard) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<()> {
+        if node.role() == Role::Copying {
+            if node.state().get(&Section::LastPiece.key(&[])) != Some(self.last_piece) {
+                return Err(Fault::Gone);
+            }
+            node.learn(&self.routes);
+            node.update_meta(|meta| meta.role = Role::Active);
+            node.state().remove(Section::LastPiece.key(&[]));
+            streams::reconcile(node, &self.parents);
+        }
+        Ok(())
+    }
+}
+
+/// Erases a child that its parent has abandoned. A late `Begin` can create one after the parent's `Erase`.
+pub async fn watch_parent(node: Rc<Node>) {
+    let is_copying = || node.role() == Role::Copying;
+    // The host may not keep a shard loaded for a whole interval.
+    let mut is_due = is_copying();
+    node.until(is_copying).await;
+    let parent = node.meta().parent.unwrap_or(ROOT);
+    while is_copying() {
+        if is_due && matches!(node.call(parent, ConfirmChild).await, Ok(false) | Err(Fault::Gone)) && is_copying() {
+            node.update_meta(|meta| meta.role = Role::Erased);
+        }
+        is_due = !node.within(CONFIRM_INTERVAL, || !is_copying()).await;
+    }
+}

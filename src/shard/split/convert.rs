@@ -1,0 +1,70 @@
+//! Turns an ordinary database into the root of a spread one, before its first split. It copies no stored rows: each derived index becomes
+//! an entry table that shares its segments.
+
+use crate::cluster::{TableBuilder, local, paging};
+use crate::error::Error;
+use crate::request::plan::Source;
+use crate::rows::{Derivation, Derived};
+use crate::shard::catalog::{self, Definitions};
+use crate::shard::node::Node;
+use crate::shard::transaction::tokens;
+use crate::shard::{support, tracker};
+use crate::table::{IndexStatus, Table, TableStatus};
+use std::rc::Rc;
+
+/// Whether no request, backfill or table change is in progress, and changes can be stored.
+fn is_quiescent(node: &Node) -> bool {
+    let executor = node.executor();
+    let cluster = &executor.cluster;
+    let is_settled = |table: &Rc<Table>| {
+        table.status == TableStatus::Active && table.fed_indexes().all(|index| index.status == IndexStatus::Active)
+    };
+    executor.pending.count() == 0
+        && executor.write_rejection().is_none()
+        && !(paging::is_building(cluster) || cluster.has_postponed())
+        && cluster.latest_catalog().after(None).all(is_settled)
+}
+
+/// All of it happens in one step, so it is in one commit.
+pub async fn convert(node: &Node) -> Result<(), Error> {
+    node.until(|| is_quiescent(node)).await;
+    support::check_database(node, &node.executor().cluster)?;
+    if !node.is_active() {
+        return Err(Error::InternalServerError);
+    }
+    let committed = node.executor().committed();
+    let (tables, streams) = (committed.tables.iter(), committed.streams.iter());
+    let (tables, streams) = (tables.map(|(table, _)| table), streams.map(|(stream, _)| stream));
+    let transfers = node.executor().cluster.latest_catalog().transfers().to_vec();
+    let definitions = Definitions::new(1, &committed.region, tables, streams, &transfers)?;
+    {
+        let cluster = &mut node.executor().cluster;
+        let mut entry_tables = Vec::new();
+        for (table, _) in &committed.tables {
+            for index in table.fed_indexes().filter_map(|index| table.fed_index(index.id)) {
+                let definition = table.entry_table(&index);
+                let (derivation, rows) = (
+                    Derivation::new(table, Derived::Fed(index)),
+                    cluster.snapshot(table, Source::Table),
+                );
+                let entries = paging::derived_snapshot(cluster, &derivation, &rows);
+                entry_tables.push(TableBuilder::with_rows(definition, entries.detached()));
+            }
+        }
+        for (table, _) in &committed.tables {
+            local::install(cluster, catalog::without_indexes(table));
+        }
+        for table in entry_tables {
+            assert!(
+                cluster.restore(table).is_ok(),
+                "no table has the name or the id of an entry table"
+            );
+        }
+    }
+    tokens::import(node);
+    let (database, root) = (node.random().bits().max(1), node.settings.address.clone());
+    node.update_meta(|meta| (meta.database, meta.root) = (database, root));
+    node.set_definitions(definitions);
+    tracker::track(node, &node.executor().cluster);
+    Ok(())
+}

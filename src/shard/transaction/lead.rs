@@ -1,0 +1,249 @@
+//! The lead of a write transaction collects the locked rows, evaluates all actions, and stores the new images with its decision. That is
+//! the commit. Without a stored decision, a transaction is cancelled.
+
+use super::participant::{self, Commit, CurrentRow, Decide, Prepare, Vote};
+use super::{TransactionId, tokens};
+use crate::error::{CancellationReason, Error};
+use crate::replica::{Canary, is_in};
+use crate::request::plan::{Action, Outcome, TransactWrite, Write, Written, evaluate};
+use crate::request::token::ContentDigest;
+use crate::shard::map::ShardNumber;
+use crate::shard::message::{Fault, Reply};
+use crate::shard::node::Node;
+use crate::shard::retry::{REQUEST_TIMEOUT, Retry};
+use crate::shard::rows::{self, RowId, RowImage};
+use crate::shard::state::{Section, decode, encode};
+use serde::{Deserialize, Serialize};
+use std::rc::Rc;
+
+/// A transaction that is being prepared or completed.
+#[derive(Debug)]
+pub struct Attempt {
+    /// The hash of its first key.
+    pub hash: u64,
+    token: Option<(String, ContentDigest)>,
+    /// Set once a participant has been told that it is cancelled.
+    is_abandoned: bool,
+}
+
+/// A committed transaction.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Decision {
+    hash: u64,
+    token: Option<(String, [u8; 16])>,
+    commits: Vec<(ShardNumber, Commit)>,
+}
+
+fn key(id: TransactionId) -> Vec<u8> {
+    Section::Decision.key(&encode(&id))
+}
+
+pub fn recover(node: &Rc<Node>) -> Option<()> {
+    for (key, value) in node.state().section(Section::Decision) {
+        let (id, decision): (TransactionId, Decision) = (decode(key.get(1..)?)?, decode(value)?);
+        let attempt = Attempt {
+            hash: decision.hash,
+            token: decision.token.map(|(name, content)| (name, ContentDigest(content))),
+            is_abandoned: false,
+        };
+        node.transactions.borrow_mut().attempts.insert(id, attempt);
+        node.spawn(complete(Rc::clone(node), id, decision.commits));
+    }
+    Some(())
+}
+
+/// Repeats the decision until all participants have applied it, and then forgets it.
+async fn complete(node: Rc<Node>, id: TransactionId, commits: Vec<(ShardNumber, Commit)>) {
+    let decide = |(shard, commit)| {
+        let commit = Some(commit);
+        node.call_persistently(shard, Decide { id, commit }, || node.is_active())
+    };
+    node.join(commits.into_iter().map(decide)).await;
+    node.state().remove(key(id));
+    node.transactions.borrow_mut().attempts.remove(&id);
+}
+
+/// Asks the lead for its decision. If there is none yet, there will never be one.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Inquire(pub TransactionId);
+
+impl Inquire {
+    pub(in crate::shard) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Option<Commit>> {
+        node.check_active()?;
+        if let Some(attempt) = node.transactions.borrow_mut().attempts.get_mut(&self.0) {
+            attempt.is_abandoned = !is_in(Canary::CommitAbandoned);
+        }
+        let decision = node.state().get::<Decision>(&key(self.0));
+        let mut commits = decision.into_iter().flat_map(|decision| decision.commits);
+        Ok(commits.find_map(|(shard, commit)| (shard == from).then_some(commit)))
+    }
+}
+
+/// The outcome of a transaction whose token is known already.
+fn replay(node: &Node, (name, content): &(String, ContentDigest), retry: &Retry) -> Option<Reply<Outcome>> {
+    let transactions = node.transactions.borrow();
+    let mut running = transactions
+        .attempts
+        .values()
+        .filter_map(|attempt| attempt.token.as_ref());
+    let (known, result) = match running.find(|(other, _)| other == name) {
+        Some((_, known)) if retry.awaits_locks(node) => (*known, Err(Fault::Busy)),
+        Some((_, known)) => (*known, Err(Error::TransactionInProgressException.into())),
+        None => {
+            tokens::find(node, name).map(|token| (ContentDigest(token.content), Ok(Outcome::Replayed(token.images))))?
+        }
+    };
+    Some(if known == *content {
+        result
+    } else {
+        Err(Error::IdempotentParameterMismatchException.into())
+    })
+}
+
+fn foresee(write: &Write, current: CurrentRow) -> Result<Written, Error> {
+    if current.has_conflict {
+        return Err(Error::TransactionConflictException);
+    }
+    let evaluated = evaluate(write, current.item.as_ref())?;
+    Ok(Written {
+        before: current.item,
+        after: evaluated.after,
+        updated: evaluated.updated,
+        collection_bytes: current.collection_bytes,
+    })
+}
+
+/// The actions of one participant, by their position among the valid actions.
+type Share = (ShardNumber, Vec<usize>);
+
+/// Evaluates all actions against the rows in the votes.
+///
+/// # Errors
+/// A participant's fault, or TransactionCanceledException.
+fn tally(transaction: &TransactWrite, shares: &[Share], votes: &[Reply<Vote>]) -> Reply<Vec<Written>> {
+    let mut current: Vec<Option<CurrentRow>> = vec![None; transaction.actions.len()];
+    for ((_, positions), vote) in shares.iter().zip(votes) {
+        for (at, row) in positions.iter().zip(&vote.as_ref().map_err(Clone::clone)?.rows) {
+            current
+                .get_mut(*at)
+                .into_iter()
+                .for_each(|place| *place = Some(row.clone()));
+        }
+    }
+    let mut current = current.into_iter();
+    let results = transaction.actions.iter().map(|action| match action {
+        Ok(write) => foresee(write, current.next().flatten().ok_or(Error::InternalServerError)?),
+        Err(cause) => Err(Error::ValidationException(cause.clone())),
+    });
+    let results: Vec<Result<Written, Error>> = results.collect();
+    if results.iter().all(Result::is_ok) {
+        return Ok(results.into_iter().flatten().collect());
+    }
+    let reason =
+        |result: Result<Written, Error>| result.map_or_else(CancellationReason::of, |_| Ok(CancellationReason::None));
+    let reasons = results.into_iter().map(reason).collect::<Result<_, _>>()?;
+    Err(Error::TransactionCanceledException { reasons }.into())
+}
+
+fn commits(
+    writes: &[&Write],
+    written: &[Written],
+    shares: &[Share],
+    votes: &[Reply<Vote>],
+) -> Option<Vec<(ShardNumber, Commit)>> {
+    let image = |at: &usize| {
+        let (write, written) = writes.get(*at).zip(written.get(*at))?;
+        let (row, item) = (RowId::of_write(write), written.after.clone());
+        (!matches!(write.action, Action::Check)).then_some(RowImage { row, item })
+    };
+    let commit = |((shard, positions), vote): (&Share, &Reply<Vote>)| {
+        let (nonce, images) = (vote.as_ref().ok()?.nonce?, positions.iter().filter_map(image).collect());
+        Some((*shard, Commit { nonce, images }))
+    };
+    shares.iter().zip(votes).map(commit).collect()
+}
+
+/// One attempt at TransactWriteItems. After a fault other than an error, it has had no effect.
+pub async fn write(node: &Rc<Node>, transaction: &TransactWrite, retry: &Retry) -> Reply<Outcome> {
+    let writes: Vec<&Write> = transaction.actions.iter().flatten().collect();
+    let rows: Vec<RowId> = writes.iter().map(|write| RowId::of_write(write)).collect();
+    let hash = rows.first().map_or(node.meta().range.first, RowId::hash);
+    if retry.awaits_locks(node) {
+        let own: Vec<RowId> = rows
+            .iter()
+            .filter(|row| node.fence.serves(row.hash()))
+            .cloned()
+            .collect();
+        rows::await_release(node, &own).await;
+    }
+    node.check_owner([hash])?;
+    if node.fence.holds(hash) {
+        return Err(Fault::Busy);
+    }
+    let token = (transaction.token.as_ref()).map(|token| (tokens::name(token), token.content));
+    if let Some(replayed) = token.as_ref().and_then(|token| replay(node, token, retry)) {
+        return replayed;
+    }
+
+    let id = TransactionId::new(node);
+    let attempt = Attempt {
+        hash,
+        token: token.clone(),
+        is_abandoned: false,
+    };
+    node.transactions.borrow_mut().attempts.insert(id, attempt);
+    let shares = node.map().group(rows.iter().map(RowId::hash).enumerate());
+    let prepare = |(shard, positions): &Share| {
+        let rows = rows::select(&rows, positions);
+        node.call(*shard, Prepare { id, rows })
+    };
+    let votes = node.join(shares.iter().map(prepare)).await;
+    let decided = tally(transaction, &shares, &votes).and_then(|written| {
+        node.check_active()?;
+        let is_open = (node.transactions.borrow().attempts.get(&id)).is_some_and(|attempt| !attempt.is_abandoned);
+        let commits = commits(&writes, &written, &shares, &votes).filter(|_| is_open);
+        Ok((commits.ok_or(Fault::Busy)?, written))
+    });
+    let (commits, written) = match decided {
+        Ok(decided) => decided,
+        Err(fault) => {
+            cancel(node, id, &shares, &votes).await;
+            let has_conflict = votes.iter().flatten().any(|vote| vote.nonce.is_none());
+            return Err(if has_conflict && retry.awaits_locks(node) {
+                Fault::Busy
+            } else {
+                fault
+            });
+        }
+    };
+
+    if let Some((name, content)) = &token {
+        tokens::store(node, name, *content, hash, &written);
+    }
+    let token = token.map(|(name, content)| (name, content.0));
+    let decision = Decision { hash, token, commits };
+    if !is_in(Canary::VolatileDecision) {
+        node.state().put(key(id), &decision);
+    }
+    participant::store(node, id);
+    node.spawn(complete(Rc::clone(node), id, decision.commits));
+    match node
+        .within(REQUEST_TIMEOUT, || {
+            !node.transactions.borrow().attempts.contains_key(&id)
+        })
+        .await
+    {
+        true => Ok(Outcome::Transacted(written)),
+        // It is committed, but a read could still miss it.
+        false => Err(Error::InternalServerError.into()),
+    }
+}
+
+/// Releases the locks of an attempt, once. A participant that misses this inquires.
+async fn cancel(node: &Rc<Node>, id: TransactionId, shares: &[Share], votes: &[Reply<Vote>]) {
+    node.transactions.borrow_mut().attempts.remove(&id);
+    let may_have_locked = |vote: &Reply<Vote>| matches!(vote, Ok(Vote { nonce: Some(_), .. }) | Err(Fault::Lost));
+    let locked = shares.iter().zip(votes).filter(|(_, vote)| may_have_locked(vote));
+    node.join(locked.map(|((shard, _), _)| node.call(*shard, Decide { id, commit: None })))
+        .await;
+}
