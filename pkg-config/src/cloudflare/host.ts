@@ -15,7 +15,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
 import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
-import { LiveSockets } from './live-sockets.js';
+import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectState } from './platform.js';
 import { failureFrame, failureOf, goneFrame, isOpaque, parseRequest, successFrame } from './protocol.js';
@@ -77,6 +77,7 @@ export class ObjectHost {
   /** Set while the engine of such a load is in use. */
   #templateRetry: { time: number; readonly storage: StorageAdapter } | undefined;
   #instance: Instance | undefined;
+  #hasStarted = false;
   /** Why the first load has failed. */
   #loadError: unknown;
   /** It stays `'destroyed'` until a request begins to create a new database. */
@@ -89,6 +90,7 @@ export class ObjectHost {
       host.#loadError = error;
       console.error('snowglobe: the database could not be loaded', error);
     });
+    host.#hasStarted = true;
     return host;
   }
 
@@ -126,6 +128,8 @@ export class ObjectHost {
         settings: this.#settings,
         template,
         trigger: this.#trigger,
+        initialised,
+        hasStarted: () => this.#hasStarted,
         instance: () => this.instance,
         isEmpty: () => this.#state === 'destroyed',
         erase: () => this.#eraseAll(),
@@ -300,8 +304,7 @@ export class ObjectHost {
 
   async #erase(remove: () => Promise<unknown>): Promise<void> {
     const { database, sockets } = this.instance;
-    // Not a server error: clients that reconnected would create a new database.
-    sockets.closeAll({ name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' });
+    sockets.closeAll(DELETED);
     await database.discard(async () => {
       this.#state = 'destroyed';
       this.#trigger?.stop();

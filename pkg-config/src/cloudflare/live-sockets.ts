@@ -23,6 +23,9 @@ const RESULT_TOO_LARGE: Failure = {
   message: 'The result of the live query exceeds 4 MB. Use Limit or ProjectionExpression',
 };
 
+/** Not a server error: clients that reconnected would create a new database. */
+export const DELETED: Failure = { name: 'ResourceNotFoundException', status: 400, message: 'The database was deleted' };
+
 export interface Query {
   readonly operation: string;
   readonly shape: ResultShape;
@@ -73,6 +76,8 @@ const messageWith = (fields: object, name: string, json: string): string =>
 export interface LiveRouter {
   /** The shard that owns a query's key; undefined if it is this one, or is not known. */
   ownerOf(query: Query): number | undefined;
+  /** Whether `destroy()` has stopped this shard. */
+  readonly isRetired: boolean;
   /** Returns the client's end of a socket that `shard` serves. */
   forward(query: Query, shard: number): unknown;
 }
@@ -164,7 +169,7 @@ export class LiveSockets {
         return () => this.#update(group, news);
       },
       fail: (error) => {
-        const failure = failureOf(error);
+        const failure = this.#router?.isRetired === true ? DELETED : failureOf(error);
         const hasMoved = failure.status === 503 && this.#router?.ownerOf(query) !== undefined;
         if (failure.status >= 500 && !hasMoved) console.error('snowglobe: a live query failed', error);
         this.#rejectAll(group, failure);

@@ -25,13 +25,20 @@ export interface EngineSource {
   close(): Promise<void>;
 }
 
+export interface Gate {
+  /** Resolves after its owner has removed the gate. */
+  readonly opened: Promise<void>;
+  /** Called synchronously for each task that has to wait. */
+  onWait(): void;
+}
+
 /** Metrics and faults are not stored, and time needs no data. So these methods need no reload. */
 const needsNoData = ({ name, args }: ControlTask): boolean =>
   /^(metrics\.|faults\.(strikes|clear)|cluster\.advance)/.test(name) || (name === 'cluster.heal' && args.length === 0);
 
 export class ReloadingBackend extends SwitchingBackend {
-  /** While it is set, tasks and new live queries wait. Its owner clears it before it resolves. */
-  gate: Promise<void> | undefined;
+  /** While it is set, tasks and new live queries wait. */
+  gate: Gate | undefined;
   readonly #source: EngineSource;
   /** The current engine, or else the last one. */
   #loaded: Loaded | undefined;
@@ -125,6 +132,7 @@ export class ReloadingBackend extends SwitchingBackend {
     else if (this.#isReady) this.#run(super.session!, task);
     else {
       this.#queue.push(task);
+      this.gate?.onWait();
       this.#runQueueSoon();
     }
   }
@@ -185,7 +193,7 @@ export class ReloadingBackend extends SwitchingBackend {
     const newQueries = (): LiveQuery[] => [...this.liveQueries.values()].filter(({ close }) => close === undefined);
     const run = (): void => {
       if (this.gate !== undefined) {
-        this.#round = this.gate.then(() => {
+        this.#round = this.gate.opened.then(() => {
           this.#round = undefined;
           if (this.#queue.length + newQueries().length > 0) this.#runQueueSoon();
         });

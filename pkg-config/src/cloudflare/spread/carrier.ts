@@ -5,7 +5,7 @@ import { copyOf, type EncodedResponse } from '../../engine/backend.js';
 import { Pending } from '../../engine/pending.js';
 import type { Session } from '../../engine/session.js';
 import { NEVER, RECOVERY_MS, type SharedAlarm } from '../alarm.js';
-import type { Routing } from '../shard-map.js';
+import { ROOT, type Routing } from '../shard-map.js';
 import { identityOf, type ShardIdentity, type ShardMessage, type ShardStatus, useShard } from './engine.js';
 import { NO_BYTES, type Peers } from './peers.js';
 
@@ -51,7 +51,7 @@ export class Carrier {
     this.#workSoon();
   }
 
-  /** Undefined before the first split. */
+  /** Undefined before the first split. Once it is active, it stays so here. */
   get identity(): ShardIdentity | undefined {
     if (this.#identity?.isActive !== true && this.session.isOpen) this.#identity = identityOf(this.session);
     return this.#identity;
@@ -65,6 +65,12 @@ export class Carrier {
     if (version !== this.#routing?.version)
       this.#routing = { version, routing: useShard(session, (engine) => engine.shardRouting()) };
     return this.#routing.routing;
+  }
+
+  /** Whether `destroy()` has stopped it. A child that was loaded in that state looks like one that is not active yet. */
+  get isRetired(): boolean {
+    const { identity } = this;
+    return (identity?.isActive === true || identity?.number === ROOT) && this.session.isOpen && this.routing === undefined;
   }
 
   /** When it needs the alarm. */

@@ -54,6 +54,10 @@ export class LiveForwarder implements LiveRouter {
     this.#carrier = carrier;
   }
 
+  get isRetired(): boolean {
+    return this.#carrier()?.isRetired === true;
+  }
+
   /** While the engine is evicted, the query opens here. If that fails, the client reconnects to a loaded engine. */
   ownerOf({ operation, bytes }: Query): number | undefined {
     const carrier = this.#carrier();

@@ -44,6 +44,12 @@ function rejectConflicts({ history, clock, cluster }: Settings): void {
   }
 }
 
+/** What a new shard must have in common with its parent. `options()` may depend on the object, and data must not lose its protection. */
+export function sharedOptions({ region, account = 'none', encryptionKey, credentials }: Settings): string {
+  const presence = (value: unknown): string => (value === undefined ? 'unset' : 'set');
+  return `region ${region}, account ${account}, encryptionKey ${presence(encryptionKey)}, credentials ${presence(credentials)}`;
+}
+
 /** The shards are in the jurisdiction of the root. */
 function ownNamespace(env: unknown, binding: string, id: ObjectId): Namespace {
   const invalid = (problem: string, cause?: unknown): TypeError =>

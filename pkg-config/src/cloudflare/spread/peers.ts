@@ -13,6 +13,12 @@ export interface Addressee {
   readonly number: number;
 }
 
+export interface Call extends Addressee {
+  readonly operation: string;
+  /** With `begin`, the caller's {@link Peers.options}. */
+  readonly options: string;
+}
+
 const TIMEOUT_MS = 30_000;
 
 export const NO_BYTES = new Uint8Array(0);
@@ -21,9 +27,11 @@ export const encodeJson = (value: unknown): Uint8Array => new TextEncoder().enco
 export const decodeJson = <Value>(bytes: Uint8Array): Value => JSON.parse(new TextDecoder().decode(bytes));
 
 /** The addressee is part of the operation's name, so that a message need not be copied into an envelope. */
-export function parseCall(name: string): (Addressee & { readonly operation: string }) | undefined {
-  const fields = /^#(\w+) ([0-9a-f]{16}) (\d+)$/.exec(name);
-  return fields === null ? undefined : { operation: fields[1]!, database: fields[2]!, number: Number(fields[3]) };
+export function parseCall(name: string): Call | undefined {
+  const fields = /^#(\w+) ([0-9a-f]{16}) (\d+) ?(.*)$/.exec(name);
+  return fields === null
+    ? undefined
+    : { operation: fields[1]!, database: fields[2]!, number: Number(fields[3]), options: fields[4]! };
 }
 
 /** Settles with `work`, or with `expired()` after `ms`. It leaves no timer behind. */
@@ -41,7 +49,12 @@ export class Peers {
   /** Deriving an id hashes the name. */
   readonly #ids = new Map<string, ObjectId>();
 
-  constructor(namespace: Namespace, id: ObjectId) {
+  /** `options` describes the options that all shards must share. */
+  constructor(
+    namespace: Namespace,
+    id: ObjectId,
+    readonly options: string,
+  ) {
     this.#namespace = namespace;
     this.#id = id.toString();
   }
@@ -65,7 +78,7 @@ export class Peers {
 
   /** It is never retried, and has no timeout. @throws Error if the call fails; it may have been executed */
   async callUntimed(from: ShardIdentity, to: number, operation: PeerOperation, bytes: Uint8Array): Promise<Uint8Array> {
-    const name = `#${operation} ${from.database} ${to}`;
+    const name = `#${operation} ${from.database} ${to}${operation === 'begin' ? ` ${this.options}` : ''}`;
     const response = parseResponse(await this.stub(from, to).snowglobe(requestFrame(name, bytes)), name);
     if (response instanceof Uint8Array) return response;
     throw new Error(`Shard ${to} failed: ${response.message ?? response.name}`);

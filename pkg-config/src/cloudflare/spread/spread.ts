@@ -16,6 +16,7 @@ import type { StreamTrigger } from '../stream-trigger.js';
 import { Carrier } from './carrier.js';
 import { identityOf, ShardOperation } from './engine.js';
 import { LiveForwarder } from './live.js';
+import { sharedOptions } from './options.js';
 import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall } from './peers.js';
 import { type Maintainer, type MaintenanceTask, maintenanceTasks } from './restrictions.js';
 import { StreamHandover } from './stream-handover.js';
@@ -28,6 +29,10 @@ export interface ShardObject {
   readonly settings: Settings;
   readonly template: string | object | undefined;
   readonly trigger: StreamTrigger | undefined;
+  /** Resolves after the application's constructor. */
+  readonly initialised: Promise<unknown>;
+  /** False during the first load, which precedes any code of the application. */
+  hasStarted(): boolean;
   instance(): Instance;
   /** Whether no database is stored, so that a load would create one. */
   isEmpty(): boolean;
@@ -53,7 +58,7 @@ export class Spread implements Maintainer {
 
   constructor(namespace: Namespace, object: ShardObject) {
     this.#object = object;
-    this.#peers = new Peers(namespace, object.ctx.id);
+    this.#peers = new Peers(namespace, object.ctx.id, sharedOptions(object.settings));
     this.#template = new SpreadTemplate(object, this.#peers);
     this.#handover = object.trigger && new StreamHandover(object, object.trigger, this.#peers, () => this.#role !== 'root');
     this.live = new LiveForwarder(object, this.#peers, () => this.#carrier);
@@ -123,6 +128,11 @@ export class Spread implements Maintainer {
     switch (call?.operation) {
       case 'begin':
         if (this.#role === 'erased child' || !this.#peers.isNamed(call)) return goneFrame();
+        if (call.options !== this.#peers.options) {
+          throw new Error(
+            `options() must be the same in all shards, but has ${this.#peers.options} instead of ${call.options}`,
+          );
+        }
         await this.#becomeChild();
         return successFrame(await this.#loaded((carrier) => carrier.execute(ShardOperation.Peer, bytes)));
       case 'peer':

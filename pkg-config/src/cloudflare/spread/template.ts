@@ -1,5 +1,6 @@
 // `static template` in a spread database. An upgrade sends messages, whose receivers may call the root, so it cannot be part of the load.
 // It runs while the shard serves its peers, and the application's requests wait for it for a short time.
+import { type Deferred, deferred } from '../../base/deferred.js';
 import type { ReloadingBackend } from '../../durable-object/reloading-backend.js';
 import type { Session } from '../../engine/session.js';
 import type { StorageAdapter } from '../../storage/adapter.js';
@@ -16,11 +17,18 @@ const GATE_MS = 5_000;
 /** The wait before a retry. Alarms at this interval also keep the object alive during a backfill. */
 const RETRY_MS = 30_000;
 
+interface Upgrade {
+  readonly storage: StorageAdapter;
+  readonly mayServe: Deferred;
+  isRunning: boolean;
+  retryTime: number;
+}
+
 export class SpreadTemplate {
   readonly #object: ShardObject;
   readonly #peers: Peers;
   /** The upgrade that the loaded engine needs. */
-  #upgrade: { readonly storage: StorageAdapter; isRunning: boolean; retryTime: number } | undefined;
+  #upgrade: Upgrade | undefined;
 
   constructor(object: ShardObject, peers: Peers) {
     this.#object = object;
@@ -31,22 +39,37 @@ export class SpreadTemplate {
   async prepare(session: Session, storage: StorageAdapter, mayApply: boolean, isChild: boolean): Promise<boolean> {
     const { template, settings } = this.#object;
     const identity = identityOf(session);
+    this.#upgrade?.mayServe.resolve();
     this.#upgrade = undefined;
     if (template === undefined || (isChild && identity?.isActive !== true)) return true;
     if (await isApplied(storage, settings, template)) return true;
-    const hasTables = (session.use((engine) => engine.describe()) as ClusterDescription).partitions.length > 0;
-    if (mayApply && identity === undefined && !hasTables) return false;
-    this.#upgrade = { storage, isRunning: false, retryTime: 0 };
+    const hasTables = () => (session.use((engine) => engine.describe()) as ClusterDescription).partitions.length > 0;
+    if (mayApply && identity === undefined && !hasTables()) return false;
+    this.#upgrade = { storage, mayServe: deferred(), isRunning: false, retryTime: 0 };
     return true;
   }
 
-  /** Starts the upgrade of an engine that was just loaded, and holds the application's requests. */
+  /**
+   * Holds the application's requests on an engine that was just loaded, until the upgrade has ended or has had its time.
+   *
+   * A request inside `blockConcurrencyWhile()` sees no timer and no RPC response that began outside it. So the upgrade does not begin before
+   * the constructor has ended or has made a request, and each request sets a timer of its own.
+   */
   start(session: Session, backend: ReloadingBackend): void {
-    if (this.#upgrade === undefined) return;
-    const gate: Promise<void> = within(GATE_MS, this.run(session), () => {}).then(() => {
-      if (backend.gate === gate) backend.gate = undefined;
+    const upgrade = this.#upgrade;
+    if (upgrade === undefined) return;
+    let deadline: number | undefined;
+    const onWait = (): void => {
+      if (!this.#object.hasStarted() || upgrade !== this.#upgrade) return;
+      deadline ??= Date.now() + GATE_MS;
+      void within(deadline - Date.now(), upgrade.mayServe.promise, upgrade.mayServe.resolve);
+      void this.run(session);
+    };
+    const opened = upgrade.mayServe.promise.then(() => {
+      if (backend.gate?.opened === opened) backend.gate = undefined;
     });
-    backend.gate = gate;
+    backend.gate = { opened, onWait };
+    void this.#object.initialised.then(onWait);
   }
 
   get nextTime(): number {
@@ -79,6 +102,7 @@ export class SpreadTemplate {
       }
     }
     upgrade.isRunning = false;
+    upgrade.mayServe.resolve();
   }
 
   /** Clients with a map may never call the root, which applies the template when it wakes. */
@@ -92,7 +116,7 @@ export class SpreadTemplate {
   /** On the root: whether its template has this digest. It responds when its own requests stop waiting. */
   async confirm(digest: Uint8Array): Promise<boolean> {
     const { template } = this.#object;
-    await this.#object.instance().database.backend.gate;
+    await this.#upgrade?.mayServe.promise;
     return template !== undefined && (await digestOf(template)).join() === digest.join();
   }
 }
