@@ -1,16 +1,19 @@
 // A Durable Object on simulated time: its storage, alarm, output gate, evictions and resets. Importing it replaces the process's clocks and
 // timers, before the package captures them.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { load } from '../support/compiled.mjs';
 
 export const time = { now: Date.UTC(2030, 0, 1) };
-/** They all belong to the one living instance. */
 const timers = new Set();
+/** The instance whose code is running. It is tracked only in a namespace: otherwise all timers belong to the one living instance. */
+export const running = new AsyncLocalStorage();
 
 Date.now = () => time.now;
 performance.now = () => time.now;
 globalThis.setTimeout = (call, ms = 0) => {
-  const timer = { call, at: time.now + ms, ref() {}, unref() {} };
+  const owner = running.getStore();
+  const timer = { call: owner ? () => running.run(owner, call) : call, owner, at: time.now + ms, ref() {}, unref() {} };
   timers.add(timer);
   return timer;
 };
@@ -27,7 +30,7 @@ crypto.subtle.digest = async (_, bytes) => createHash('sha256').update(bytes).di
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const drainMicrotasks = () => new Promise((resolve) => setImmediate(resolve));
-const never = () => new Promise(() => {});
+export const never = () => new Promise(() => {});
 async function afterTurns(result, turns) {
   for (let turn = 0; turn < turns; turn += 1) await undefined;
   return result;
@@ -51,6 +54,8 @@ class Instance {
   pendingAlarm;
   isInTransaction = false;
   gated = [];
+  /** Called if it is reset. */
+  onReset = new Set();
 
   constructor(object) {
     this.object = object;
@@ -87,7 +92,7 @@ class Instance {
       sync: () => (this.isInTransaction ? Promise.resolve() : this.outputGate()),
     };
     watchRemovals(storage);
-    this.ctx = { storage, getWebSockets: () => [] };
+    this.ctx = { id: object.id, storage, getWebSockets: () => [] };
   }
 
   /** Resolves when the writes so far are durable, and never if the instance is reset first. */
@@ -133,16 +138,22 @@ export class SimulatedObject {
   /** Called whenever the object has yielded to the event loop. */
   check = () => {};
 
-  /** `application` returns the members of the class for a new instance. */
-  constructor(application, { hasSqlite = true } = {}) {
+  /** `application` returns the members of the class for a new instance. The objects of a `group` share their time. */
+  constructor(application, { hasSqlite = true, id, group } = {}) {
     this.application = application;
     this.hasSqlite = hasSqlite;
-    timers.clear();
+    this.id = id;
+    this.group = group ?? [];
+    if (this.group.push(this) === 1) timers.clear();
+  }
+
+  get #timers() {
+    return [...timers].filter(({ owner }) => this.id === undefined || owner?.object === this);
   }
 
   /** Without those by which long work yields to the event loop. */
   get timers() {
-    return [...timers].filter(({ at }) => at > time.now).length;
+    return this.#timers.filter(({ at }) => at > time.now).length;
   }
 
   get isIdle() {
@@ -156,6 +167,7 @@ export class SimulatedObject {
     instance.isAlive = false;
     if (kind === 'late crash' && !instance.isInTransaction) this.disk = copyOf(instance.state);
     if (instance.pendingAlarm !== undefined) this.#retry(instance.pendingAlarm);
+    for (const listener of instance.onReset) listener();
   }
 
   /** After six retries, the host drops the alarm, and still reports its time. */
@@ -166,8 +178,13 @@ export class SimulatedObject {
 
   /** Sends an event to the object. It settles with `work` once that is durable, and never if the object is reset first. */
   call(work) {
-    if (this.instance === undefined) {
-      const instance = new Instance(this);
+    if (this.id === undefined) return this.#call(this.instance ?? new Instance(this), work);
+    const instance = this.instance?.isAlive ? this.instance : new Instance(this);
+    return running.run(instance, () => this.#call(instance, work));
+  }
+
+  #call(instance, work) {
+    if (instance !== this.instance) {
       this.instance = instance;
       instance.members = { options: {}, stream: {}, ...this.application(instance) };
       let open;
@@ -177,7 +194,6 @@ export class SimulatedObject {
         open();
       });
     }
-    const { instance } = this;
     return instance.busy(async () => {
       await instance.started;
       return (async () => work(instance.host, instance))().finally(() => instance.outputGate());
@@ -188,16 +204,36 @@ export class SimulatedObject {
   async settle() {
     for (let isActive = true; isActive; ) {
       await drainMicrotasks();
-      const { instance } = this;
-      if (instance?.isAlive === false) {
-        this.instance = undefined;
-        timers.clear();
-      }
-      isActive = instance?.isAlive === true && !instance.isInTransaction && instance.gated.length > 0;
-      if (instance?.isAlive && !instance.isInTransaction) this.disk = copyOf(instance.state);
-      if (isActive) for (const open of instance.gated.splice(0)) open();
+      for (const timer of timers) if (timer.owner?.isAlive === false) timers.delete(timer);
+      isActive = this.group.filter((object) => object.#commit()).length > 0;
     }
     this.check();
+  }
+
+  /** Returns whether anything was waiting at the output gate. */
+  #commit() {
+    const { instance } = this;
+    if (instance?.isAlive === false) {
+      this.instance = undefined;
+      for (const timer of this.#timers) timers.delete(timer);
+    }
+    if (instance?.isAlive !== true || instance.isInTransaction) return false;
+    this.disk = copyOf(instance.state);
+    const gated = instance.gated.splice(0);
+    for (const open of gated) open();
+    return gated.length > 0;
+  }
+
+  /** Its next alarm and its eviction, with their times. */
+  #events() {
+    const { instance } = this;
+    const { alarm } = this.disk;
+    const events = [];
+    if (alarm !== undefined && instance?.pendingAlarm === undefined) {
+      events.push([alarm.retryAt ?? alarm.time, () => this.#fire(alarm)]);
+    }
+    if (instance?.events === 0 && this.#timers.length === 0) events.push([instance.usedAt + IDLE_MS, () => this.reset()]);
+    return events;
   }
 
   /** Lets time pass, with its timers, alarms and evictions. */
@@ -205,13 +241,8 @@ export class SimulatedObject {
     const end = time.now + ms;
     for (;;) {
       await this.settle();
-      const { instance } = this;
-      const { alarm } = this.disk;
       const events = [...timers].map((timer) => [timer.at, () => timers.delete(timer) && timer.call()]);
-      if (alarm !== undefined && instance?.pendingAlarm === undefined) {
-        events.push([alarm.retryAt ?? alarm.time, () => this.#fire(alarm)]);
-      }
-      if (instance?.events === 0 && timers.size === 0) events.push([instance.usedAt + IDLE_MS, () => this.reset()]);
+      events.push(...this.group.flatMap((object) => object.#events()));
       const [at, run] = events.reduce((first, event) => (event[0] < first[0] ? event : first), [end + 1]);
       time.now = Math.max(time.now, Math.min(at, end));
       if (run === undefined) return;
