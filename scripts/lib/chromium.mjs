@@ -13,3 +13,6 @@ export const QUIET = [
   '--disable-component-update',
   '--disable-sync',
 ];
+
+/** Even headless, Chromium renders the address bar's pop-ups as web pages for each window, which takes seconds of CPU time. */
+export const OMNIBOX_FEATURES = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup'];

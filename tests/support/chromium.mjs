@@ -4,10 +4,21 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
-import { chromiumPath, QUIET } from '../../scripts/lib/chromium.mjs';
+import { chromiumPath, OMNIBOX_FEATURES, QUIET } from '../../scripts/lib/chromium.mjs';
+
+/** Chromium reads only the last `--disable-features`, so this list repeats those of Playwright's that apply to it. */
+const DISABLED_FEATURES = [
+  ...OMNIBOX_FEATURES,
+  // Background requests.
+  ...['AimEnabled', 'LensOverlay', 'MediaRouter', 'NetworkTimeServiceQuerying', 'OptimizationHints', 'PreconnectToSearch'],
+  // Behaviour that interferes with automation.
+  ...['AvoidCorsURLLoaderRestartOnRedirect', 'AvoidUnnecessaryBeforeUnloadCheckSync', 'DestroyProfileOnBrowserClose'],
+  ...['HttpsFirstBalancedModeAutoEnable', 'HttpsUpgrades', 'PaintHolding', 'TcpPortRandomizationWin'],
+  'ThirdPartyStoragePartitioning',
+];
 
 /** A browser with a profile of its own, which outlives pages and is gone with it. `preferences` are what a person sets in its settings. */
-export async function launchChromium({ preferences, ...options } = {}) {
+export async function launchChromium({ preferences, args = QUIET, ...options } = {}) {
   const profile = await mkdtemp(join(tmpdir(), 'snowglobe-chromium-'));
   if (preferences !== undefined) {
     await mkdir(join(profile, 'Default'));
@@ -16,7 +27,7 @@ export async function launchChromium({ preferences, ...options } = {}) {
   const context = await chromium.launchPersistentContext(profile, {
     executablePath: chromiumPath(),
     headless: true,
-    args: QUIET,
+    args: [...args, `--disable-features=${DISABLED_FEATURES}`],
     ...options,
   });
   return {

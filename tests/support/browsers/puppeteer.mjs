@@ -1,7 +1,7 @@
 // Headless Chromium and Firefox, driven by Puppeteer.
 
 import { createRequire } from 'node:module';
-import { QUIET } from '../../../scripts/lib/chromium.mjs';
+import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
 
 const TIMEOUT_MS = 180_000;
 
@@ -24,7 +24,10 @@ async function launch(options) {
 
 /** Chromium bypasses the proxy for loopback addresses. */
 export const launchChromium = ({ CHROMIUM }, sinkPort) =>
-  launch({ executablePath: CHROMIUM, args: [...QUIET, `--proxy-server=127.0.0.1:${sinkPort}`] });
+  launch({
+    executablePath: CHROMIUM,
+    args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
+  });
 
 export const launchFirefox = ({ FIREFOX }, sinkPort) =>
   launch({
@@ -34,6 +37,8 @@ export const launchFirefox = ({ FIREFOX }, sinkPort) =>
       // Process isolation and the back/forward cache as users have them.
       'fission.webContentIsolationStrategy': 1,
       'fission.bfcacheInParent': true,
+      // Spare content processes cost CPU time, and most are never used.
+      'dom.ipc.processPrelaunch.enabled': false,
       'network.proxy.type': 1,
       'network.proxy.failover_direct': false,
       'network.proxy.allow_bypass': false,
