@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
@@ -76,9 +77,13 @@ async function create(host, options) {
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
+/** Background work may keep an engine busy for a moment. The retries end long before it could be freed as stalled. */
 async function evict() {
   await settle();
-  assert.equal(registry.evict(), true);
+  for (let retries = 0; !registry.evict(); retries += 1) {
+    assert.ok(retries < 1_000, 'no engine became idle');
+    await sleep(2);
+  }
 }
 
 /** Whether the next request has to load the database. */
