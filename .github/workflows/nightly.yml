@@ -23,6 +23,10 @@ jobs:
             command: SIM_SEEDS=10000 cargo test --release --test database_sim -- --nocapture
           - name: Model test
             command: npm run build && MODEL_SEEDS=1000 SHARED_SEEDS=1000 node --test tests/js/model/*.test.mjs
+          - name: Export and import
+            command: npm run build && ROUND_TRIP_SEEDS=2000 node --test tests/js/formats/round-trip.test.mjs
+          - name: Killed processes
+            command: npm run build && npm ci --prefix tests/runtimes --ignore-scripts && KILLS=30 node --test tests/runtimes/processes.test.mjs
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup

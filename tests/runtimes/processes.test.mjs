@@ -22,6 +22,8 @@ const DENO = [here('node_modules/.bin/deno'), 'run', '--no-prompt', '--node-modu
 const PERMISSIONS = ['--allow-read=.', '--allow-write=.', '--allow-env', '--allow-sys'];
 const RUNTIMES = { Deno: [...DENO, ...PERMISSIONS], Node: [process.execPath] };
 const TIMEOUT = { timeout: 600_000 };
+/** How often a process is killed while it loads the sample. */
+const KILLS = Number(process.env.KILLS ?? 4);
 
 const TableName = 'Things';
 const TABLE = {
@@ -179,7 +181,7 @@ for (const [runtime, kind] of [
   ['Deno', 'folder'],
   ['Node', 'folder'],
 ]) {
-  test(`${runtime}, ${kind}: the sample has every acknowledged write after ten kills`, TIMEOUT, async (t) => {
+  test(`${runtime}, ${kind}: the sample has every acknowledged write after ${KILLS} kills`, TIMEOUT, async (t) => {
     const sample = movieSample;
     const steps = movieStepCount(sample);
     const reopen = async () => {
@@ -188,11 +190,11 @@ for (const [runtime, kind] of [
       return process;
     };
     let done = 0;
-    for (let kill = 1; kill <= 10; kill += 1) {
+    for (let kill = 1; kill <= KILLS; kill += 1) {
       const process = await reopen();
       // The step that was in flight may have been stored.
       if (kill > 1) await process.run('verifyMovies', sample, done).catch(() => process.run('verifyMovies', sample, done + 1));
-      const killAt = Math.max(Math.round((steps * kill) / 11), done + 1);
+      const killAt = Math.max(Math.round((steps * kill) / (KILLS + 1)), done + 1);
       process.onAcknowledged = (acknowledged) => {
         done = acknowledged;
         if (done === killAt) process.kill();

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSeed } from './run.mjs';
 
-const { MODEL_SEED, MODEL_SEEDS = '150', MODEL_WITHOUT = '', MODEL_PACKAGE } = process.env;
+const { MODEL_SEED, MODEL_SEEDS = '60', MODEL_WITHOUT = '', MODEL_PACKAGE } = process.env;
 const without = MODEL_WITHOUT.split(',').filter(Boolean);
 
 function seeds() {
