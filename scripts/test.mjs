@@ -10,7 +10,7 @@ import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTestFlags, browserTestNames } from './lib/browser-tests.mjs';
 import { fuzz } from './lib/fuzz.mjs';
 import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
-import { ask, runOpen, sideBySide } from './lib/run.mjs';
+import { ask, runInBackground, runOpen, sideBySide } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, nodeCounts, result, summary } from './lib/tally.mjs';
 import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
@@ -20,15 +20,15 @@ import { ensurePython, ensureVirtualEnv } from './setup/python.mjs';
 import { ensureTestToolchain } from './toolchain.mjs';
 import { buildWheel } from './wheel.mjs';
 
-/** Native unit tests, integration tests and doctests. */
-async function rust() {
+/** Native unit tests, integration tests and doctests. `execute` runs a command like `runOpen`. */
+async function rust(execute = runOpen) {
   const target = ['--target-dir', cargoTargets.native];
   if (ask('cargo', ['nextest', '--version']) === undefined) {
-    const all = await runOpen('cargo', ['test', '--no-fail-fast', ...target]);
+    const all = await execute('cargo', ['test', '--no-fail-fast', ...target]);
     return result(all.code, cargoCounts(all.output));
   }
-  const tests = await runOpen('cargo', ['nextest', 'run', '--no-fail-fast', ...target]);
-  const examples = await runOpen('cargo', ['test', '--doc', ...target]);
+  const tests = await execute('cargo', ['nextest', 'run', '--no-fail-fast', ...target]);
+  const examples = await execute('cargo', ['test', '--doc', ...target]);
   // A crate may have no doctest; a failing one is counted.
   const documented = cargoCounts(examples.output);
   return add(
@@ -36,6 +36,13 @@ async function rust() {
     examples.code === 0 ? documented : result(examples.code, documented),
   );
 }
+
+/** Runs a suite's commands at a low priority. Their output is appended to `transcript`. */
+const inBackground = (transcript) => async (command, args) => {
+  const outcome = await runInBackground(command, args);
+  transcript.push(outcome.output);
+  return outcome;
+};
 
 /** Files that cannot run count as one skipped test each. */
 const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${files} files need Chromium` : '' });
@@ -64,13 +71,13 @@ async function withArchive(run) {
 const testFiles = (folder) => filesUnder(`tests/${folder}`).filter((file) => file.endsWith('.test.mjs'));
 
 /** A file that does not exit fails after this time, and the other files still run. */
-const FILE_TIMEOUT_MS = 600_000;
+const FILE_TIMEOUT_MS = 900_000;
 
-async function node(folder, { env, concurrency, files = testFiles(folder) } = {}) {
+async function node(folder, { env, files = testFiles(folder) } = {}) {
   if (files.length === 0) return undefined;
   const flags = [
     ...['--test', '--test-reporter=spec', `--test-timeout=${FILE_TIMEOUT_MS}`],
-    `--test-concurrency=${concurrency ?? availableParallelism()}`,
+    `--test-concurrency=${availableParallelism()}`,
   ];
   const { code, output } = await runOpen(process.execPath, [...flags, ...files], { env });
   return result(code, nodeCounts(output));
@@ -80,22 +87,23 @@ async function node(folder, { env, concurrency, files = testFiles(folder) } = {}
 const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFileSync(inRoot(file), 'utf8'));
 
 /** A suite with tests in browsers. */
-async function inBrowsers(folder, { env, concurrency } = {}) {
+async function inBrowsers(folder, { env } = {}) {
   const browsers = await availableBrowsers();
   const all = testFiles(folder);
   const files = browsers.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
-  const outcome = await node(folder, { env: { ...env, ...browsers }, concurrency, files });
+  const outcome = await node(folder, { env: { ...env, ...browsers }, files });
   return add(outcome ?? NONE, withoutChromium(all.length - files.length));
 }
 
 /**
  * In order. `built` suites need the package, and do not run if its build failed. `concurrent` suites run at the same time: each spends
- * most of its time in single-threaded phases of the compiler.
+ * most of its time in single-threaded phases of the compiler. A `background` suite has no timeouts, so it can run at a low priority
+ * beside the later suites, and use the CPU while they wait for downloads, browsers and timers.
  */
 const SUITES = {
-  rust: { title: 'Rust: units, properties, doctests', run: rust },
   browser: { title: 'Rust in Chromium', concurrent: true, run: browser },
   fuzz: { title: 'Fuzz targets', concurrent: true, run: fuzz },
+  rust: { title: 'Rust: units, properties, doctests', background: true, run: rust },
   js: { title: 'JavaScript: the package in Node', built: true, run: () => node('js') },
   python: {
     title: 'boto3 over HTTP, and pytest-snowglobe from its wheel',
@@ -125,7 +133,7 @@ const SUITES = {
       await ensureLibraries();
       // The AWS CLI and boto3 call a Worker.
       const python = await ensurePython();
-      return withArchive((env) => inBrowsers('runtimes', { env: { ...env, ...python }, concurrency: 1 }));
+      return withArchive((env) => inBrowsers('runtimes', { env: { ...env, ...python } }));
     },
   },
   packaging: {
@@ -147,7 +155,7 @@ const SUITES = {
     async run() {
       if (testFiles('console').length === 0) return undefined;
       await ensureRuntimes();
-      return inBrowsers('console', { env: await ensurePython(), concurrency: 1 });
+      return inBrowsers('console', { env: await ensurePython() });
     },
   },
 };
@@ -196,12 +204,23 @@ await main(async () => {
 
   let packaged;
   const running = [];
-  for (const [, suite] of chosen) {
+  let finishBackground;
+  for (const [index, [, suite]] of chosen.entries()) {
     if (suite.concurrent) {
       running.push(record(suite.title, suite.run));
       continue;
     }
     await Promise.all(running);
+    if (suite.background && index < chosen.length - 1) {
+      const transcript = [];
+      const recorded = record(`${suite.title} (in the background)`, () => suite.run(inBackground(transcript)));
+      finishBackground = async () => {
+        say(`\n— ${suite.title}`);
+        await recorded;
+        process.stdout.write(transcript.join(''));
+      };
+      continue;
+    }
     if (suite.built && packaged === undefined) {
       const built = await record('Build', async () => {
         await build(buildKind(values));
@@ -216,6 +235,7 @@ await main(async () => {
     await record(suite.title, suite.run);
   }
   await Promise.all(running);
+  await finishBackground?.();
 
   console.log();
   table(rows);

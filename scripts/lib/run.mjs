@@ -118,6 +118,20 @@ export async function runOpen(command, args, { cwd, env } = {}) {
   return { code: await finished(child, command), output };
 }
 
+/** Like `runOpen`, but at a lower CPU priority and without showing the output, so that it does not disturb the foreground. */
+export async function runInBackground(command, args) {
+  // os.setPriority() would miss the threads and processes that the command has already started.
+  const [program, ...rest] = [...(process.platform === 'win32' ? [] : ['nice', '-n', '10']), command, ...args];
+  const child = start(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', (chunk) => {
+      output += chunk;
+    });
+  }
+  return { code: await finished(child, program), output };
+}
+
 /**
  * Hands the terminal to a command until it ends, passing on the signals that ask us to stop; resolves to its exit code. The first
  * line of its output that matches `intercept` is not shown but given to `onIntercept`; when that rejects the command is stopped.
