@@ -17,7 +17,7 @@ const SLICE_BYTES: usize = 256 << 10;
 pub const SLICE_PAUSE: Span = Span::from_ms(2);
 
 #[derive(Debug, Serialize, Deserialize)]
-enum Progress {
+pub enum Progress {
     /// The first key that has not been read.
     Reading(ByteBuf),
     /// All rows are in the outbox, up to this change.

@@ -73,6 +73,11 @@ macro_rules! messages {
             }
         })*
 
+        #[cfg(test)]
+        pub fn trace_messages(schema: &mut super::schema::Schema) {
+            $(schema.add::<($module::$name, $reply)>(stringify!($name));)*
+        }
+
         impl Kind {
             fn name(self) -> &'static str {
                 match self {
@@ -119,7 +124,7 @@ messages! {
 
 /// The message follows it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct Envelope {
+pub struct Envelope {
     version: u8,
     database: u64,
     /// The version of the sender's catalog. The receiver executes the message with that or a newer one.

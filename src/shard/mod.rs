@@ -30,6 +30,8 @@ mod request;
 mod retry;
 mod routing;
 mod rows;
+#[cfg(test)]
+mod schema;
 mod split;
 mod state;
 mod streams;

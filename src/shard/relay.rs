@@ -18,13 +18,13 @@ const NAMES: [&str; 8] = [
 ];
 
 #[derive(Serialize, Deserialize)]
-enum Relayed {
+pub enum Relayed {
     Single(Single),
     Cancelled(Vec<Option<Single>>),
 }
 
 #[derive(Serialize, Deserialize)]
-enum Single {
+pub enum Single {
     Internal,
     Named(String, String),
     Invalid(String),

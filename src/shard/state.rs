@@ -151,9 +151,7 @@ impl ShardState {
 
     pub(super) fn put_bytes(&mut self, key: Vec<u8>, value: Vec<u8>) {
         let previous = self.replace(key.clone(), value);
-        if !self.stored.contains_key(&key) {
-            self.stored.insert(key, previous);
-        }
+        self.stored.entry(key).or_insert(previous);
         self.is_modified = true;
     }
 

@@ -31,13 +31,13 @@ const CLEANUP_SLICE_BYTES: usize = 256 << 10;
 
 /// A stored split.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Intent {
+pub struct Intent {
     child: Route,
     stage: Stage,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-enum Stage {
+pub enum Stage {
     Copying,
     /// The range has shrunk, after the piece of this number, and these stream shards were closed.
     Committed(u64, Vec<StreamShard>),

@@ -28,7 +28,7 @@ pub struct Attempt {
 
 /// A committed transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Decision {
+pub struct Decision {
     hash: u64,
     token: Option<(String, [u8; 16])>,
     commits: Vec<(ShardNumber, Commit)>,

@@ -12,6 +12,8 @@ pub mod tokens;
 pub use lead::{Inquire, write};
 pub use participant::{Commit, Decide, Prepare, Vote};
 pub use read::{Observation, Observe, Validate, read};
+#[cfg(test)]
+pub use {lead::Decision, participant::Locks};
 
 use super::map::ShardNumber;
 use super::node::Node;

@@ -46,6 +46,7 @@ fn table(name: &str) -> Table {
         created_ms: 1_700_000_000_123,
         status: TableStatus::Active,
         updates: 0,
+        entry_key: None,
         schema: KeySchema {
             partition: vec![key.clone()],
             sort: Vec::new(),
