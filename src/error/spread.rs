@@ -48,18 +48,53 @@ impl fmt::Display for Unsupported {
             Unsupported::Kinesis => "Kinesis destinations",
             Unsupported::ContributorInsights => "Contributor Insights",
             Unsupported::SimulatedPartitions => "tables with several simulated partitions",
-            Unsupported::LiveScans => "live Scans. A live query needs one partition key",
+            Unsupported::LiveScans => "live Scans",
         })
+    }
+}
+
+impl Unsupported {
+    /// What to use instead, as a sentence to append.
+    fn alternative(self) -> &'static str {
+        match self {
+            Unsupported::Backups | Unsupported::Transfers => ". Use snowglobe export, import or copy",
+            Unsupported::PointInTimeRecovery | Unsupported::Kinesis => ". Record changes with onStream()",
+            Unsupported::LiveScans => ". A live query needs one partition key",
+            Unsupported::GlobalTables
+            | Unsupported::AutoScaling
+            | Unsupported::ContributorInsights
+            | Unsupported::SimulatedPartitions => "",
+        }
+    }
+
+    /// How a database stops using it.
+    fn removal(self) -> &'static str {
+        match self {
+            Unsupported::Backups => "delete them with DeleteBackup",
+            Unsupported::PointInTimeRecovery => "disable it with UpdateContinuousBackups",
+            Unsupported::Transfers => "wait until they have ended",
+            Unsupported::Kinesis => "disable them with DisableKinesisStreamingDestination",
+            Unsupported::ContributorInsights => "disable it with UpdateContributorInsights",
+            Unsupported::GlobalTables
+            | Unsupported::AutoScaling
+            | Unsupported::SimulatedPartitions
+            | Unsupported::LiveScans => "copy the data to a new database with snowglobe copy",
+        }
     }
 }
 
 impl fmt::Display for SpreadFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            SpreadFault::Requested(feature) => write!(f, "A database with static spread does not support {feature}"),
+            SpreadFault::Requested(feature) => write!(
+                f,
+                "A database with static spread does not support {feature}{}",
+                feature.alternative()
+            ),
             SpreadFault::InUse(feature) => write!(
                 f,
-                "static spread does not support {feature}, which this database uses. Its data is unchanged. Remove static spread, or stop using the feature"
+                "static spread does not support {feature}, which this database uses. Its data is unchanged. Remove static spread, or {}",
+                feature.removal()
             ),
             SpreadFault::Relayed(message) => f.write_str(message),
         }

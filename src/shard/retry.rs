@@ -10,8 +10,10 @@ use std::rc::Rc;
 
 /// The longest that a request waits for other shards. It is below the host's timeout for a forwarded one.
 pub const REQUEST_TIMEOUT: Span = Span::from_ms(20_000);
-/// How long a request waits for locked rows before it fails with a conflict.
+/// How long one attempt waits for locked rows.
 pub const LOCK_TIMEOUT: Span = Span::from_ms(1_000);
+/// How long a transaction is retried before it fails with a conflict. Those that share a row commit one at a time, each after two RPCs.
+const CONFLICT_TIMEOUT: Span = Span::from_ms(5_000);
 const REQUEST_BACKOFF_MS_MAX: u64 = 100;
 const BACKGROUND_BACKOFF_MS_MAX: u64 = 30_000;
 const POLL_MS_MAX: u64 = 5_000;
@@ -64,7 +66,7 @@ impl Retry {
 
     /// Whether a lock conflict is still retried instead of being returned.
     pub fn awaits_locks(&self, node: &Node) -> bool {
-        node.now() < self.started + LOCK_TIMEOUT
+        node.now() < self.started + CONFLICT_TIMEOUT
     }
 
     /// Waits until the attempt may be repeated. That must be safe even if a lost message was executed.
