@@ -11,7 +11,7 @@ use crate::request::plan::Source;
 use crate::rows::{Rows, TableSnapshot};
 use crate::runs::{Unread, read_all};
 use crate::sort;
-use crate::table::{Counts, StreamId, Table, TableId, TableStatistics};
+use crate::table::{Counts, IndexStatus, StreamId, Table, TableId, TableStatistics};
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
@@ -179,6 +179,8 @@ pub fn add_counts(reports: &[Report], measured: &Table, table: &Table, statistic
     statistics.local_indexes = (1..=locals).map(total).collect();
     for (at, index) in table.fed_indexes().enumerate() {
         let position = measured.fed_indexes().position(|known| known.id == index.id);
+        // As in one database, an index that is being deleted is reported as empty.
+        let position = position.filter(|_| index.status != IndexStatus::Deleting);
         if let Some((counts, position)) = statistics.fed_mut(at).zip(position) {
             *counts = total(1 + locals + position);
         }
