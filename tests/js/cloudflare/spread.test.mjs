@@ -285,7 +285,7 @@ for (let seed = 1; seed <= Number(process.env.SPREAD_SEEDS ?? 2); seed += 1) {
       const pick = (chance, choices) =>
         random() < chance * share ? choices[Math.floor(random() * choices.length)] : undefined;
       shop.fault = () => pick(0.03, ['lose request', 'lose response']);
-      shop.storageFault = () => pick(0.004, ['crash', 'late crash']);
+      shop.storageFault = () => pick(0.005, ['crash', 'late crash', 'error']);
     };
     setFaults(1);
     const versions = new Map();
