@@ -16,7 +16,7 @@ globalThis.WebSocket ??= createRequire(createRequire(import.meta.url).resolve('m
 
 const TableName = 'Orders';
 const IndexName = 'ByGroup';
-const SPREAD = { splitBytes: 8_000 };
+const SPREAD = { splitBytes: 6_000 };
 const TIMEOUT_MS = 150_000;
 const PLAIN = {
   TableName,
@@ -34,10 +34,10 @@ const INDEXED = {
 
 const range = (from, to) => Array.from({ length: to - from }, (_, n) => from + n);
 const itemOf = (id, more) => ({ id, group: id % 7, text: 'x'.repeat(300), version: 1, ...more });
-const IDS = range(0, 75);
+const IDS = range(0, 48);
 const itemsOf = (more) => IDS.map((id) => itemOf(id, more));
 
-const classes = [...'ABCDEFGH'];
+const classes = [...'ABCDEFGHI'];
 let workerd;
 let origin;
 before(async () => {
@@ -48,15 +48,15 @@ after(() => workerd.dispose());
 
 async function until(read, expected = true) {
   const deadline = Date.now() + TIMEOUT_MS;
-  while (!isDeepStrictEqual(await read(), expected) && Date.now() < deadline) await sleep(100);
+  while (!isDeepStrictEqual(await read(), expected) && Date.now() < deadline) await sleep(300);
   assert.deepEqual(await read(), expected);
 }
 
 let used = 0;
 
-/** A new database in a class of its own. */
-async function shopOf(config) {
-  const url = `${origin}/${classes[used++]}`;
+/** A new database, by default in a class of its own. */
+async function shopOf(config, binding = classes[used++], tenant = 'shop') {
+  const url = `${origin}/${binding}/${tenant}`;
   const send = async (method, ...args) => {
     const response = await workerd.dispatchFetch(`${url}/${method}`, { method: 'POST', body: JSON.stringify(args) });
     const { result, error } = await response.json();
@@ -66,6 +66,7 @@ async function shopOf(config) {
   const doc = (method, input) => send('doc', method, { TableName, ...input });
   await send('configure', { template: PLAIN, ...config });
   const shop = {
+    binding,
     url,
     send,
     doc,
@@ -205,7 +206,7 @@ describe('static spread', { concurrency: true }, () => {
     await shop.put([itemOf(0)]);
     await shop.send('deploy', { splitBytes: null });
     assert.deepEqual(await shop.items(), [itemOf(0)]);
-    await shop.send('deploy', { ...SPREAD, binding: classes.find((name) => !shop.url.endsWith(name)) });
+    await shop.send('deploy', { ...SPREAD, binding: classes.find((name) => name !== shop.binding) });
     await assert.rejects(shop.items(), /the namespace of another class/);
     await shop.send('deploy', { binding: null });
     await shop.put(itemsOf());
@@ -235,26 +236,37 @@ describe('static spread', { concurrency: true }, () => {
     assert.deepEqual(await shop.items(), itemsOf());
   });
 
-  test('all shards are encrypted, serve signed requests, and are erased by destroy() in a child', async (t) => {
-    const shop = await shopOf({ ...SPREAD, isEncrypted: true, credentials: { admin: 'secret' }, hasHandler: true });
-    await shop.put(itemsOf());
-    await shop.untilSplit();
+  test("all shards get their tenant's key and credentials through rootId", async (t) => {
+    const shop = await shopOf({ ...SPREAD, hasSecrets: true, hasHandler: true });
+    const other = await shopOf({}, shop.binding, 'other');
+    const items = IDS.slice(0, 30).map((id) => itemOf(id));
+    for (const one of [shop, other]) await one.put(items);
+    for (const one of [shop, other]) await one.untilSplit(2);
     await shop.send('deploy', {});
-    assert.deepEqual(await shop.items(), itemsOf());
     assert.ok((await shop.stored()).every(({ hasPlaintext }) => !hasPlaintext));
-    const sdk = (secretAccessKey) => {
+    const sdk = ({ url }, secretAccessKey) => {
       const credentials = { accessKeyId: 'admin', secretAccessKey };
-      const client = new DynamoDB({ endpoint: `${shop.url}/http`, region: 'local-1', credentials });
+      const client = new DynamoDB({ endpoint: `${url}/http`, region: 'local-1', credentials });
       t.after(() => client.destroy());
       return client;
     };
-    const [admin, stranger] = [sdk('secret'), sdk('wrong')];
-    for (const id of range(0, 8)) {
-      const get = { TableName, Key: { id: { N: `${id}` } } };
-      assert.equal((await admin.getItem(get)).Item.id.N, `${id}`);
-      await assert.rejects(stranger.getItem(get), { name: 'InvalidSignatureException' });
+    const [admin, otherAdmin, stranger] = [sdk(shop, 'shop'), sdk(other, 'other'), sdk(shop, 'other')];
+    for (const id of range(0, 6)) {
+      const Item = { id: { N: `${id}` }, version: { N: '2' } };
+      for (const client of [admin, otherAdmin]) await client.putItem({ TableName, Item });
+      await assert.rejects(stranger.putItem({ TableName, Item }), { name: 'InvalidSignatureException' });
     }
+    const changes = async () => (await shop.events('change')).filter(({ version }) => version === 2);
+    await until(async () => new Set((await changes()).map(({ tenant, id }) => `${tenant} ${id}`)).size, 12);
+    assert.deepEqual(new Set((await changes()).map(({ tenant }) => tenant)), new Set(['shop', 'other']));
+    assert.ok(new Set((await changes()).map(({ object }) => object)).size > 2);
+  });
 
+  test('destroy() in a child erases every shard', async () => {
+    const shop = await shopOf({ ...SPREAD, hasHandler: true });
+    await shop.put(itemsOf());
+    await shop.untilSplit();
+    assert.deepEqual(await shop.items(), itemsOf());
     await shop.send('call', 'destroy', (await shop.send('ids')).at(-1));
     for (const { keys, alarm } of await shop.stored()) assert.deepEqual([keys, alarm], [0, null]);
     // The client's map is stale.

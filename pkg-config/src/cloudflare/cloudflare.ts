@@ -3,4 +3,5 @@
 export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
 export { watchRemovals } from './removals.js';
+export { rootIdOf } from './spread/begin.js';
 export type { SpreadOptions } from './spread/options.js';

@@ -17,11 +17,11 @@ import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
 import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
-import type { ObjectState } from './platform.js';
+import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, failureOf, goneFrame, isOpaque, parseRequest, successFrame } from './protocol.js';
 import { applyTemplate, isServerError } from './schema.js';
 import { ROOT } from './shard-map.js';
-import { checkSpread } from './spread/options.js';
+import { checkSpread, rejectConflicts } from './spread/options.js';
 import { restrict } from './spread/restrictions.js';
 import { Spread } from './spread/spread.js';
 import { StreamTrigger } from './stream-trigger.js';
@@ -32,8 +32,8 @@ export type ObjectOptions = Omit<DatabaseOptions, 'storage' | 'durability'>;
 /** The members of the application's class. */
 export interface Application {
   readonly options: ObjectOptions;
-  /** Calls `options()` again. */
-  readonly newOptions?: () => ObjectOptions | Promise<ObjectOptions>;
+  /** Calls `options()` again. A new shard passes the id of its root. */
+  readonly newOptions?: (rootId?: ObjectId) => ObjectOptions | Promise<ObjectOptions>;
   readonly template: string | object | undefined;
   readonly onStream: StreamHandler | undefined;
   readonly stream: SubscribeOptions;
@@ -60,6 +60,17 @@ const frames: ResponseReader<Uint8Array> = {
 };
 
 const NOT_SPREAD = { name: 'UnknownOperationException', status: 400, message: 'The class of this object has no static spread' };
+
+/** @throws TypeError for invalid options */
+function objectSettings(options: ObjectOptions, objectStorage: DurableObjectStorage): Settings {
+  expect(isRecord(options), 'The result of options()', options, 'an object');
+  const { storage, durability } = options as DatabaseOptions;
+  expect(storage === undefined, 'storage', storage, "omitted: the database uses the object's storage");
+  expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
+  const settings = settingsOf({ ...options, storage: objectStorage });
+  rejectSchema(settings, 'options()', 'use static template');
+  return settings;
+}
 
 export class ObjectHost {
   readonly alarm: SharedAlarm;
@@ -103,18 +114,17 @@ export class ObjectHost {
 
   private constructor(ctx: ObjectState, application: Application, storing: LazyModules['storing']) {
     const { options, template, onStream, stream, initialised } = application;
-    expect(isRecord(options), 'The result of options()', options, 'an object');
-    const { storage, durability } = options as DatabaseOptions;
-    expect(storage === undefined, 'storage', storage, "omitted: the database uses the object's storage");
-    expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
+    const spread = application.spread === undefined ? undefined : checkSpread(application.spread, application.env, ctx.id);
     this.#ctx = ctx;
     this.#storing = storing;
     this.#storage = new DurableObjectStorage(ctx.storage);
-    const settings = settingsOf({ ...options, storage: this.#storage });
-    const spread =
-      application.spread === undefined ? undefined : checkSpread(application.spread, application.env, ctx.id, settings);
-    this.#settings = spread === undefined ? settings : { ...settings, spread: spread.engineOption };
-    rejectSchema(this.#settings, 'options()', 'use static template');
+    const settingsFrom = (given: ObjectOptions): Settings => {
+      const settings = objectSettings(given, this.#storage);
+      if (spread === undefined) return settings;
+      rejectConflicts(settings);
+      return { ...settings, spread: spread.engineOption };
+    };
+    this.#settings = settingsFrom(options);
     this.#template = template;
     this.#newKey = async () => settingsOf((await application.newOptions?.()) ?? options).encryptionKey;
     this.alarm = new SharedAlarm(ctx.storage, { nextTime: () => this.#nextTime(), run: (until) => this.#work(until) });
@@ -133,7 +143,9 @@ export class ObjectHost {
         instance: () => this.instance,
         isEmpty: () => this.#state === 'destroyed',
         erase: () => this.#eraseAll(),
-        eraseDatabase: () => this.#erase(() => this.#deleteDatabaseKeys()),
+        settingsFor: async (root) =>
+          settingsFrom((await application.newOptions?.(spread.namespace.idFromString(root))) ?? options),
+        restart: (settings, store) => this.#erase(() => this.#replaceDatabase(settings).then(store)),
       });
   }
 
@@ -152,7 +164,7 @@ export class ObjectHost {
     // `options()` may depend on values that `destroy()` has deleted, such as the version of the key.
     database.beforeLoad = async () => {
       this.spread?.beforeLoad();
-      if (this.#state === 'destroyed') database.settings = { ...settings, encryptionKey: await this.#newKey() };
+      if (this.#state === 'destroyed') database.settings = { ...database.settings, encryptionKey: await this.#newKey() };
     };
     const { backend } = database;
     const { clock } = backend;
@@ -297,9 +309,11 @@ export class ObjectHost {
   }
 
   /** Keeps what the application has stored. With the default name, its alarm has the database's prefix. */
-  async #deleteDatabaseKeys(): Promise<void> {
+  async #replaceDatabase(settings: Settings): Promise<void> {
     const keys = await this.#storage.list(`${this.#settings.name}/`);
     await this.#storage.batch(keys.filter((key) => key !== APPLICATION_KEY).map((key) => ({ key })));
+    // The application may hold `db` already, which refers to these settings.
+    this.instance.database.settings = Object.assign(this.#settings, settings);
   }
 
   async #erase(remove: () => Promise<unknown>): Promise<void> {

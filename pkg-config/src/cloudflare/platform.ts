@@ -27,6 +27,7 @@ export interface Socket extends Pick<HibernatingSocket, 'send' | 'close'> {
 }
 
 export interface ObjectId {
+  readonly name?: string | undefined;
   readonly jurisdiction?: string | undefined;
   toString(): string;
 }

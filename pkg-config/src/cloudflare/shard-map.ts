@@ -45,8 +45,10 @@ export interface Hint {
   readonly to: string;
 }
 
+export const SHARD_PREFIX = 'snowglobe-shard:';
+
 /** The name of the object of any shard but the root. */
-export const shardName = (database: string, shard: number): string => `snowglobe-shard:${database}:${shard}`;
+export const shardName = (database: string, shard: number): string => `${SHARD_PREFIX}${database}:${shard}`;
 
 /** A client that sends no hint could not read the routing. */
 export const needsRouting = (hint: Hint | undefined, routing: Routing): boolean =>

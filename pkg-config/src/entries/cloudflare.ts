@@ -1,7 +1,7 @@
 // `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
 import { DurableObject } from 'cloudflare:workers';
 import type { DocumentClient } from '../client/document-client.js';
-import { ObjectHost, type ObjectOptions, type SpreadOptions, watchRemovals } from '../cloudflare/cloudflare.js';
+import { ObjectHost, type ObjectOptions, rootIdOf, type SpreadOptions, watchRemovals } from '../cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
@@ -11,6 +11,10 @@ import './workerd.js';
 
 export * from './cloudflare-client.js';
 export type { ObjectOptions, SpreadOptions };
+
+type State = ConstructorParameters<typeof DurableObject>[0];
+/** `DurableObjectId`, for an application that has Cloudflare's types. */
+type IdOf<Context> = Context extends { readonly id: infer Id } ? Id : unknown;
 
 const checkedClasses = new WeakSet<object>();
 
@@ -54,13 +58,15 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   static spread: SpreadOptions | undefined;
 
   #started: ObjectHost | undefined;
+  #rootId: unknown;
   /** The `fetch` that a class with `spread` gets. */
   readonly #shardFetch: unknown;
 
-  constructor(ctx: ConstructorParameters<typeof DurableObject>[0], env: Env) {
+  constructor(ctx: State, env: Env) {
     super(ctx, env);
     const state = ctx as unknown as ObjectState;
     watchRemovals(state.storage);
+    this.#rootId = state.id;
     // It returns secrets, and RPC does not expose own properties.
     Object.defineProperty(this, 'options', { value: this.options, configurable: true, writable: true });
     const { template, stream = {}, spread } = new.target as typeof SnowglobeObject;
@@ -75,9 +81,15 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       await undefined;
       warnOfMistakes(this, { template, spread });
       const { onFailure } = Object(stream) as SubscribeOptions;
+      if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
+      // An object that is about to become a shard cannot look up its tenant yet.
+      const options = (rootId = this.#rootId) => {
+        this.#rootId = rootId;
+        return spread !== undefined && rootId === undefined ? {} : this.options();
+      };
       this.#started = await ObjectHost.start(state, {
-        options: await this.options(),
-        newOptions: () => this.options(),
+        options: await options(),
+        newOptions: options,
         template,
         onStream: this.onStream?.bind(this),
         stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,
@@ -95,6 +107,14 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     throw new Error(
       'The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile(); options() cannot use it',
     );
+  }
+
+  /**
+   * The id of the object that callers `connect()` to. It is `this.ctx.id`, except in the other shards of a spread database. Use it to identify
+   * the tenant in {@link options} and {@link onStream}, but not in the constructor: a new shard learns it afterwards.
+   */
+  get rootId(): IdOf<State> {
+    return this.#rootId as IdOf<State>;
   }
 
   /** The database. */

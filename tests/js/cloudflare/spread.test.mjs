@@ -88,7 +88,7 @@ test('an encrypted database does not split into objects for which options() retu
   assert.deepEqual(shop.stored, [shop.root]);
   assert.match(
     messages.join(),
-    /options\(\) must be the same in all shards, but has .*encryptionKey unset.* instead of .*encryptionKey set/,
+    /options\(\) must be the same in all shards.* has .*encryptionKey unset.* instead of .*encryptionKey set/,
   );
   assert.deepEqual(await shop.items(), ITEMS);
 });

@@ -3,6 +3,8 @@
 
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 
+const TENANTS = ['shop', 'other'];
+
 const messages = [];
 console.error = console.warn = (...parts) => messages.push(parts.join(' '));
 
@@ -36,15 +38,25 @@ function tenantClass(binding) {
       state.log.push({ event, object: `${this.ctx.id}`, ...fields });
     }
 
+    tenant() {
+      return TENANTS.find((name) => this.env[binding].idFromName(name).equals(this.rootId));
+    }
+
     options() {
-      const { isEncrypted, credentials } = state.config;
-      return { credentials, encryptionKey: isEncrypted ? new Uint8Array(32).fill(7) : undefined };
+      if (!state.config.hasSecrets) return {};
+      const tenant = this.tenant();
+      return { name: tenant, credentials: { admin: tenant }, encryptionKey: new Uint8Array(32).fill(tenant.length) };
     }
 
     async handle({ Records }) {
       while (state.config.heldObject === `${this.ctx.id}`) await scheduler.wait(20);
       for (const { eventName, dynamodb } of Records) {
-        this.note('change', { eventName, id: Number(dynamodb.Keys.id.N), version: Number(dynamodb.NewImage?.version?.N) });
+        this.note('change', {
+          tenant: this.tenant(),
+          eventName,
+          id: Number(dynamodb.Keys.id.N),
+          version: Number(dynamodb.NewImage?.version?.N),
+        });
       }
     }
 
@@ -92,12 +104,12 @@ export const E = tenantClass('E');
 export const F = tenantClass('F');
 export const G = tenantClass('G');
 export const H = tenantClass('H');
+export const I = tenantClass('I');
 
-const ROOT = 'shop';
 const NO_BODY = Uint8Array.from([1, 7, ...new TextEncoder().encode('#shards')]);
 
-function methodsOf(namespace, state) {
-  const stub = (id) => namespace.get(id === undefined ? namespace.idFromName(ROOT) : namespace.idFromString(id));
+function methodsOf(namespace, state, tenant) {
+  const stub = (id) => namespace.get(id === undefined ? namespace.idFromName(tenant) : namespace.idFromString(id));
   const reset = () => Promise.allSettled([...state.ids].map((id) => stub(id).abort()));
   return {
     configure: (changes) => void Object.assign(state.config, changes),
@@ -108,8 +120,8 @@ function methodsOf(namespace, state) {
     log: () => state.log,
     messages: () => messages,
     ids: () => [...state.ids],
-    db: (method, input) => connect(namespace, ROOT)[method](input),
-    doc: (method, input) => connect(namespace, ROOT).documentClient()[method](input),
+    db: (method, input) => connect(namespace, tenant)[method](input),
+    doc: (method, input) => connect(namespace, tenant).documentClient()[method](input),
     call: (method, id) => stub(id)[method](),
     async shards() {
       const response = await stub().snowglobe(NO_BODY);
@@ -125,12 +137,12 @@ function methodsOf(namespace, state) {
 
 export default {
   async fetch(request, env) {
-    const [, binding, method] = new URL(request.url).pathname.split('/');
+    const [, binding, tenant, method] = new URL(request.url).pathname.split('/');
     const namespace = env[binding];
-    if (method === 'live') return namespace.getByName(ROOT).fetch(request);
-    if (method === 'http') return connect(namespace, ROOT).fetch(request);
+    if (method === 'live') return namespace.getByName(tenant).fetch(request);
+    if (method === 'http') return connect(namespace, tenant).fetch(request);
     try {
-      return Response.json({ result: await methodsOf(namespace, stateOf(binding))[method](...(await request.json())) });
+      return Response.json({ result: await methodsOf(namespace, stateOf(binding), tenant)[method](...(await request.json())) });
     } catch ({ name, message }) {
       return Response.json({ error: { name, message } });
     }

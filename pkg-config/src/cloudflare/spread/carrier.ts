@@ -4,10 +4,12 @@ import { clearHostTimeout, hostMicrotask, hostTimeout } from '../../base/host-ti
 import { copyOf, type EncodedResponse } from '../../engine/backend.js';
 import { Pending } from '../../engine/pending.js';
 import type { Session } from '../../engine/session.js';
+import type { Settings } from '../../options/options.js';
 import { NEVER, RECOVERY_MS, type SharedAlarm } from '../alarm.js';
 import { ROOT, type Routing } from '../shard-map.js';
+import { beginOf } from './begin.js';
 import { identityOf, type ShardIdentity, type ShardMessage, type ShardStatus, useShard } from './engine.js';
-import { NO_BYTES, type Peers } from './peers.js';
+import { encodeJson, NO_BYTES, type Peers } from './peers.js';
 
 /** A deadline within this time gets a timer. The alarm covers later ones, so that the object can hibernate. */
 const TIMER_MS_MAX = 2_000;
@@ -21,6 +23,7 @@ export class Carrier {
   erasure: Promise<void> | undefined;
   readonly #peers: Peers;
   readonly #alarm: SharedAlarm;
+  readonly #settings: Settings;
   readonly #erase: () => Promise<void>;
   /** The latest status. It outlives an engine that is evicted. */
   #status = IDLE;
@@ -39,11 +42,12 @@ export class Carrier {
   constructor(
     readonly session: Session,
     peers: Peers,
-    alarm: SharedAlarm,
+    { alarm, settings }: { readonly alarm: SharedAlarm; readonly settings: Settings },
     erase: () => Promise<void>,
   ) {
     this.#peers = peers;
     this.#alarm = alarm;
+    this.#settings = settings;
     this.#erase = erase;
     session.isShard = true;
     session.onChange(() => this.#noticeChange(), false);
@@ -216,7 +220,9 @@ export class Carrier {
     const fault = session.storageState()?.fault;
     if (fault !== undefined) throw new Error(fault);
     await session.whenStored('write');
-    return to === undefined ? NO_BYTES : this.#peers.call(identity!, to, isBegin ? 'begin' : 'peer', bytes);
+    if (to === undefined) return NO_BYTES;
+    if (!isBegin) return this.#peers.call(identity!, to, 'peer', bytes);
+    return this.#peers.call(identity!, to, 'begin', encodeJson(await beginOf(identity!.root, this.#settings, bytes)));
   }
 
   #logFailure(error: unknown): undefined {

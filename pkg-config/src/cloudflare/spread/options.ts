@@ -16,21 +16,21 @@ const GB = 2 ** 30;
 const SPLIT_BYTES_MAX = 8 * GB;
 
 /** Returns the namespace of the shards, and the engine's option for each load. @throws TypeError */
-export function checkSpread(spread: unknown, env: unknown, id: ObjectId, settings: Settings) {
+export function checkSpread(spread: unknown, env: unknown, id: ObjectId) {
   expect(isRecord(spread), 'static spread', spread, "an object such as { binding: 'SHOP' }");
   rejectUnknown('spread option', spread as object, ['binding', 'splitBytes']);
   const { binding, splitBytes = GB } = spread as SpreadOptions;
   expect(typeof binding === 'string', 'spread.binding', binding, "the name of this class's Durable Object binding");
   const isSize = Number.isInteger(splitBytes) && splitBytes > 0 && splitBytes <= SPLIT_BYTES_MAX;
   expect(isSize, 'spread.splitBytes', splitBytes, `an integer from 1 to ${SPLIT_BYTES_MAX} (8 GB)`);
-  rejectConflicts(settings);
   const address = id.toString();
   // The application's `seed` must not determine it: it makes the ids of transactions and databases unique.
   const entropy = (): number => Number(crypto.getRandomValues(new BigUint64Array(1))[0]! >> 11n);
   return { namespace: ownNamespace(env, binding, id), engineOption: () => ({ splitBytes, address, entropy: entropy() }) };
 }
 
-function rejectConflicts({ history, clock, cluster }: Settings): void {
+/** @throws TypeError for an option that a shard does not support */
+export function rejectConflicts({ history, clock, cluster }: Settings): void {
   const conflicts = {
     history,
     clock: clock !== 'real',
@@ -42,12 +42,6 @@ function rejectConflicts({ history, clock, cluster }: Settings): void {
   for (const [name, value] of Object.entries(conflicts)) {
     if (value) throw new TypeError(`static spread does not support the option ${name}: remove it from options()`);
   }
-}
-
-/** What a new shard must have in common with its parent. `options()` may depend on the object, and data must not lose its protection. */
-export function sharedOptions({ region, account = 'none', encryptionKey, credentials }: Settings): string {
-  const presence = (value: unknown): string => (value === undefined ? 'unset' : 'set');
-  return `region ${region}, account ${account}, encryptionKey ${presence(encryptionKey)}, credentials ${presence(credentials)}`;
 }
 
 /** The shards are in the jurisdiction of the root. */

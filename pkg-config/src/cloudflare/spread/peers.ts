@@ -13,12 +13,6 @@ export interface Addressee {
   readonly number: number;
 }
 
-export interface Call extends Addressee {
-  readonly operation: string;
-  /** With `begin`, the caller's {@link Peers.options}. */
-  readonly options: string;
-}
-
 const TIMEOUT_MS = 30_000;
 
 export const NO_BYTES = new Uint8Array(0);
@@ -27,11 +21,9 @@ export const encodeJson = (value: unknown): Uint8Array => new TextEncoder().enco
 export const decodeJson = <Value>(bytes: Uint8Array): Value => JSON.parse(new TextDecoder().decode(bytes));
 
 /** The addressee is part of the operation's name, so that a message need not be copied into an envelope. */
-export function parseCall(name: string): Call | undefined {
-  const fields = /^#(\w+) ([0-9a-f]{16}) (\d+) ?(.*)$/.exec(name);
-  return fields === null
-    ? undefined
-    : { operation: fields[1]!, database: fields[2]!, number: Number(fields[3]), options: fields[4]! };
+export function parseCall(name: string): (Addressee & { readonly operation: string }) | undefined {
+  const fields = /^#(\w+) ([0-9a-f]{16}) (\d+)$/.exec(name);
+  return fields === null ? undefined : { operation: fields[1]!, database: fields[2]!, number: Number(fields[3]) };
 }
 
 /** Settles with `work`, or with `expired()` after `ms`. It leaves no timer behind. */
@@ -49,12 +41,7 @@ export class Peers {
   /** Deriving an id hashes the name. */
   readonly #ids = new Map<string, ObjectId>();
 
-  /** `options` describes the options that all shards must share. */
-  constructor(
-    namespace: Namespace,
-    id: ObjectId,
-    readonly options: string,
-  ) {
+  constructor(namespace: Namespace, id: ObjectId) {
     this.#namespace = namespace;
     this.#id = id.toString();
   }
@@ -78,7 +65,7 @@ export class Peers {
 
   /** It is never retried, and has no timeout. @throws Error if the call fails; it may have been executed */
   async callUntimed(from: ShardIdentity, to: number, operation: PeerOperation, bytes: Uint8Array): Promise<Uint8Array> {
-    const name = `#${operation} ${from.database} ${to}${operation === 'begin' ? ` ${this.options}` : ''}`;
+    const name = `#${operation} ${from.database} ${to}`;
     const response = parseResponse(await this.stub(from, to).snowglobe(requestFrame(name, bytes)), name);
     if (response instanceof Uint8Array) return response;
     throw new Error(`Shard ${to} failed: ${response.message ?? response.name}`);

@@ -13,10 +13,10 @@ import type { Namespace, ObjectState } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, withRouting } from '../protocol.js';
 import { type Hint, needsRouting, ROOT } from '../shard-map.js';
 import type { StreamTrigger } from '../stream-trigger.js';
+import { type Begin, checkOptions, ROOT_KEY } from './begin.js';
 import { Carrier } from './carrier.js';
 import { identityOf, ShardOperation } from './engine.js';
 import { LiveForwarder } from './live.js';
-import { sharedOptions } from './options.js';
 import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall } from './peers.js';
 import { type Maintainer, type MaintenanceTask, maintenanceTasks } from './restrictions.js';
 import { StreamHandover } from './stream-handover.js';
@@ -38,8 +38,10 @@ export interface ShardObject {
   isEmpty(): boolean;
   /** Deletes all stored values and the alarm. */
   erase(): Promise<void>;
-  /** Deletes only the database. */
-  eraseDatabase(): Promise<void>;
+  /** Calls `options()` again, for the database of that root. */
+  settingsFor(root: string): Promise<Settings>;
+  /** Deletes only the database, and changes {@link settings}. No load begins before `store` has ended. */
+  restart(settings: Settings, store: () => Promise<void>): Promise<void>;
 }
 
 const UNKNOWN_CALL = { name: 'UnknownOperationException', status: 400, message: 'Unknown call between shards' };
@@ -54,11 +56,11 @@ export class Spread implements Maintainer {
   #carrier: Carrier | undefined;
   /** Any shard but the root is a child. An object counts as a root until its data or a `Begin` message says otherwise. */
   #role: 'root' | 'child' | 'erased child' = 'root';
-  #clearing: Promise<void> | undefined;
+  #becomingChild: Promise<void> | undefined;
 
   constructor(namespace: Namespace, object: ShardObject) {
     this.#object = object;
-    this.#peers = new Peers(namespace, object.ctx.id, sharedOptions(object.settings));
+    this.#peers = new Peers(namespace, object.ctx.id);
     this.#template = new SpreadTemplate(object, this.#peers);
     this.#handover = object.trigger && new StreamHandover(object, object.trigger, this.#peers, () => this.#role !== 'root');
     this.live = new LiveForwarder(object, this.#peers, () => this.#carrier);
@@ -79,7 +81,7 @@ export class Spread implements Maintainer {
 
   /** Follows a new engine. */
   attach(session: Session): void {
-    this.#carrier = new Carrier(session, this.#peers, this.#object.alarm, () => this.#erase());
+    this.#carrier = new Carrier(session, this.#peers, this.#object, () => this.#erase());
     this.#template.start(session, this.#object.instance().database.backend);
     void this.#handover?.run(this.#carrier.identity);
   }
@@ -128,13 +130,7 @@ export class Spread implements Maintainer {
     switch (call?.operation) {
       case 'begin':
         if (this.#role === 'erased child' || !this.#peers.isNamed(call)) return goneFrame();
-        if (call.options !== this.#peers.options) {
-          throw new Error(
-            `options() must be the same in all shards, but has ${this.#peers.options} instead of ${call.options}`,
-          );
-        }
-        await this.#becomeChild();
-        return successFrame(await this.#loaded((carrier) => carrier.execute(ShardOperation.Peer, bytes)));
+        return successFrame(await this.#begin(decodeJson(bytes)));
       case 'peer':
         return successFrame(await this.#receive(call, bytes));
       case 'destroy':
@@ -163,16 +159,20 @@ export class Spread implements Maintainer {
     return (await this.#isShard(addressee)) ? successFrame(encodeJson(await result())) : goneFrame();
   }
 
+  async #begin(begin: Begin): Promise<Uint8Array> {
+    this.#becomingChild ??= this.#becomeChild(begin);
+    await this.#becomingChild;
+    return this.#loaded((carrier) => carrier.execute(ShardOperation.Peer, Uint8Array.from(begin.message)));
+  }
+
   /** The application's constructor may have created a database in the new object, which the engine would not accept as a child. */
-  #becomeChild(): Promise<void> {
-    const clear = async (): Promise<void> => {
-      if (this.#role !== 'root') return;
-      this.#role = 'child';
-      if (this.#object.isEmpty() || (await this.#loaded(({ identity }) => identity !== undefined))) return;
-      await this.#object.eraseDatabase();
-    };
-    this.#clearing ??= clear();
-    return this.#clearing;
+  async #becomeChild(begin: Begin): Promise<void> {
+    const object = this.#object;
+    if (!object.isEmpty() && (await this.#loaded(({ identity }) => identity !== undefined))) return;
+    const settings = await object.settingsFor(begin.root);
+    await checkOptions(begin, settings);
+    this.#role = 'child';
+    await object.restart(settings, () => object.ctx.storage.put(ROOT_KEY, begin.root));
   }
 
   async #receive(addressee: Addressee, message: Uint8Array): Promise<Uint8Array> {
