@@ -1,7 +1,9 @@
 // The object's side of `static spread`, on simulated objects and simulated time. `SPREAD_SEEDS=100` runs more random faults.
 
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { beforeEach, test } from 'node:test';
+import { FIXTURE, FIXTURE_IDS } from '../../released/spread.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
 import { sleep, time } from './simulated-object.mjs';
@@ -42,6 +44,29 @@ function checkOrder(deliveries, versions) {
 
 const recorder = (deliveries) => (event, instance) =>
   void deliveries.push(...changesOf(event).map((change) => ({ ...change, object: `${instance.object.id}` })));
+
+// It comes first, because the other tests advance the time beyond the retention of its stream records.
+test('the stored values of the first release with spread open, and their work resumes', async () => {
+  const deliveries = [];
+  const shop = new Shop({ template: INDEXED, onStream: recorder(deliveries) });
+  const { now, objects } = JSON.parse(await readFile(FIXTURE, 'utf8'));
+  time.now = Math.max(time.now, now);
+  for (const [name, { alarm, values }] of Object.entries(objects)) {
+    const decoded = Object.entries(values).map(([key, value]) => [
+      key,
+      value.plain ?? new Uint8Array(Buffer.from(value, 'base64')),
+    ]);
+    shop.object(name).disk = { values: new Map(decoded), alarm: alarm && { time: time.now, retries: 0 } };
+  }
+  assert.ok((await shop.settledShards()).length >= 3);
+  const expected = FIXTURE_IDS.map((id) => itemOf(id, { version: 1 }));
+  assert.deepEqual(await shop.items(), expected);
+  assert.deepEqual(await shop.items({ IndexName: 'ByGroup' }), expected);
+  await shop.put(FIXTURE_IDS, { version: 2 });
+  await shop.untilAsleep();
+  assert.equal(deliveries.filter(({ version }) => version === 2).length, FIXTURE_IDS.length);
+  assert.deepEqual(messages, []);
+});
 
 test('mistakes in the options fail with their cause', async () => {
   const stranger = { idFromString: () => assert.fail('Durable Object ID is not valid for this namespace') };
