@@ -128,7 +128,9 @@ async function openTarget(source: EndpointClient, { data, name, to, file, 'acces
 export function validateTarget(source: URL, to: string): void {
   const url = URL.canParse(to) ? new URL(to) : undefined;
   if (to === 'aws' || (url !== undefined && isAws(url.hostname))) throw new UsageError('--to: copy does not write to AWS');
-  if (url?.origin === source.origin) throw new UsageError('--to and --from are the same endpoint');
+  // One Worker may serve several databases, each under its own path.
+  const base = ({ origin, pathname }: URL): string => origin + pathname.replace(/\/$/, '');
+  if (url !== undefined && base(url) === base(source)) throw new UsageError('--to and --from are the same endpoint');
 }
 
 /** Wraps a client so that it rejects writes. */
