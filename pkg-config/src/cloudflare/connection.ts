@@ -18,7 +18,7 @@ import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import { SHARDS } from './protocol.js';
 import { type ObjectNamespace, Router } from './router.js';
-import { FIRST_HASH, LAST_HASH } from './shard-map.js';
+import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
 export type { ObjectNamespace };
 
@@ -141,7 +141,7 @@ const isFetcher = (binding: object): boolean => Reflect.has(Object.getPrototypeO
  * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
  *
  * @param stubOptions the options of `namespace.get()`, such as `locationHint`
- * @throws TypeError if `namespace` is not a Durable Object namespace, or `name` is not a non-empty string
+ * @throws TypeError if `namespace` is not a Durable Object namespace, or `name` is empty, not a string, or that of a shard
  */
 export function connect<Id, StubOptions>(
   namespace: ObjectNamespace<Id, StubOptions>,
@@ -154,5 +154,7 @@ export function connect<Id, StubOptions>(
   }
   // Otherwise all callers whose tenant is missing would share one database.
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
+  // A tenant that chooses its own name must not reach another's database through one of its shards.
+  expect(!name.startsWith(SHARD_PREFIX), 'name', name, `that of a database: the prefix '${SHARD_PREFIX}' is reserved`);
   return new ObjectConnection(name, new Router(namespace, name, stubOptions));
 }

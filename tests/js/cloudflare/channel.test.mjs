@@ -49,7 +49,8 @@ test('connect() checks its arguments, and touches the namespace only for a reque
   };
   for (const wrong of [undefined, null, 'SHOP', {}])
     assert.throws(() => connect(wrong, 'a'), /expects a Durable Object namespace/);
-  for (const name of [undefined, null, '', 5]) assert.throws(() => connect(namespace, name), TypeError);
+  for (const name of [undefined, null, '', 5, 'snowglobe-shard:00000000000000aa:1'])
+    assert.throws(() => connect(namespace, name), TypeError);
   const doc = connect(namespace, 'a', { locationHint: 'weur' }).documentClient();
   assert.deepEqual(calls, []);
   await doc.get({ TableName, Key });

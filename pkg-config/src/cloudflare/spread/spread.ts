@@ -11,7 +11,7 @@ import { NEVER, type SharedAlarm } from '../alarm.js';
 import type { Instance } from '../host.js';
 import type { Namespace, ObjectState } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, withRouting } from '../protocol.js';
-import { type Hint, needsRouting, ROOT } from '../shard-map.js';
+import { type Hint, needsRouting, ROOT, shardName } from '../shard-map.js';
 import type { StreamTrigger } from '../stream-trigger.js';
 import { type Begin, checkOptions, ROOT_KEY } from './begin.js';
 import { Carrier } from './carrier.js';
@@ -125,7 +125,7 @@ export class Spread implements Maintainer {
 
   /** Executes an operation whose name starts with `#`, and returns the frame of its response. */
   async execute(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    if (name === SHARDS) return successFrame(await this.#loaded((carrier) => carrier.execute(ShardOperation.Shards, NO_BYTES)));
+    if (name === SHARDS) return successFrame(encodeJson(await this.#listShards()));
     const call = parseCall(name);
     switch (call?.operation) {
       case 'begin':
@@ -147,6 +147,16 @@ export class Spread implements Maintainer {
       default:
         return failureFrame(UNKNOWN_CALL);
     }
+  }
+
+  /** Only the client knows the root's name. */
+  #listShards(): Promise<{ number: number; name: string | undefined }[]> {
+    return this.#loaded(async (carrier) =>
+      decodeJson<{ number: number }[]>(await carrier.execute(ShardOperation.Shards, NO_BYTES)).map((shard) => ({
+        ...shard,
+        name: shard.number === ROOT ? undefined : shardName(carrier.identity!.database, shard.number),
+      })),
+    );
   }
 
   async #isShard({ database, number }: Addressee): Promise<boolean> {
@@ -230,10 +240,10 @@ export class Spread implements Maintainer {
   }
 
   async maintain<Result>(task: MaintenanceTask): Promise<Result[]> {
-    const list = await this.#loaded((carrier) => carrier.execute(ShardOperation.Shards, NO_BYTES));
+    const shards = await this.#listShards();
     const identity = this.#carrier?.identity;
     const results: unknown[] = [];
-    for (const { number } of decodeJson<{ number: number }[]>(list)) {
+    for (const { number } of shards) {
       if (identity === undefined || number === identity.number) results.push(await this.#maintainHere(task));
       else results.push(decodeJson(await this.#peers.callUntimed(identity, number, 'maintain', encodeJson(task))));
     }
