@@ -3,6 +3,7 @@
 import files from 'test-files';
 import { runTests } from './node-test.mjs';
 import { counts, Snowglobe } from './object-snowglobe.mjs';
+import { rpcs } from './shards.mjs';
 
 export { Tested } from './object-snowglobe.mjs';
 
@@ -11,7 +12,7 @@ const RECORDED = { region: 'us-east-1', account: '123456789012', clock: { virtua
 const STREAMS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords'];
 
 const routes = {
-  '/counts': () => counts,
+  '/counts': () => ({ ...counts, rpcs }),
   '/tests': ({ file, excluded }) => runTests(files[file], (title) => title.endsWith(', over HTTP') || excluded.includes(title)),
   async '/cases'(cases) {
     const connection = await Snowglobe.open(RECORDED);

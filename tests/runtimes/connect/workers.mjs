@@ -63,9 +63,14 @@ export const nodeTest = {
   setup: ({ onResolve }) => onResolve({ filter: /^node:test$/ }, () => ({ path: here('node-test.mjs') })),
 };
 
-/** Reports the results of `runTests()` as subtests of `t`. */
-export async function report(t, response) {
+/** Reports the results of `runTests()` as subtests of `t`. A test whose title ends in a key of `expected` must fail with that message. */
+export async function report(t, response, expected = {}) {
   const results = await json(response);
   assert.notEqual(results.length, 0);
-  for (const { title, failure } of results) await t.test(title, () => assert.ok(failure === undefined, failure));
+  for (const { title, failure } of results) {
+    const [, message] = Object.entries(expected).find(([end]) => title.endsWith(end)) ?? [];
+    await t.test(title, () =>
+      message === undefined ? assert.ok(failure === undefined, failure) : assert.match(failure, message),
+    );
+  }
 }

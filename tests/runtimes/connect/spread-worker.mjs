@@ -1,0 +1,41 @@
+// Runs the tests of spread.test.mjs inside workerd, and serves its databases over HTTP.
+
+import { env } from 'cloudflare:workers';
+import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { runTests } from './node-test.mjs';
+import { observed, presplit, untilIdle } from './shards.mjs';
+
+export class Single extends SnowglobeObject {}
+
+export class Spread extends observed(SnowglobeObject) {
+  static spread = { binding: 'SPREAD', splitBytes: 16_384 };
+}
+
+export class Guarded extends observed(SnowglobeObject) {
+  static spread = { binding: 'GUARDED', splitBytes: 16_384 };
+
+  options() {
+    return { credentials: { admin: 'secret' } };
+  }
+}
+
+const FILES = {
+  differential: () => import('./spread-differential.mjs'),
+  routing: () => import('./spread-routing.mjs'),
+  transfers: () => import('./spread-transfers.mjs'),
+};
+
+const routes = {
+  tests: (file) => runTests(FILES[file], () => false),
+  split: (name) => presplit(env.GUARDED, name, 8),
+  idle: (name) => untilIdle(env.GUARDED, name),
+};
+
+export default {
+  async fetch(request) {
+    const [, route, argument] = new URL(request.url).pathname.split('/');
+    if (route === 'database') return connect(env.GUARDED, argument).fetch(request);
+    if (route === 'single') return connect(env.SINGLE, argument).fetch(request);
+    return Response.json((await routes[route](argument)) ?? null);
+  },
+};
