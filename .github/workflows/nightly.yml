@@ -21,6 +21,8 @@ jobs:
             command: SIM_SEEDS=10000 cargo test --release --test sim -- --nocapture
           - name: Database simulator
             command: SIM_SEEDS=10000 cargo test --release --test database_sim -- --nocapture
+          - name: Spread simulator
+            command: SIM_SEEDS=10000 cargo test --release --test spread_sim random_faults -- --nocapture
           - name: Model test
             command: npm run build && MODEL_SEEDS=1000 SHARED_SEEDS=1000 node --test tests/js/model/*.test.mjs
           - name: Export and import

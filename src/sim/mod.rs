@@ -4,7 +4,8 @@
 //! all answers in the end with what the logs say. When everything is mended and has come to rest, replicas are compared with each other,
 //! indexes with the rows, and streams with the logs. A finding names its seed and its plan, which repeat the run.
 //!
-//! The module `database` is a second simulator, which drives whole regions with their storage.
+//! The module `database` is a second simulator, which drives whole regions with their storage, and `spread` a third, for the shards of a
+//! spread database.
 
 mod blows;
 mod checks;
@@ -14,6 +15,8 @@ mod history;
 mod plan;
 mod report;
 mod shrink;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod spread;
 mod table;
 mod witness;
 mod workload;

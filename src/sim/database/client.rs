@@ -12,15 +12,15 @@ use crate::time::{Span, Time};
 use serde_json::{Value, json};
 use std::rc::Rc;
 
-pub(super) type Response = Result<Value, Error>;
+pub(in crate::sim) type Response = Result<Value, Error>;
 
 /// What a call returned.
-pub(super) enum Sent {
+pub(in crate::sim) enum Sent {
     Done(Response),
     Pending(Ticket),
 }
 
-pub(super) fn send(region: &mut Region, now: Time, operation: Operation, body: &Value) -> Sent {
+pub(in crate::sim) fn send(region: &mut Region, now: Time, operation: Operation, body: &Value) -> Sent {
     let tree = match body.get("IsRegional") {
         // The package's own parameter for auto scaling is not part of the HTTP protocol.
         Some(_) => tree::encode(body).map_err(|_| Error::InternalFailure),
@@ -33,19 +33,19 @@ pub(super) fn send(region: &mut Region, now: Time, operation: Operation, body: &
     }
 }
 
-pub(super) fn decode(result: Result<Vec<u8>, Error>) -> Response {
+pub(in crate::sim) fn decode(result: Result<Vec<u8>, Error>) -> Response {
     let mut body = Vec::new();
     wire::write_body(&result?, &mut body).map_err(|_| Error::InternalFailure)?;
     serde_json::from_slice(&body).map_err(|_| Error::InternalFailure)
 }
 
 /// The elements of a JSON array; none if it is missing.
-pub(super) fn list(value: &Value) -> &[Value] {
+pub(in crate::sim) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Removes the elements of a JSON array from a response.
-pub(super) fn take_list(response: &mut Value, field: &str) -> Vec<Value> {
+pub(in crate::sim) fn take_list(response: &mut Value, field: &str) -> Vec<Value> {
     match response.get_mut(field).map(Value::take) {
         Some(Value::Array(elements)) => elements,
         _ => Vec::new(),
@@ -53,10 +53,10 @@ pub(super) fn take_list(response: &mut Value, field: &str) -> Vec<Value> {
 }
 
 /// A request that takes longer hangs.
-pub(super) const REQUEST_TIMEOUT: Span = Span::from_ms(120_000);
+pub(in crate::sim) const REQUEST_TIMEOUT: Span = Span::from_ms(120_000);
 
 /// A private copy of a region without latency. Its clock stands still while it is read, and reading it does not change the run.
-pub(super) struct Probe {
+pub(in crate::sim) struct Probe {
     pub region: Region,
     disk: Disk,
     pager: Option<Rc<Pager>>,

@@ -5,7 +5,7 @@ use oorandom::Rand64;
 
 /// Random numbers that depend only on the seed and the step, so a step draws the same ones when others are left out.
 #[derive(Debug)]
-pub(super) struct Dice(Rand64);
+pub(in crate::sim) struct Dice(Rand64);
 
 impl Dice {
     pub fn new(seed: u64, step: u32) -> Self {

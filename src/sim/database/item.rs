@@ -6,17 +6,17 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// Numbers an item of a table.
-pub(super) type Key = u64;
+pub(in crate::sim) type Key = u64;
 
-pub(super) const KEYS: Key = 24;
-pub(super) const KEYS_PER_COLLECTION: Key = 2;
+pub(in crate::sim) const KEYS: Key = 24;
+pub(in crate::sim) const KEYS_PER_COLLECTION: Key = 2;
 
 /// The items of a table.
-pub(super) type Items = BTreeMap<Key, Item>;
+pub(in crate::sim) type Items = BTreeMap<Key, Item>;
 
 /// An item. No two writes to a key write the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Item {
+pub(in crate::sim) struct Item {
     pub id: WriteId,
     /// The TTL attribute, in seconds since the epoch.
     pub expires: Option<u64>,
@@ -25,7 +25,7 @@ pub(super) struct Item {
 
 /// A secondary index. All are sparse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Index {
+pub(in crate::sim) enum Index {
     Local,
     GlobalAll,
     GlobalInclude,
@@ -90,14 +90,14 @@ fn key_schema(attributes: &[&str]) -> Value {
 }
 
 /// The capacity that provisioned tables and indexes start with.
-pub(super) const CAPACITY_UNITS: u64 = 600;
+pub(in crate::sim) const CAPACITY_UNITS: u64 = 600;
 
 fn throughput() -> Value {
     json!({"ReadCapacityUnits": CAPACITY_UNITS, "WriteCapacityUnits": CAPACITY_UNITS})
 }
 
 /// The parameters of CreateTable.
-pub(super) fn table_definition(name: &str, indexes: &[Index], is_provisioned: bool) -> Value {
+pub(in crate::sim) fn table_definition(name: &str, indexes: &[Index], is_provisioned: bool) -> Value {
     let mut attributes = vec![
         json!({"AttributeName": "pk", "AttributeType": "S"}),
         json!({"AttributeName": "sk", "AttributeType": "N"}),
@@ -120,26 +120,26 @@ pub(super) fn table_definition(name: &str, indexes: &[Index], is_provisioned: bo
     table
 }
 
-pub(super) fn number(value: u64) -> Value {
+pub(in crate::sim) fn number(value: u64) -> Value {
     json!({"N": value.to_string()})
 }
 
-pub(super) fn parse_number(value: &Value) -> Option<u64> {
+pub(in crate::sim) fn parse_number(value: &Value) -> Option<u64> {
     value["N"].as_str()?.parse().ok()
 }
 
-pub(super) fn key_json(key: Key) -> Value {
+pub(in crate::sim) fn key_json(key: Key) -> Value {
     json!({"pk": {"S": format!("p{}", key / KEYS_PER_COLLECTION)}, "sk": number(key)})
 }
 
-pub(super) fn parse_key(item: &Value) -> Checked<Key> {
+pub(in crate::sim) fn parse_key(item: &Value) -> Checked<Key> {
     let key = parse_number(&item["sk"]).filter(|key| *key < KEYS);
     key.ok_or_else(|| finding!("an item is corrupt", "{item}"))
 }
 
 impl Item {
     /// Each attribute other than the key, with its value if the item has it.
-    fn attributes(self) -> impl Iterator<Item = (&'static str, Option<Value>)> {
+    pub fn attributes(self) -> impl Iterator<Item = (&'static str, Option<Value>)> {
         let letter = char::from(b'a' + (self.id % 26) as u8).to_string();
         let own = [
             ("id", Some(number(self.id))),

@@ -4,20 +4,20 @@
 //! shrunk by leaving steps out. docs/internals/simulator.md lists the steps and the checks.
 
 mod audit;
-mod client;
+pub(super) mod client;
 mod control;
 mod data;
-mod dice;
-mod item;
+pub(super) mod dice;
+pub(super) mod item;
 mod model;
-mod node;
+pub(super) mod node;
 mod outage;
 mod regions;
 mod register;
-mod report;
+pub(super) mod report;
 mod run;
 mod storage;
-mod streams;
+pub(super) mod streams;
 mod subscriptions;
 mod timeline;
 

@@ -78,7 +78,7 @@ pub(super) struct StreamModel {
 
 /// The content of a stream record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Change {
+pub(in crate::sim) struct Change {
     pub key: Key,
     pub old: Option<Item>,
     pub new: Option<Item>,

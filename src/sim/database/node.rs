@@ -14,11 +14,11 @@ use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use crate::store::{Corrupt, group};
 use std::rc::Rc;
 
-pub(super) struct Node {
+pub(in crate::sim) struct Node {
     pub region: Region,
     pub storage: Storage,
     pub journal: Journal,
-    fallback: Fallback,
+    pub fallback: Fallback,
     writer: Writer,
     /// Every response and read up to this tick reflects stored state: in strict mode, it has been acknowledged.
     pub stored: Tick,
@@ -56,7 +56,7 @@ struct Group {
     has_landed: bool,
 }
 
-pub(super) fn corrupt(cause: Corrupt) -> Finding {
+pub(in crate::sim) fn corrupt(cause: Corrupt) -> Finding {
     finding!("stored data does not open", "{cause}")
 }
 
@@ -104,7 +104,7 @@ impl Node {
         Some(Probe::new(view, &self.storage.disk, self.pager()))
     }
 
-    fn pager(&self) -> Option<Rc<Pager>> {
+    pub fn pager(&self) -> Option<Rc<Pager>> {
         paging::pager(self.region.cluster()).cloned()
     }
 

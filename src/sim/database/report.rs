@@ -94,7 +94,7 @@ impl fmt::Display for Finding {
     }
 }
 
-pub(super) type Checked<T = ()> = Result<T, Finding>;
+pub(in crate::sim) type Checked<T = ()> = Result<T, Finding>;
 
 /// Returns a [`Finding`] unless the condition holds.
 macro_rules! ensure {
@@ -113,18 +113,18 @@ macro_rules! finding {
     };
 }
 
-pub(super) use {ensure, finding};
+pub(in crate::sim) use {ensure, finding};
 
 /// How often runs reached each state of interest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Coverage(BTreeMap<&'static str, u64>);
 
 impl Coverage {
-    pub(super) fn hit(&mut self, state: &'static str) {
+    pub(in crate::sim) fn hit(&mut self, state: &'static str) {
         *self.0.entry(state).or_default() += 1;
     }
 
-    pub(super) fn hit_if(&mut self, is_reached: bool, state: &'static str) {
+    pub(in crate::sim) fn hit_if(&mut self, is_reached: bool, state: &'static str) {
         if is_reached {
             self.hit(state);
         }

@@ -13,11 +13,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The writer's term and a number within it.
-pub(super) type ValueKey = (u64, u64);
+pub(in crate::sim) type ValueKey = (u64, u64);
 
 /// A checkpoint whose root is stored.
 #[derive(Debug)]
-pub(super) struct StoredCheckpoint {
+pub(in crate::sim) struct StoredCheckpoint {
     pub generation: u64,
     pub root: Vec<u8>,
     /// The last group that it contains.
@@ -26,7 +26,7 @@ pub(super) struct StoredCheckpoint {
 
 /// The stored segments. Clones share them, so that forks can read them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Disk(Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>);
+pub(in crate::sim) struct Disk(Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>);
 
 impl Disk {
     /// Serves every other segment by direct reads, so that requests mix them with rounds.
@@ -80,7 +80,7 @@ impl Disk {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Storage {
+pub(in crate::sim) struct Storage {
     /// Values with one group each. A group that was retried is there more than once.
     journal: Vec<(ValueKey, Vec<u8>)>,
     pub disk: Disk,
@@ -90,7 +90,7 @@ pub(super) struct Storage {
 }
 
 /// The result of recovery.
-pub(super) struct Recovered {
+pub(in crate::sim) struct Recovered {
     pub region: Region,
     pub journal: Journal,
     pub last_group: u64,

@@ -55,11 +55,7 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
             continue;
         };
         for key in 0..table.items.len() as Key {
-            let records: Vec<&Record> = contents
-                .records
-                .values()
-                .filter(|record| record.change.key == key)
-                .collect();
+            let records = contents.records_of(key);
             check_item(table, key, &records, recording, &run.timeline)?;
             contents.check_order(&records)?;
         }
@@ -161,7 +157,7 @@ struct Record {
 
 /// Everything that a stream returns.
 #[derive(Default)]
-struct Contents {
+pub(in crate::sim) struct Contents {
     /// By sequence number.
     records: BTreeMap<u128, Record>,
     /// The parent of each shard.
@@ -198,9 +194,7 @@ impl Contents {
             Err(Error::ResourceNotFoundException(_)) => return Ok(()),
             Err(error) => return Err(finding!("a healthy database rejects a request", "{request}: {error}")),
         };
-        let parent = shard["ParentShardId"].as_str().map(str::to_owned);
-        let is_new = self.parents.insert(id.to_owned(), parent).is_none();
-        ensure!(is_new, "two shards have one id", "{arn}: {id}");
+        self.add_shard(shard)?;
         while !iterator.is_null() {
             let mut page = probe.ok(Operation::GetRecords, &json!({"ShardIterator": iterator}))?;
             let records = take_list(&mut page, "Records");
@@ -215,7 +209,27 @@ impl Contents {
         Ok(())
     }
 
-    fn add(&mut self, record: &Value, shard: &str) -> Checked {
+    pub fn add_shard(&mut self, shard: &Value) -> Checked {
+        let id = shard["ShardId"].as_str().unwrap_or_default();
+        let parent = shard["ParentShardId"].as_str().map(str::to_owned);
+        let is_new = self.parents.insert(id.to_owned(), parent).is_none();
+        ensure!(is_new, "two shards have one id", "{id}");
+        Ok(())
+    }
+
+    fn records_of(&self, key: Key) -> Vec<&Record> {
+        let records = self.records.values();
+        records.filter(|record| record.change.key == key).collect()
+    }
+
+    /// The changes of an item, after checking their order.
+    pub fn changes_of(&self, key: Key) -> Checked<Vec<Change>> {
+        let records = self.records_of(key);
+        self.check_order(&records)?;
+        Ok(records.iter().map(|record| record.change).collect())
+    }
+
+    pub fn add(&mut self, record: &Value, shard: &str) -> Checked {
         let body = &record["dynamodb"];
         let change = Change {
             key: parse_key(&body["Keys"])?,
