@@ -77,21 +77,28 @@ impl TableBuilder {
     /// # Errors
     /// [`RestoreError::InvalidItem`]
     pub fn add(&mut self, item: Item) -> Result<(), RestoreError> {
-        self.load(item, true, None)
+        self.load(item, true, None, None)
     }
 
     /// Puts an item, or deletes the one with its key. `stored` is the item that the table's base has for that key, with its size.
+    /// In a shard, `shared` is the definition that determines the size.
     ///
     /// # Errors
     /// [`RestoreError::InvalidItem`]
-    pub fn load(&mut self, item: Item, is_put: bool, stored: Option<(Item, usize)>) -> Result<(), RestoreError> {
+    pub fn load(
+        &mut self,
+        item: Item,
+        is_put: bool,
+        stored: Option<(Item, usize)>,
+        shared: Option<&Table>,
+    ) -> Result<(), RestoreError> {
         let key = self.table.row_key(item.attributes()).ok_or(RestoreError::InvalidItem)?;
         let bytes = key.bytes.as_bytes();
         if (stored.as_ref()).is_some_and(|(item, _)| self.table.row_key(item.attributes()).as_ref() != Some(&key)) {
             return Err(RestoreError::InvalidItem);
         }
         let stored = stored.map(|(item, size)| Row::of_size(bytes, item, size));
-        let row = is_put.then(|| Row::stored(&self.table, bytes, item));
+        let row = is_put.then(|| Row::stored(shared.unwrap_or(&self.table), bytes, item));
         owner(&mut self.partitions, key.hash)?.load(&self.table, bytes, stored, row);
         Ok(())
     }

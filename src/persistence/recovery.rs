@@ -14,6 +14,7 @@ use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
 use crate::rows::{Row, TableSnapshot};
 use crate::runs::{Cache, Location, Log, Pager, SegmentPool, Sizes};
+use crate::shard;
 use crate::store::Corrupt;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
 use crate::store::records::{self, Record, RunsOf, Was};
@@ -22,7 +23,7 @@ use crate::store::snapshot::{RegionRecord, Sink};
 use crate::store::token::StoredToken;
 use crate::store::value::Encoding;
 use crate::table::{
-    Backup, ChangeStream, History, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
+    Backup, Catalog, ChangeStream, History, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
 };
 use crate::time::Time;
 use crate::value::Item;
@@ -36,6 +37,8 @@ pub struct Replay {
     pool: SegmentPool,
     /// The item that the next put or delete replaces, with its size.
     stored: Option<(Item, usize)>,
+    /// In a shard: the definitions with their vector indexes, on which the size of a row depends.
+    shared_catalog: Option<Rc<Catalog>>,
     record: Option<RegionRecord>,
     /// The latest time in anything stored.
     time: Time,
@@ -80,6 +83,7 @@ impl Replay {
             restore,
             pool: SegmentPool { pager, segments },
             stored: None,
+            shared_catalog: None,
             record: None,
             time: Time::default(),
             batch_time: Time::default(),
@@ -373,6 +377,7 @@ impl Replay {
             Record::EntryKey(id, key) => self.definition(id)?.entry_key = Some(Rc::from(key)),
             Record::ShardState(key, value) => {
                 Feature::Spread.assert_built();
+                self.shared_catalog = shard::stored_catalog(&key, &value).or(self.shared_catalog.take());
                 self.journal.shard_state.get_or_insert_default().load(key, value);
             }
             Record::Token(token) => self.tokens.push(*token),
@@ -387,9 +392,10 @@ impl Replay {
 
     fn load_row(&mut self, id: TableId, item: Item, is_put: bool) -> Result<(), Corrupt> {
         let stored = self.stored.take();
-        self.table(id)?
-            .builder
-            .load(item, is_put, stored)
+        let builder = &mut self.tables.get_mut(&id).ok_or(Corrupt::Undecodable)?.builder;
+        let shared = (self.shared_catalog.as_ref()).and_then(|catalog| catalog.get(builder.table().name.as_str()));
+        builder
+            .load(item, is_put, stored, shared.map(|table| &**table))
             .map_err(|_| Corrupt::Undecodable)
     }
 

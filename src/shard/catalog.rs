@@ -6,7 +6,7 @@
 use super::map::ShardNumber;
 use super::message::Reply;
 use super::node::Node;
-use super::state::encode;
+use super::state::{Section, encode};
 use super::{backfill, streams, tracker};
 use crate::cluster::local;
 use crate::error::Error;
@@ -85,6 +85,12 @@ impl Definitions {
             bytes: bytes.to_vec(),
         })
     }
+}
+
+/// The catalog in a key and value of the stored state, if they are that.
+pub fn stored_catalog(key: &[u8], value: &[u8]) -> Option<Rc<Catalog>> {
+    let value = Some(value).filter(|_| key == [Section::Catalog as u8])?;
+    Some(Definitions::decode(value)?.catalog)
 }
 
 /// The definition of a table in the local cluster.

@@ -41,6 +41,7 @@ mod tracker;
 mod transaction;
 mod walk;
 
+pub use catalog::stored_catalog;
 pub use map::ShardNumber;
 pub use message::Outgoing;
 pub use routing::{Identity, Routing};

@@ -183,6 +183,21 @@ test('a forwarded write whose outcome is unknown is not executed again', async (
   );
 });
 
+test('an indexed vector counts as a vector in the size of a table, also after a restart', async () => {
+  const index = { IndexName: 'Similar', VectorAttribute: { AttributeName: 'v' }, Dimensions: 100, DistanceFunction: 'COSINE' };
+  const template = { ...PLAIN, VectorIndexes: [{ ...index, Projection: { ProjectionType: 'KEYS_ONLY' } }] };
+  const sizes = [];
+  for (const splitBytes of [1e9, 10_000]) {
+    const shop = new Shop({ template, splitBytes });
+    await shop.put(IDS, { v: Array(100).fill(1) });
+    const shards = await shop.settledShards();
+    assert.equal(shards.length > 1, splitBytes === 10_000);
+    await shop.deploy();
+    sizes.push((await shop.wait(shop.db.describeTable({ TableName }))).Table.TableSizeBytes);
+  }
+  assert.equal(sizes[1], sizes[0]);
+});
+
 test('a split resumes by the alarm after its engine was evicted from memory', async () => {
   const shop = new Shop();
   shop.fault = (operation) => (operation === '#begin' ? 'lose request' : undefined);
