@@ -24,6 +24,8 @@ pub enum SpreadFault {
     Requested(Unsupported),
     /// The database uses the feature already.
     InUse(Unsupported),
+    /// The stored items of a transaction are too large.
+    TransactionSize,
     /// The message of an error on another shard.
     Relayed(String),
 }
@@ -96,6 +98,9 @@ impl fmt::Display for SpreadFault {
                 "static spread does not support {feature}, which this database uses. Its data is unchanged. Remove static spread, or {}",
                 feature.removal()
             ),
+            SpreadFault::TransactionSize => {
+                f.write_str("With static spread, the stored items of a write transaction cannot exceed 8 MB in total")
+            }
             SpreadFault::Relayed(message) => f.write_str(message),
         }
     }

@@ -378,6 +378,11 @@ impl Rows {
         self
     }
 
+    /// The size of the rows that no checkpoint has yet.
+    pub fn overlay_bytes(&self) -> u64 {
+        self.added.weight()
+    }
+
     pub(super) fn overlay_sums(&self) -> Sums {
         let sums = |tree: &Tree<Row>| Sums {
             count: tree.len() as i64,

@@ -60,7 +60,7 @@ pub fn is_running(node: &Node) -> bool {
 fn step(node: &Node) -> Option<bool> {
     let definitions = node.definitions();
     // A split hands over only rows that have no change in the outbox.
-    let may_add = node.fence.hold.get() == Hold::None && node.outbox.borrow().has_room_for_backfill();
+    let may_add = node.fence.hold.get() == Hold::None && node.outbox.borrow().has_room_for_bulk();
     let served = node
         .fence
         .served

@@ -55,8 +55,8 @@ impl Outbox {
         self.bytes >= OUTBOX_BYTES_MAX
     }
 
-    /// Whether a backfill may add to it, and leave room for writes.
-    pub fn has_room_for_backfill(&self) -> bool {
+    /// Whether a backfill or a large batch may add to it, and leave room for other writes.
+    pub fn has_room_for_bulk(&self) -> bool {
         self.bytes < OUTBOX_BYTES_MAX / 8
     }
 

@@ -4,7 +4,7 @@ use super::map::ShardNumber;
 use super::message::{Fault, Reply};
 use super::node::Node;
 use super::relay::throttled;
-use super::retry::{LOCK_TIMEOUT, Retry, at_most_once};
+use super::retry::{LOCK_TIMEOUT, REQUEST_TIMEOUT, Retry, at_most_once};
 use crate::cluster::{Cluster, local};
 use crate::error::{Error, Missing};
 use crate::executor::MemoryEstimate;
@@ -21,6 +21,8 @@ use std::rc::Rc;
 
 /// The most parts that the cluster takes in one batch.
 const BATCH_ROWS_MAX: usize = 128;
+/// The size of a slice of a batch write, including its index entries.
+const SLICE_BYTES: usize = 1 << 20;
 /// The memory of a row besides its key and its item, for limits on collections of rows.
 pub const ROW_OVERHEAD_BYTES: usize = 128;
 
@@ -172,26 +174,32 @@ pub fn admit_reads(node: &Node, rows: &[RowId]) -> Reply<()> {
     Ok(())
 }
 
-/// The same for rows that are to be written or locked.
+/// Whether writes of these rows would add to a full outbox.
+fn is_throttled(node: &Node, rows: &[RowId]) -> bool {
+    let has_index = |row: &RowId| {
+        row.resolve(node)
+            .is_some_and(|(table, _)| table.fed_indexes().next().is_some())
+    };
+    node.outbox.borrow().is_full() && rows.iter().any(has_index)
+}
+
+/// Like [`admit_reads`], for rows that are to be written or locked.
 pub fn admit_writes(node: &Node, rows: &[RowId]) -> Reply<()> {
     node.check_owner(rows.iter().map(RowId::hash))?;
     if rows.iter().any(|row| node.fence.holds(row.hash())) {
         return Err(Fault::Busy);
     }
-    let has_index = |row: &RowId| {
-        row.resolve(node)
-            .is_some_and(|(table, _)| table.fed_indexes().next().is_some())
-    };
-    if node.outbox.borrow().is_full() && rows.iter().any(has_index) {
+    if is_throttled(node, rows) {
         return Err(throttled().into());
     }
     admit_reads(node, rows)
 }
 
-/// Waits a while for a split or a transaction to release rows. The caller holds no lock, so this cannot deadlock.
+/// Waits a while for a split or a transaction to release rows, and for room in the outbox. The caller holds no lock, so this cannot deadlock.
 pub async fn await_release(node: &Node, rows: &[RowId]) {
     let is_free = |row: &RowId| !node.fence.holds(row.hash()) && !node.fence.is_locked(row);
-    node.within(LOCK_TIMEOUT, || rows.iter().all(is_free)).await;
+    node.within(LOCK_TIMEOUT, || rows.iter().all(is_free) && !is_throttled(node, rows))
+        .await;
 }
 
 /// GetItem.
@@ -396,7 +404,42 @@ async fn write_remotely(
 }
 
 /// BatchWriteItem, and BatchExecuteStatement of writes. The rows of a shard that does not respond are unprocessed.
-pub async fn batch_write(node: &Rc<Node>, writes: &[Write]) -> Reply<Outcome> {
+///
+/// Each row is copied for messages, for the journal and for every index. So a large batch is written in slices, each after the last one has
+/// been stored and the outbox has room.
+pub async fn batch_write(node: &Rc<Node>, mut writes: &[Write]) -> Reply<Outcome> {
+    let (mut results, started) = (Vec::new(), node.now());
+    loop {
+        let (slice, rest) = writes.split_at(slice_length(writes));
+        results.extend(write_slice(node, slice).await);
+        writes = rest;
+        if writes.is_empty() {
+            return Ok(Outcome::BatchWrote(results));
+        }
+        node.flush().await;
+        node.within(LOCK_TIMEOUT, || node.outbox.borrow().has_room_for_bulk())
+            .await;
+        if node.now() >= started + REQUEST_TIMEOUT {
+            results.extend(writes.iter().map(|_| Err(throttled())));
+            return Ok(Outcome::BatchWrote(results));
+        }
+    }
+}
+
+/// The number of writes in the next slice, including the one that exceeds its size.
+fn slice_length(writes: &[Write]) -> usize {
+    let mut bytes = 0;
+    let fits = |write: &&Write| {
+        let fits = bytes < SLICE_BYTES;
+        if let Action::Put(item) = &write.action {
+            bytes += item.size_bytes() * (1 + write.table.fed_indexes().count());
+        }
+        fits
+    };
+    writes.iter().take_while(fits).count()
+}
+
+async fn write_slice(node: &Rc<Node>, writes: &[Write]) -> Vec<Result<Box<Written>, Error>> {
     let hashes: Vec<u64> = writes.iter().map(|write| write.key.hash.0).collect();
     let results = scatter(node, &hashes, async |shard, parts| match shard == node.number() {
         true => Ok(write_locally(node, select(writes, parts))
@@ -406,5 +449,5 @@ pub async fn batch_write(node: &Rc<Node>, writes: &[Write]) -> Reply<Outcome> {
             .collect()),
         false => write_remotely(node, shard, select(writes, parts)).await,
     });
-    Ok(Outcome::BatchWrote(results.await))
+    results.await
 }

@@ -4,13 +4,18 @@
 use crate::cluster::{TableBuilder, local, paging};
 use crate::error::Error;
 use crate::request::plan::Source;
-use crate::rows::{Derivation, Derived};
+use crate::rows::{Derivation, Derived, Rows};
 use crate::shard::catalog::{self, Definitions};
 use crate::shard::node::Node;
 use crate::shard::transaction::tokens;
 use crate::shard::{support, tracker};
 use crate::table::{IndexStatus, Table, TableStatus};
+use crate::time::Span;
 use std::rc::Rc;
+
+/// Above this size, the conversion waits for the checkpoint that follows large writes.
+const ENTRY_BYTES_MAX: u64 = 4 << 20;
+const CHECKPOINT_WAIT: Span = Span::from_ms(10_000);
 
 /// Whether no request, backfill or table change is in progress, and changes can be stored.
 fn is_quiescent(node: &Node) -> bool {
@@ -25,8 +30,24 @@ fn is_quiescent(node: &Node) -> bool {
         && cluster.latest_catalog().after(None).all(is_settled)
 }
 
+/// The size of the index entries that no checkpoint has. They share memory with their items, but a commit copies each.
+fn unstored_entry_bytes(node: &Node) -> u64 {
+    let cluster = &node.executor().cluster;
+    let of_table = |table: &Rc<Table>| {
+        let rows: u64 = cluster
+            .snapshot(table, Source::Table)
+            .partitions()
+            .map(Rows::overlay_bytes)
+            .sum();
+        rows * table.fed_indexes().count() as u64
+    };
+    cluster.latest_catalog().after(None).map(of_table).sum()
+}
+
 /// All of it happens in one step, so it is in one commit.
 pub async fn convert(node: &Node) -> Result<(), Error> {
+    node.within(CHECKPOINT_WAIT, || unstored_entry_bytes(node) <= ENTRY_BYTES_MAX)
+        .await;
     node.until(|| is_quiescent(node)).await;
     support::check_database(node, &node.executor().cluster)?;
     if !node.is_active() {

@@ -130,6 +130,7 @@ fn tally(transaction: &TransactWrite, shares: &[Share], votes: &[Reply<Vote>]) -
                 .for_each(|place| *place = Some(row.clone()));
         }
     }
+    participant::check_size(current.iter().flatten().filter_map(|row| row.item.as_ref()))?;
     let mut current = current.into_iter();
     let results = transaction.actions.iter().map(|action| match action {
         Ok(write) => foresee(write, current.next().flatten().ok_or(Error::InternalServerError)?),

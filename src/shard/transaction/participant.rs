@@ -1,6 +1,8 @@
 //! A participant locks rows and returns them, and later writes the images of the lead's decision. It never unlocks on its own.
 
 use super::{Inquire, TransactionId};
+use crate::error::Error;
+use crate::error::spread::SpreadFault;
 use crate::executor::MemoryEstimate;
 use crate::replica::{Canary, is_in};
 use crate::request::plan::Source;
@@ -16,6 +18,8 @@ use std::rc::Rc;
 
 /// How long a participant waits for a decision before it inquires.
 const INQUIRY_DELAY: Span = Span::from_ms(5_000);
+
+const STORED_BYTES_MAX: usize = 8 << 20;
 
 /// The rows that a transaction has locked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -124,6 +128,14 @@ fn collection_bytes(node: &Node, row: &RowId) -> Option<u64> {
     Some(sources.filter_map(bytes).sum())
 }
 
+/// The items travel to the lead, and their images are stored with its decision. All copies must fit in an isolate.
+pub fn check_size<'a>(items: impl Iterator<Item = &'a Item>) -> Result<(), Error> {
+    match items.map(Item::size_bytes).sum::<usize>() <= STORED_BYTES_MAX {
+        true => Ok(()),
+        false => Err(Error::invalid(SpreadFault::TransactionSize)),
+    }
+}
+
 impl Prepare {
     pub(in crate::shard) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Vote> {
         let Prepare { id, rows } = self;
@@ -133,6 +145,7 @@ impl Prepare {
         rows::admit_writes(node, &rows)?;
         node.executor().admit(MemoryEstimate::Delete)?;
         let items = rows::read_all(node, &rows).await?;
+        check_size(items.iter().flatten())?;
         let current = |(row, item): (&RowId, Option<Item>)| CurrentRow {
             item,
             has_conflict: node.fence.is_locked(row),
