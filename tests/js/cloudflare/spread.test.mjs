@@ -198,6 +198,34 @@ test('an indexed vector counts as a vector in the size of a table, also after a 
   assert.equal(sizes[1], sizes[0]);
 });
 
+test('a large batch is written in slices, and a transaction on too much stored data is rejected', async () => {
+  const shop = await splitShop({ template: INDEXED });
+  await shop.deploy({ splitBytes: 1e9 });
+  const ids = range(0, 24);
+  const sentBytes = [];
+  const { get } = shop;
+  shop.get = (id) => ({
+    snowglobe: (frame, hint) => {
+      sentBytes.push(frame.length);
+      return get.call(shop, id).snowglobe(frame, hint);
+    },
+  });
+  const puts = ids.map((id) => ({ PutRequest: { Item: itemOf(id, { text: 'x'.repeat(390_000) }) } }));
+  const { UnprocessedItems } = await shop.wait(shop.doc.batchWrite({ RequestItems: { [TableName]: puts } }));
+  assert.deepEqual(UnprocessedItems, {});
+  // The request itself, and perhaps its forwarded copy, are the only large ones.
+  const parts = sentBytes.filter((bytes) => bytes < 9e6);
+  assert.ok(parts.length > 8 && Math.max(...parts) < 1.5e6, `messages of ${sentBytes} bytes`);
+
+  const remove = (some) =>
+    shop.wait(shop.doc.transactWrite({ TransactItems: some.map((id) => ({ Delete: { TableName, Key: { id } } })) }));
+  await assert.rejects(remove(ids), { name: 'ValidationException', message: /cannot exceed 8 MB/ });
+  await remove(ids.slice(0, 12));
+  await remove(ids.slice(12));
+  await shop.settledShards();
+  assert.deepEqual(await shop.items({ IndexName: 'ByGroup' }), ITEMS.slice(24));
+});
+
 test('a split resumes by the alarm after its engine was evicted from memory', async () => {
   const shop = new Shop();
   shop.fault = (operation) => (operation === '#begin' ? 'lose request' : undefined);
