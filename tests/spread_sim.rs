@@ -133,6 +133,11 @@ fn random_faults_break_no_invariant() {
 }
 
 #[test]
+fn a_child_that_late_messages_create_and_retire_is_erased() {
+    check_all([scenario(3_412)].into_iter());
+}
+
+#[test]
 fn repeating_every_message_breaks_no_invariant() {
     check_all(seeds(0..12).map(|seed| scenario(REPETITION_SEEDS + seed)));
 }

@@ -191,7 +191,7 @@ impl Shard {
         node.spawn(backfill::run(Rc::clone(&node)));
         node.spawn(control::publish(Rc::clone(&node)));
         node.spawn(split::run(Rc::clone(&node)));
-        node.spawn(split::watch_parent(Rc::clone(&node)));
+        node.spawn(split::erase_if_orphaned(Rc::clone(&node)));
         node.spawn(destroy::run(Rc::clone(&node)));
         live.restrict(executor, shard.scope());
         Ok(shard)

@@ -3,7 +3,7 @@
 use super::Settings;
 use super::catalog::Definitions;
 use super::fence::Fence;
-use super::map::{ROOT, Route, ShardMap, ShardNumber};
+use super::map::{Route, ShardMap, ShardNumber};
 use super::message::{Fault, Mailbox};
 use super::outbox::Outbox;
 use super::split::{Load, Splitter};
@@ -194,14 +194,12 @@ impl Node {
         if !self.is_split() {
             return is_splitting;
         }
-        let has_intent = self.state().has_any(Section::Split);
         match self.role() {
-            Role::Copying => true,
+            Role::Copying | Role::Retired | Role::Erasing => true,
             Role::Erased => false,
-            Role::Retired | Role::Erasing => has_intent || self.number() == ROOT,
             Role::Active => {
                 is_splitting
-                    || has_intent
+                    || self.state().has_any(Section::Split)
                     || !self.outbox.borrow().is_empty()
                     || self.transactions.borrow().is_busy()
                     || backfill::is_running(self)

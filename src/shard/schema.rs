@@ -9,7 +9,7 @@ use super::{backfill, split, transaction};
 use serde::de::DeserializeOwned;
 use serde_reflection::{ContainerFormat, Format, Tracer, TracerConfig};
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/spread-schema.txt");
+const RELEASED: &str = include_str!("../../tests/released/spread-schema.txt");
 const EMPTY_ITEM: &[u8] = &[0x20, 1, 0, 0, 0, 0];
 
 pub struct Schema {
@@ -72,15 +72,15 @@ fn current() -> Vec<String> {
 
 #[test]
 fn released_types_are_unchanged() {
-    let (current, released) = (current(), std::fs::read_to_string(PATH).unwrap());
-    let changed: Vec<&str> = released
+    let current = current();
+    let changed: Vec<&str> = RELEASED
         .lines()
         .filter(|line| !current.iter().any(|own| own == line))
         .collect();
     assert!(changed.is_empty(), "these must not change:\n{}", changed.join("\n"));
     let new: Vec<String> = (current
         .into_iter()
-        .filter(|line| !released.lines().any(|own| own == line)))
+        .filter(|line| !RELEASED.lines().any(|own| own == line)))
     .collect();
-    assert!(new.is_empty(), "append these to {PATH}:\n{}", new.join("\n"));
+    assert!(new.is_empty(), "append these to spread-schema.txt:\n{}", new.join("\n"));
 }

@@ -111,17 +111,26 @@ impl Activate {
     }
 }
 
-/// Erases a child that its parent has abandoned. A late `Begin` can create one after the parent's `Erase`.
-pub async fn watch_parent(node: Rc<Node>) {
-    let is_copying = || node.role() == Role::Copying;
+/// Erases a child that nobody else will: a late `Begin` can create one after its `Erase`, and a late `Retire` can then retire it.
+pub async fn erase_if_orphaned(node: Rc<Node>) {
+    let is_inactive = || node.number() != ROOT && matches!(node.role(), Role::Copying | Role::Retired);
     // The host may not keep a shard loaded for a whole interval.
-    let mut is_due = is_copying();
-    node.until(is_copying).await;
-    let parent = node.meta().parent.unwrap_or(ROOT);
-    while is_copying() {
-        if is_due && matches!(node.call(parent, ConfirmChild).await, Ok(false) | Err(Fault::Gone)) && is_copying() {
+    let mut is_due = is_inactive();
+    loop {
+        node.until(is_inactive).await;
+        let role = node.role();
+        if is_due && is_orphaned(&node, role).await && node.role() == role {
             node.update_meta(|meta| meta.role = Role::Erased);
         }
-        is_due = !node.within(CONFIRM_INTERVAL, || !is_copying()).await;
+        is_due = !node.within(CONFIRM_INTERVAL, || !is_inactive()).await;
+    }
+}
+
+async fn is_orphaned(node: &Rc<Node>, role: Role) -> bool {
+    // A retired shard has to stay until the root has its routes, and the root is erased last.
+    let parent = node.meta().parent.filter(|_| role == Role::Copying);
+    match node.call(parent.unwrap_or(ROOT), ConfirmChild).await {
+        Ok(is_wanted) => parent.is_some() && !is_wanted,
+        Err(fault) => matches!(fault, Fault::Gone),
     }
 }

@@ -8,7 +8,7 @@ mod convert;
 mod copy;
 mod cut;
 
-pub use child::{Activate, Begin, Piece, watch_parent};
+pub use child::{Activate, Begin, Piece, erase_if_orphaned};
 pub use cut::{Load, trees};
 
 use super::backfill::SLICE_PAUSE;
