@@ -1,31 +1,11 @@
 // The Worker and the Durable Objects of the edge benchmark. A request names one of the `commands`.
 
 import { DurableObject } from 'cloudflare:workers';
-import { Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { item, key, workload } from './documents.mjs';
+import { INDEXED_TABLE, serveCommands } from './edge-commands.mjs';
 import { meter, usage } from './edge-meter.mjs';
 import { documentOperations, load, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
-
-/** Each write changes `revision`, and so moves the item's index entry. */
-const INDEXED_TABLE = {
-  ...TABLE_DEFINITION,
-  AttributeDefinitions: [
-    ...TABLE_DEFINITION.AttributeDefinitions,
-    { AttributeName: 'name', AttributeType: 'S' },
-    { AttributeName: 'revision', AttributeType: 'N' },
-  ],
-  GlobalSecondaryIndexes: [
-    {
-      IndexName: 'byName',
-      KeySchema: [
-        { AttributeName: 'name', KeyType: 'HASH' },
-        { AttributeName: 'revision', KeyType: 'RANGE' },
-      ],
-      Projection: { ProjectionType: 'ALL' },
-    },
-  ],
-};
 
 const measured = (Base) =>
   class extends Base {
@@ -186,19 +166,6 @@ const commands = {
       }
     }
   },
-
-  /** All databases of an isolate share one WebAssembly memory, which never shrinks. */
-  async memoryBytes() {
-    const db = await Snowglobe.open({ storage: 'memory' });
-    const { byteLength } = db.session.module.memory.buffer;
-    await db.close();
-    return byteLength;
-  },
 };
 
-export default {
-  async fetch(request, env) {
-    const [command, ...args] = await request.json();
-    return Response.json((await commands[command](env, ...args)) ?? null);
-  },
-};
+export default serveCommands(commands);

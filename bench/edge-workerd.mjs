@@ -26,20 +26,20 @@ function cpuMicroseconds(pid) {
 }
 
 /** Calls `use` with a function that starts a process, and stops all of them afterwards. */
-export async function withWorkerd(use) {
+export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CLASSES } = {}) {
   const { Miniflare } = createRequire(RUNTIMES)('miniflare');
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const started = [];
   try {
-    const modules = await bundleWorker(fileURLToPath(new URL('edge-worker.mjs', import.meta.url)), folder);
-    return await use(async ({ isMetered = false } = {}) => {
+    const modules = await bundleWorker(fileURLToPath(new URL(entry, import.meta.url)), folder);
+    return await use(async ({ isMetered = false, bindings } = {}) => {
       const others = children();
       const miniflare = new Miniflare({
         modules,
         compatibilityDate: '2026-04-26',
         cf: false,
-        bindings: { IS_METERED: isMetered },
-        durableObjects: Object.fromEntries(CLASSES.map((className) => [className, { className, useSQLite: true }])),
+        bindings: { IS_METERED: isMetered, ...bindings },
+        durableObjects: Object.fromEntries(classes.map((className) => [className, { className, useSQLite: true }])),
         durableObjectsPersist: join(folder, `objects-${started.length}`),
       });
       started.push(miniflare);

@@ -23,7 +23,7 @@ const MEMORY_BYTES_MAX = 64 * MB;
 /** The host evicts an object after ten seconds without requests. */
 const IDLE_MS = 11_000;
 
-const number = (value, digits = 0) => value.toLocaleString('en', { maximumFractionDigits: digits });
+export const number = (value, digits = 0) => value.toLocaleString('en', { maximumFractionDigits: digits });
 
 export async function measureEdge({ rounds, count, isQuick }) {
   if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
@@ -36,10 +36,10 @@ export async function measureEdge({ rounds, count, isQuick }) {
  * CPU time per call, in microseconds. Each subject has a process of its own, and so pays for its own garbage. A figure is the mean over
  * the rounds, because a median would omit the checkpoints.
  */
-async function compare(start, subjects, operations, { rounds, count }) {
+export async function compare(start, subjects, operations, { rounds, count }) {
   const running = [];
   for (const [name, options] of Object.entries(subjects)) {
-    const [workerd, subject] = [await start(), { name, count, ...options }];
+    const [workerd, subject] = [await start(options), { name, count, ...options }];
     await workerd.send('run', subject, 'load');
     running.push({ workerd, subject, samples: Object.fromEntries(operations.map((operation) => [operation, []])) });
   }

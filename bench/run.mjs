@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge`
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread`
 // selects sections; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md.
 
@@ -22,6 +22,7 @@ import { duration, printComparison, printTable, printTarget, ratio, timeCells, w
 import { measure, summary } from './rounds.mjs';
 import { measureShared } from './shared.mjs';
 import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
+import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
 import { measureTransfers } from './transfers.mjs';
@@ -53,7 +54,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,large,ycsb,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,http';
+  'in-process,chromium,console,stored,large,ycsb,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
 
@@ -97,6 +98,7 @@ if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick });
 if (sections.has('first')) first();
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
+if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
 
 async function inProcess() {
