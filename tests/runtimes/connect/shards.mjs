@@ -15,7 +15,9 @@ export const observed = (Base) =>
   class extends Base {
     snowglobe(frame, hint) {
       const isOpaque = frame[1] > 0 && frame[2] === SHARDS_FRAME[2];
-      rpcs[isOpaque ? 'peer' : 'client'] += 1;
+      // A shard compares its template with the root's once, whenever it is first reloaded. No request causes that.
+      const isTemplateCheck = isOpaque && String.fromCharCode(...frame.subarray(2, 11)) === '#template';
+      if (!isTemplateCheck) rpcs[isOpaque ? 'peer' : 'client'] += 1;
       if (!isOpaque && frame[0] === 1) rpcs.root += 1;
       if (network.intercept === undefined) return super.snowglobe(frame, hint);
       return network.intercept(this, () => super.snowglobe(frame, hint));
