@@ -73,14 +73,23 @@ const testFiles = (folder) => filesUnder(`tests/${folder}`).filter((file) => fil
 /** A file that does not exit fails after this time, and the other files still run. */
 const FILE_TIMEOUT_MS = 900_000;
 
-async function node(folder, { env, files = testFiles(folder) } = {}) {
-  if (files.length === 0) return undefined;
+/** This file needs workerd to evict some objects and not others, which a busy machine upsets. */
+const runsAlone = (file) => /runtimes.cloudflare\.test\.mjs$/.test(file);
+
+async function nodeFiles(files, env) {
+  if (files.length === 0) return NONE;
   const flags = [
     ...['--test', '--test-reporter=spec', `--test-timeout=${FILE_TIMEOUT_MS}`],
     `--test-concurrency=${availableParallelism()}`,
   ];
   const { code, output } = await runOpen(process.execPath, [...flags, ...files], { env });
   return result(code, nodeCounts(output));
+}
+
+async function node(folder, { env, files = testFiles(folder) } = {}) {
+  if (files.length === 0) return undefined;
+  const others = files.filter((file) => !runsAlone(file));
+  return add(await nodeFiles(others, env), await nodeFiles(files.filter(runsAlone), env));
 }
 
 /** Whether a file starts Chromium itself. Tests of `tests/support/browsers.mjs` skip a missing browser on their own. */
