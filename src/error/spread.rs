@@ -56,7 +56,7 @@ impl fmt::Display for Unsupported {
 }
 
 impl Unsupported {
-    /// What to use instead, as a sentence to append.
+    /// The alternative, as a sentence to append.
     fn alternative(self) -> &'static str {
         match self {
             Unsupported::Backups | Unsupported::Transfers => ". Use snowglobe export, import or copy",

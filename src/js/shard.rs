@@ -57,7 +57,7 @@ impl Engine {
         }
     }
 
-    /// What the host has to do for the shard, besides sending its messages.
+    /// The shard's completions, deadline, outstanding work and erasure.
     ///
     /// # Errors
     /// None that data can cause.
@@ -86,7 +86,7 @@ impl Engine {
         self.region.shard.get().map_or(0, |shard| shard.routing_version()) as f64
     }
 
-    /// What a client needs to route requests.
+    /// The map and key names by which a client routes requests.
     ///
     /// # Errors
     /// None that data can cause.

@@ -8,7 +8,7 @@ use crate::table::{RowKey, TableId};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
-/// What a split blocks while it hands over the hashes from a cut on.
+/// The operations that a split blocks while it hands over the hashes from a cut on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Hold {
     /// Nothing.

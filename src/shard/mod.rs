@@ -78,7 +78,7 @@ pub struct Settings {
     pub entropy: u64,
 }
 
-/// What a shard responds to.
+/// The input of a shard.
 #[derive(Clone, Copy, Debug)]
 pub enum Input<'a> {
     /// An API request, to a database that has split.

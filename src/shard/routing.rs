@@ -1,4 +1,4 @@
-//! What the host and its clients know of a shard: its identity, and the map and key names by which they route requests.
+//! The identity of a shard, and the map and key names by which clients route requests.
 
 use super::Shard;
 use super::map::{ShardNumber, hex};

@@ -1,4 +1,4 @@
-// What a client knows about a spread database, and how a shard finds out that it is stale. Hashes are 16 lowercase hexadecimal digits, so
+// A client's cached map of a spread database, and the hint by which a shard detects a stale one. Hashes are 16 lowercase hexadecimal digits, so
 // they compare as strings.
 import { isRecord } from '../base/checks.js';
 
@@ -20,7 +20,7 @@ export interface KeyedTable extends KeyedIndex {
   readonly indexes: readonly KeyedIndex[];
 }
 
-/** What one shard knows: the result of `engine.shardRouting()`. */
+/** The routes and partition keys of one shard: the result of `engine.shardRouting()`. */
 export interface Routing {
   readonly database: string;
   /** The version of `tables`. */
@@ -32,7 +32,7 @@ export interface Routing {
   readonly tables: readonly KeyedTable[];
 }
 
-/** What the sender of a request believes. */
+/** A summary of the sender's cached map. */
 export interface Hint {
   /** Empty if it has no map. */
   readonly database: string;

@@ -30,7 +30,7 @@ const HOLD_TIMEOUT: Span = Span::from_ms(2_900);
 /// The least time that writes are served between two holds.
 const HOLD_INTERVAL: Span = Span::from_ms(1_000);
 
-/// What the child may lack.
+/// The rows and tokens that the child has not acknowledged.
 #[derive(Debug)]
 pub struct Unsent {
     cut: u64,

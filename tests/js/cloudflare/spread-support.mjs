@@ -1,4 +1,4 @@
-// What the tests of `static spread` on simulated objects and its frozen fixture share.
+// Helpers for the tests of `static spread` on simulated objects, and for its frozen fixture.
 
 import assert from 'node:assert/strict';
 import { ALL, attribute, key } from '../../support/definitions.mjs';

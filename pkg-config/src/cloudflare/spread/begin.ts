@@ -1,4 +1,4 @@
-// What a new shard learns with the first message of a split, besides that message: its root, and the options that it must have too.
+// The host's data in the first message of a split: the id of the root, and the options that the new shard must share with its parent.
 import type { Settings } from '../../options/options.js';
 import type { ObjectId, ObjectState } from '../platform.js';
 import { digestOf } from '../schema.js';
