@@ -1,80 +1,96 @@
 // Finds the shard that leads a request: the owner of its first key. It reads the encoded request, so no application code runs. It
 // validates nothing: a wrong result costs a hop, because shards forward what is not theirs.
-import { isRecord } from '../base/checks.js';
-import { Decoder } from '../codec/decoder.js';
-import { responseWindow } from '../codec/host-buffers.js';
 import { partitionHash } from './partition-hash.js';
+import { type FlatView, JsonView, type RequestView } from './request-view.js';
 import { FIRST_HASH, type ShardMap, type Target } from './shard-map.js';
 
-type Fields = Record<string, unknown>;
+type Part = RequestView | undefined;
 /** Returns undefined if any shard will do. */
-type Locator = (request: Fields, map: ShardMap) => string | undefined;
+type Locator = (request: RequestView, map: ShardMap) => string | undefined;
 
-/** A larger request is not decoded, which bounds the memory that a stranger's JSON can take in the Worker. */
-const DECODED_BYTES_MAX = 2 ** 20;
+/** A larger body is not parsed, which bounds the memory that a stranger's JSON can take in the Worker. */
+const JSON_BYTES_MAX = 2 ** 20;
+/** That of DynamoDB, which rejects a longer expression. */
+const EXPRESSION_LENGTH_MAX = 4096;
 /** Scan segments divide the hashes by their first twelve bits. */
 const SEGMENT_STEPS = 4096;
 
-const fields = (value: unknown): Fields => (isRecord(value) ? value : {});
-const first = (list: unknown): unknown => (Array.isArray(list) ? list[0] : undefined);
-/** The member of a union, such as the `Put` of a transaction's action. */
-const member = (union: unknown): Fields => fields(Object.values(fields(union)).find(isRecord));
+const textOf = (part: Part, member: string): string | undefined => part?.member(member)?.text();
 
-/** The attributes of the partition key of the table or index that a request names. */
-function keyNames({ TableName, IndexName }: Fields, map: ShardMap): readonly string[] | undefined {
-  if (typeof TableName !== 'string') return undefined;
+/** The member of a union, such as the `Put` of a transaction's action. JSON may have `null` for the others. */
+const chosen = (union: Part, names: readonly string[]): Part =>
+  names.map((name) => union?.member(name)).find((member) => member?.firstName() !== undefined);
+
+/** The item or the key of a single-item request or action. */
+const attributesOf = (action: Part): Part => action?.member('Key') ?? action?.member('Item');
+
+function hashOf(
+  map: ShardMap,
+  table: string | undefined,
+  index: string | undefined,
+  valueFor: (name: string) => Part,
+): string | undefined {
   // An ARN ends in `table/NAME`, and names have no slashes.
-  return map.partitionKey(TableName.slice(TableName.indexOf('/') + 1), typeof IndexName === 'string' ? IndexName : undefined);
-}
-
-function hashOf(request: Fields, map: ShardMap, valueFor: (name: string) => unknown): string | undefined {
-  const names = keyNames(request, map);
+  const names = table === undefined ? undefined : map.partitionKey(table.slice(table.indexOf('/') + 1), index);
   // A vector index without a partition key is searched from its first entry.
   if (names?.length === 0) return FIRST_HASH;
   return names && partitionHash(names.map(valueFor));
 }
 
-const item: Locator = ({ TableName, Key, Item }, map) => hashOf({ TableName }, map, (name) => fields(Key ?? Item)[name]);
+const itemHash = (map: ShardMap, table: string | undefined, attributes: Part): string | undefined =>
+  hashOf(map, table, undefined, (name) => attributes?.member(name));
 
-/** The values that an expression compares with `=`, by attribute. */
-function equalities(expression: unknown, request: Fields): Map<unknown, unknown> {
-  const [names, values] = [fields(request['ExpressionAttributeNames']), fields(request['ExpressionAttributeValues'])];
-  const tokens: readonly string[] = (typeof expression === 'string' && expression.match(/[#:]?\w+|[^\s()]/g)) || [];
-  const found = new Map<unknown, unknown>();
+/** For a request that may name an index. */
+const rangeHash = (map: ShardMap, request: RequestView, valueFor: (name: string) => Part): string | undefined =>
+  hashOf(map, textOf(request, 'TableName'), textOf(request, 'IndexName'), valueFor);
+
+const item = (action: Part, map: ShardMap): string | undefined =>
+  itemHash(map, textOf(action, 'TableName'), attributesOf(action));
+
+/** The value that an expression compares with an attribute by `=`. */
+function equalTo(attribute: string, tokens: readonly string[], request: RequestView): Part {
   for (let at = tokens.indexOf('=', 1); at !== -1; at = tokens.indexOf('=', at + 1)) {
     const [left, right = ''] = [tokens[at - 1]!, tokens[at + 1]];
     const [name, value] = left[0] === ':' ? [right, left] : [left, right];
-    found.set(name[0] === '#' ? names[name] : name, values[value]);
+    const resolved = name[0] === '#' ? textOf(request.member('ExpressionAttributeNames'), name) : name;
+    if (resolved === attribute) return request.member('ExpressionAttributeValues')?.member(value);
   }
-  return found;
+  return undefined;
 }
 
-function byExpression(expression: unknown, request: Fields, map: ShardMap): string | undefined {
-  const values = equalities(expression, request);
-  return hashOf(request, map, (name) => values.get(name));
-}
+const byExpression =
+  (member: string): Locator =>
+  (request, map) => {
+    const expression = textOf(request, member)?.slice(0, EXPRESSION_LENGTH_MAX);
+    const tokens = expression?.match(/[#:]?\w+|[^\s()]/g) ?? [];
+    return rangeHash(map, request, (name) => equalTo(name, tokens, request));
+  };
+
+const byKeyCondition = byExpression('KeyConditionExpression');
 
 const query: Locator = (request, map) => {
-  const { KeyConditions, KeyConditionExpression } = request;
-  if (!isRecord(KeyConditions)) return byExpression(KeyConditionExpression, request, map);
-  return hashOf(request, map, (name) => first(fields(KeyConditions[name])['AttributeValueList']));
+  const conditions = chosen(request, ['KeyConditions']);
+  if (conditions === undefined) return byKeyCondition(request, map);
+  return rangeHash(map, request, (name) => conditions.member(name)?.member('AttributeValueList')?.first());
 };
 
 const scan: Locator = (request, map) => {
-  const { ExclusiveStartKey, Segment, TotalSegments } = request;
-  if (isRecord(ExclusiveStartKey)) return hashOf(request, map, (name) => ExclusiveStartKey[name]);
-  const step = Math.ceil((Number(Segment) * SEGMENT_STEPS) / Number(TotalSegments));
+  const start = chosen(request, ['ExclusiveStartKey']);
+  if (start !== undefined) return rangeHash(map, request, (name) => start.member(name));
+  const step = Math.ceil((Number(textOf(request, 'Segment')) * SEGMENT_STEPS) / Number(textOf(request, 'TotalSegments')));
   return step > 0 && step < SEGMENT_STEPS ? step.toString(16).padStart(3, '0').padEnd(16, '0') : FIRST_HASH;
 };
 
 const batch =
-  (firstEntry: (block: unknown) => Fields): Locator =>
+  (firstAttributes: (block: Part) => Part): Locator =>
   (request, map) => {
-    const [TableName, block] = Object.entries(fields(request['RequestItems']))[0] ?? [];
-    return item({ ...firstEntry(block), TableName }, map);
+    const blocks = request.member('RequestItems');
+    const table = blocks?.firstName();
+    return table === undefined ? undefined : itemHash(map, table, firstAttributes(blocks?.member(table)));
   };
 
-const transaction: Locator = (request, map) => item(member(first(request['TransactItems'])), map);
+const transaction: Locator = (request, map) =>
+  item(chosen(request.member('TransactItems')?.first(), ['Get', 'Put', 'Update', 'Delete', 'ConditionCheck']), map);
 
 /** All other operations go to the root. */
 const LOCATORS = new Map<string, Locator | 'any'>([
@@ -84,9 +100,9 @@ const LOCATORS = new Map<string, Locator | 'any'>([
   ['DeleteItem', item],
   ['Query', query],
   ['Scan', scan],
-  ['SearchVectors', (request, map) => byExpression(request['SearchConditionExpression'], request, map)],
-  ['BatchGetItem', batch((block) => ({ Key: first(fields(block)['Keys']) }))],
-  ['BatchWriteItem', batch((block) => member(first(block)))],
+  ['SearchVectors', byExpression('SearchConditionExpression')],
+  ['BatchGetItem', batch((block) => block?.member('Keys')?.first())],
+  ['BatchWriteItem', batch((block) => attributesOf(chosen(block?.first(), ['PutRequest', 'DeleteRequest'])))],
   ['TransactGetItems', transaction],
   ['TransactWriteItems', transaction],
   ['ExecuteStatement', 'any'],
@@ -94,31 +110,26 @@ const LOCATORS = new Map<string, Locator | 'any'>([
   ['ExecuteTransaction', 'any'],
 ]);
 
-let decoder: Decoder | undefined;
-
-function decode(tree: Uint8Array): Fields {
-  const window = responseWindow(tree);
-  decoder ??= new Decoder(window, 'json');
-  return decoder.decode(0, {}, window);
-}
-
-function locate(map: ShardMap, operation: string, request: () => Fields): Target {
+function locate(map: ShardMap, operation: string, request: () => RequestView): Target {
   const locator = LOCATORS.get(operation);
   if (locator === undefined) return map.root;
   const hash = locator === 'any' ? undefined : locator(request(), map);
   return hash === undefined ? map.anyShard() : map.owner(hash);
 }
 
-/** @param operation empty for an HTTP exchange */
-export function targetOf(map: ShardMap, operation: string, tree: Uint8Array): Target {
-  if (tree.length > DECODED_BYTES_MAX) return map.anyShard();
+function locateExchange(map: ShardMap, exchange: FlatView): Target {
+  const operation = textOf(exchange.member('headers'), 'x-amz-target')?.split('.')[1] ?? '';
+  const body = exchange.member('body')?.bytes();
+  if (body !== undefined && body.length > JSON_BYTES_MAX) return map.anyShard();
   try {
-    if (operation !== '') return locate(map, operation, () => decode(tree));
-    const { headers, body } = decode(tree);
-    const name = String(fields(headers)['x-amz-target']).split('.')[1] ?? '';
-    return locate(map, name, () => fields(JSON.parse(new TextDecoder().decode(body as Uint8Array))));
+    return locate(map, operation, () => new JsonView(JSON.parse(new TextDecoder().decode(body))));
   } catch {
     // The shard reports what is wrong with it.
     return map.anyShard();
   }
+}
+
+/** @param operation empty for an HTTP exchange */
+export function targetOf(map: ShardMap, operation: string, request: FlatView): Target {
+  return operation === '' ? locateExchange(map, request) : locate(map, operation, () => request);
 }

@@ -20,7 +20,7 @@ import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, failureOf, goneFrame, isOpaque, parseRequest, successFrame } from './protocol.js';
 import { applyTemplate, isServerError } from './schema.js';
-import { ROOT } from './shard-map.js';
+import { hintParser, ROOT } from './shard-map.js';
 import { checkSpread, rejectConflicts } from './spread/options.js';
 import { restrict } from './spread/restrictions.js';
 import { Spread } from './spread/spread.js';
@@ -82,6 +82,7 @@ export class ObjectHost {
   readonly #maintenance: Maintenance;
   readonly #trigger: StreamTrigger | undefined;
   readonly #template: Application['template'];
+  readonly #parseHint = hintParser();
   readonly #newKey: () => Promise<Settings['encryptionKey']>;
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
@@ -228,7 +229,7 @@ export class ObjectHost {
 
   /** Executes the frame of an RPC request. It never rejects. */
   async execute(frame: unknown, hint?: unknown): Promise<Uint8Array> {
-    const request = parseRequest(frame, hint);
+    const request = parseRequest(frame, this.#parseHint(hint));
     if ('status' in request) return failureFrame(request);
     const { spread } = this;
     let response: Uint8Array;

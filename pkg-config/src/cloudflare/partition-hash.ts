@@ -1,11 +1,12 @@
 // The hash that places a partition key, as src/value/key computes it.
 import { md5 } from '@noble/hashes/legacy.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
-import { joined } from '../base/bytes.js';
-import { isRecord } from '../base/checks.js';
 
-const utf8 = new TextEncoder();
-const PREFIX = utf8.encode('Outliers');
+/** An attribute value. */
+export interface KeyValue {
+  /** The bytes that are hashed; undefined if no key can have this value. */
+  keyBytes(): Uint8Array | undefined;
+}
 
 const EXPONENT_BIAS = 192;
 const ZERO = 128;
@@ -15,7 +16,7 @@ const PAIRS_MAX = 20;
 const NUMBER_LENGTH_MAX = 512;
 
 /** The ordered bytes of a number: its power of 100, its digits in pairs, and a terminator if it is negative and not of full length. */
-function numberBytes(text: string): Uint8Array | undefined {
+export function numberBytes(text: string): Uint8Array | undefined {
   const parts = text.length > NUMBER_LENGTH_MAX ? null : /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i.exec(text);
   if (parts === null) return undefined;
   const [, sign, whole, fraction = '', exponent = '0'] = parts;
@@ -29,23 +30,20 @@ function numberBytes(text: string): Uint8Array | undefined {
   return Uint8Array.of(~power, ...pairs.map((pair) => 101 - pair), ...(pairs.length < PAIRS_MAX ? [NEGATIVE_END] : []));
 }
 
-function partBytes(value: unknown): Uint8Array | undefined {
-  if (!isRecord(value)) return undefined;
-  const { S, N, B } = value;
-  if (typeof S === 'string') return utf8.encode(S);
-  if (typeof N === 'string') return numberBytes(N);
-  if (typeof B === 'string') return Uint8Array.from(atob(B), (character) => character.charCodeAt(0));
-  return B instanceof Uint8Array ? B : undefined;
-}
+// The hasher and its output are reused: allocating them costs more than the hash.
+const prefixed = /* @__PURE__ */ (() => md5.create().update(new TextEncoder().encode('Outliers')))();
+const hasher = /* @__PURE__ */ md5.create();
+const digest = /* @__PURE__ */ new Uint8Array(16);
+const hashBytes = /* @__PURE__ */ digest.subarray(0, 8);
 
-/**
- * Returns 16 hexadecimal digits, or undefined if a value cannot be part of a key.
- *
- * @param values the attributes of the partition key in DynamoDB JSON, with binary as bytes or base64
- * @throws if the base64 is invalid
- */
-export function partitionHash(values: readonly unknown[]): string | undefined {
-  const parts = values.map(partBytes);
-  if (!parts.every((part) => part !== undefined)) return undefined;
-  return bytesToHex(md5(joined([PREFIX, ...parts])).subarray(0, 8));
+/** Returns 16 hexadecimal digits, or undefined if an attribute of the partition key is missing or cannot be part of a key. */
+export function partitionHash(values: readonly (KeyValue | undefined)[]): string | undefined {
+  prefixed._cloneInto(hasher);
+  for (const value of values) {
+    const bytes = value?.keyBytes();
+    if (bytes === undefined) return undefined;
+    hasher.update(bytes);
+  }
+  hasher.digestInto(digest);
+  return bytesToHex(hashBytes);
 }

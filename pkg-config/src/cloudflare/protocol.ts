@@ -14,7 +14,7 @@ import { isRecord } from '../base/checks.js';
 import { DynamoDBServiceException, type ServiceFailure } from '../base/errors.js';
 import { fromBase64, toBase64 } from '../codec/base64-json.js';
 import type { EncodedRequest } from '../engine/backend.js';
-import { type Hint, parseHint, parseRouting, ROOT, type Routing } from './shard-map.js';
+import { type Hint, parseRouting, ROOT, type Routing } from './shard-map.js';
 
 const VERSION = 1;
 const SHARD_VERSION = 2;
@@ -63,7 +63,8 @@ export function requestFrame(operation: string, tree: Uint8Array): Uint8Array {
   return frame;
 }
 
-export const requestBody = (frame: Uint8Array): Uint8Array => frame.subarray(HEADER_BYTES + frame[1]!);
+/** The position of the body in a request frame. */
+export const bodyStart = (frame: Uint8Array): number => HEADER_BYTES + frame[1]!;
 
 /** Prepares a request frame for being sent to a shard. */
 export function addressFrame(frame: Uint8Array, shard: number): void {
@@ -78,15 +79,14 @@ export interface ParsedRequest extends EncodedRequest {
   readonly hint: Hint | undefined;
 }
 
-/** Takes both arguments of the RPC method. The engine validates the contents of the body. */
-export function parseRequest(frame: unknown, hintText?: unknown): ParsedRequest | Failure {
+/** The engine validates the contents of the body. */
+export function parseRequest(frame: unknown, hint?: Hint): ParsedRequest | Failure {
   if (!(frame instanceof Uint8Array) || frame.length < HEADER_BYTES) return malformed('RPC request');
-  const hint = parseHint(hintText);
   const isForShard = frame[0] === SHARD_VERSION && hint !== undefined;
   if (frame[0] !== VERSION && !isForShard) return unknownVersion('Worker', frame[0]!);
-  const start = HEADER_BYTES + frame[1]!;
+  const start = bodyStart(frame);
   const operation = start === HEADER_BYTES ? undefined : String.fromCharCode(...frame.subarray(HEADER_BYTES, start));
-  const bytes = requestBody(frame);
+  const bytes = frame.subarray(start);
   // A message between shards may contain a request of the maximum size.
   if (isOpaque(operation) && start <= frame.length) return { operation, bytes, hint };
   if (frame.length > REQUEST_BYTES_MAX) return TOO_LARGE;

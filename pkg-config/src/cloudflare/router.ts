@@ -1,6 +1,7 @@
 // Chooses the object for each request of a connection, and keeps the maps that responses bring.
 import { targetOf } from './first-key.js';
-import { addressFrame, requestBody, splitRouting } from './protocol.js';
+import { addressFrame, bodyStart, splitRouting } from './protocol.js';
+import { FlatView } from './request-view.js';
 import { NO_MAP, ROOT, ShardMap, type Target } from './shard-map.js';
 
 /** A Durable Object namespace, such as `env.SHOP`. */
@@ -20,6 +21,7 @@ const CACHE_SIZE_MAX = 20_000;
 export class MapCache {
   readonly #maps = new Map<string, ShardMap>();
   #size = 0;
+  #newestKey: string | undefined;
 
   constructor(private readonly sizeMax: number) {}
 
@@ -29,7 +31,7 @@ export class MapCache {
 
   get(key: string): ShardMap | undefined {
     const map = this.#maps.get(key);
-    if (map !== undefined) this.set(key, map);
+    if (map !== undefined && key !== this.#newestKey) this.set(key, map);
     return map;
   }
 
@@ -41,6 +43,7 @@ export class MapCache {
       this.delete(oldest);
     }
     this.#maps.set(key, map);
+    this.#newestKey = key;
     this.#size += map.size;
   }
 
@@ -56,13 +59,22 @@ const maps = new MapCache(CACHE_SIZE_MAX);
 /** The root, for a client without a map. */
 export const UNMAPPED_ROOT: Target = { shard: ROOT, name: undefined, hint: NO_MAP };
 
+/** Deriving an id costs keyed hashes. Unlike a stub, an id outlives the incoming request. */
+interface NamespaceCache {
+  /** Distinguishes it from other namespaces and jurisdictions, in which a name has another id. It is the first id that was derived. */
+  readonly key: string;
+  /** A target belongs to a map, so its id is freed with it. */
+  readonly ids: WeakMap<Target, unknown>;
+}
+
+const namespaces = new WeakMap<ObjectNamespace, NamespaceCache>();
+
 export class Router {
   readonly #namespace: ObjectNamespace;
   readonly #name: string;
   readonly #stubOptions: unknown;
   #rootId: unknown;
   #cacheKey: string | undefined;
-  #shardIds: WeakMap<Target, unknown> | undefined;
 
   constructor(namespace: ObjectNamespace, name: string, stubOptions: unknown) {
     this.#namespace = namespace;
@@ -70,9 +82,17 @@ export class Router {
     this.#stubOptions = stubOptions;
   }
 
-  /** An id differs between namespaces and jurisdictions, while a name does not. */
+  get #namespaceCache(): NamespaceCache {
+    let cache = namespaces.get(this.#namespace);
+    if (cache === undefined) {
+      cache = { key: String(this.#idOf(UNMAPPED_ROOT)), ids: new WeakMap() };
+      namespaces.set(this.#namespace, cache);
+    }
+    return cache;
+  }
+
   get #key(): string {
-    this.#cacheKey ??= `${this.#idOf(UNMAPPED_ROOT)} ${this.#name}`;
+    this.#cacheKey ??= `${this.#namespaceCache.key} ${this.#name}`;
     return this.#cacheKey;
   }
 
@@ -87,7 +107,7 @@ export class Router {
   /** @param operation empty for an HTTP exchange */
   target(operation: string, frame: Uint8Array): Target {
     const map = this.#map;
-    return map === undefined ? UNMAPPED_ROOT : targetOf(map, operation, requestBody(frame));
+    return map === undefined ? UNMAPPED_ROOT : targetOf(map, operation, new FlatView(frame, bodyStart(frame)));
   }
 
   /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
@@ -113,12 +133,16 @@ export class Router {
 
   /** The namespace carries the jurisdiction, so shards are found in that of their root. */
   #idOf(target: Target): unknown {
-    if (target.name === undefined) {
+    if (target === UNMAPPED_ROOT) {
       this.#rootId ??= this.#namespace.idFromName(this.#name);
       return this.#rootId;
     }
-    this.#shardIds ??= new WeakMap();
-    if (!this.#shardIds.has(target)) this.#shardIds.set(target, this.#namespace.idFromName(target.name));
-    return this.#shardIds.get(target);
+    const { ids } = this.#namespaceCache;
+    let id = ids.get(target);
+    if (id === undefined) {
+      id = this.#namespace.idFromName(target.name ?? this.#name);
+      ids.set(target, id);
+    }
+    return id;
   }
 }

@@ -76,6 +76,16 @@ export function parseHint(text: unknown): Hint | undefined {
   };
 }
 
+/** Returns a {@link parseHint} for one object. All clients with a current map send it the same hint, so it keeps the last result. */
+export function hintParser(): typeof parseHint {
+  let lastText: unknown;
+  let last: Hint | undefined;
+  return (text) => {
+    if (text !== lastText) [lastText, last] = [text, parseHint(text)];
+    return last;
+  };
+}
+
 const isHash = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 const isListOf = (value: unknown, isItem: (item: unknown) => boolean): boolean => Array.isArray(value) && value.every(isItem);

@@ -4,8 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { partitionHash } from '../../../target/js/cloudflare/partition-hash.js';
+import { FlatView, JsonView } from '../../../target/js/cloudflare/request-view.js';
 import { attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
+import { writeValue } from '../support/flat.mjs';
 import { generator, randomText } from '../support/random.mjs';
+
+const flat = (value) => new FlatView(Uint8Array.from(writeValue(value)));
+const json = (value) => new JsonView(value);
 
 /** Any valid spelling, with 1 to 38 significant digits and any magnitude. */
 function randomDecimal({ below, pick }) {
@@ -41,9 +46,9 @@ for (const [seed, types] of ['S', 'N', 'B', 'NS', 'SNBN'].entries()) {
     const hashes = [];
     for (let id = 0; id < 600; id += 1) {
       const values = names.map((name) => VALUES[name[0]](random));
-      hashes.push(partitionHash(values));
+      hashes.push(partitionHash(values.map(flat)));
       const base64 = values.map((value) => (value.B === undefined ? value : { B: Buffer.from(value.B).toString('base64') }));
-      assert.equal(partitionHash(base64), hashes[id]);
+      assert.equal(partitionHash(base64.map(json)), hashes[id]);
       const Item = Object.fromEntries(names.map((name, at) => [name, values[at]]));
       await db.putItem({ TableName: 'Keys', Item: { ...Item, id: { N: `${id}` } } });
     }
@@ -57,6 +62,14 @@ for (const [seed, types] of ['S', 'N', 'B', 'NS', 'SNBN'].entries()) {
 
 test('a value that no key can have has no hash', () => {
   for (const value of [undefined, 'a', {}, { BOOL: true }, { S: 1 }, { N: 'x' }, { N: '1'.repeat(1e6) }, { B: 5 }]) {
-    assert.equal(partitionHash([{ S: 'a' }, value]), undefined);
+    assert.equal(partitionHash([{ S: 'a' }, value].map(json)), undefined);
   }
+  for (const value of [{ BOOL: true }, { N: 'x' }, { SS: ['a'] }, { M: {} }])
+    assert.equal(partitionHash([flat(value)]), undefined);
+});
+
+test('a key that has no hash does not change the next hash', () => {
+  const before = partitionHash([json({ S: 'a' })]);
+  partitionHash([json({ S: 'b'.repeat(100) }), undefined]);
+  assert.equal(partitionHash([json({ S: 'a' })]), before);
 });

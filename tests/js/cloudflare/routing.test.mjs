@@ -6,8 +6,9 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connect } from 'snowglobe/cloudflare/client';
 import { partitionHash } from '../../../target/js/cloudflare/partition-hash.js';
 import * as protocol from '../../../target/js/cloudflare/protocol.js';
+import { JsonView } from '../../../target/js/cloudflare/request-view.js';
 import { MapCache } from '../../../target/js/cloudflare/router.js';
-import { needsRouting, ShardMap, shardName } from '../../../target/js/cloudflare/shard-map.js';
+import { needsRouting, parseHint, ShardMap, shardName } from '../../../target/js/cloudflare/shard-map.js';
 import { writeTree } from '../support/flat.mjs';
 import { FRAMES_V1 } from './frames-v1.mjs';
 
@@ -17,25 +18,36 @@ const HTTP_OK = protocol.successFrame(
 );
 const TableName = 'Orders';
 const database = '00000000000000aa';
+/** Not ASCII, and its length takes two bytes. */
+const LONG_NAME = `k${'é'.repeat(100)}`;
 const indexes = [
   { name: 'byPair', partition: ['n', 'b'] },
   { name: 'tenants', partition: ['tenant'] },
   { name: 'everything', partition: [] },
+  { name: 'byLongName', partition: [LONG_NAME] },
 ];
 
 /** Shard n owns the hashes that start with the byte n. */
 const ROUTES = Array.from({ length: 256 }, (_, n) => [n.toString(16).padStart(2, '0').padEnd(16, '0'), n]);
-const ownerOf = (...values) => Number.parseInt(partitionHash(values).slice(0, 2), 16);
+const jsonOf = (value) => new JsonView(value.B === undefined ? value : { B: Buffer.from(value.B).toString('base64') });
+const ownerOf = (...values) => Number.parseInt(partitionHash(values.map(jsonOf)).slice(0, 2), 16);
 
 let namespaces = 0;
 
 /** A namespace whose objects respond as shards do. `state.intercept` may replace a response. */
 function spread() {
   const prefix = `${namespaces++}/`;
-  const state = { calls: [], routings: 0, database, catalog: 1, tables: [{ name: TableName, partition: ['id'], indexes }] };
+  const state = {
+    calls: [],
+    routings: 0,
+    ids: 0,
+    database,
+    catalog: 1,
+    tables: [{ name: TableName, partition: ['id'], indexes }],
+  };
   const get = (id) => ({
     async snowglobe(frame, hintText) {
-      const { operation, hint } = protocol.parseRequest(frame, hintText);
+      const { operation, hint } = protocol.parseRequest(frame, parseHint(hintText));
       const number = hint.shard;
       assert.equal(id, prefix + (number === 0 ? 'shop' : shardName(hint.database, number)));
       state.calls.push(number);
@@ -50,14 +62,18 @@ function spread() {
       return protocol.withRouting(response, JSON.stringify(routing));
     },
   });
-  const namespace = { idFromName: (name) => prefix + name, get };
+  const idFromName = (name) => {
+    state.ids += 1;
+    return prefix + name;
+  };
+  const namespace = { idFromName, get };
   /** The shards that a new connection calls for `request`. */
   const called = async (request) => {
     state.calls = [];
     await request(connect(namespace, 'shop'));
     return state.calls;
   };
-  return { state, called };
+  return { state, called, namespace };
 }
 
 async function mapped() {
@@ -82,7 +98,33 @@ const expression = (KeyConditionExpression, more) => ({
 });
 const search = { TableName, SearchVector: [{ N: '1' }], TopK: 1, ExpressionAttributeValues: { ':t': other, ':c': id } };
 
+/** Every type, and names that resemble the key's. */
+const decoys = {
+  i: other,
+  idx: other,
+  é: { NULL: true },
+  long: { S: 'x'.repeat(20_000) },
+  nested: { M: { id: other, list: { L: [n, b, { BOOL: false }] } } },
+  ...{ strings: { SS: ['id'] }, numbers: { NS: ['1'] }, binaries: { BS: [b.B] }, n, b, yes: { BOOL: true } },
+};
+
 const CASES = [
+  [OWNER, 'putItem', { ExpressionAttributeValues: { ':id': other }, Item: { ...decoys, id }, TableName }],
+  [OWNER, 'updateItem', { Expected: { id: { Value: other } }, TableName, Key }],
+  [ownerOf(decoys.long), 'getItem', { TableName, Key: { id: decoys.long } }],
+  [ownerOf({ S: '\ufeff😀' }), 'getItem', { TableName, Key: { id: { S: '\ufeff😀' } } }],
+  [OWNER, 'transactWriteItems', { TransactItems: [{ ConditionCheck: { TableName, Key, ConditionExpression: 'a = b' } }] }],
+  [OWNER, 'transactWriteItems', { TransactItems: [{ Put: null, Update: { TableName, Key, UpdateExpression: 'REMOVE a' } }] }],
+  [
+    ownerOf(other),
+    'query',
+    expression('#k = :other', { IndexName: 'byLongName', ExpressionAttributeNames: { '#k': LONG_NAME } }),
+  ],
+  [
+    ownerOf(other),
+    'scan',
+    { TableName, IndexName: 'byLongName', ExclusiveStartKey: { [`${LONG_NAME}é`]: id, [LONG_NAME]: other } },
+  ],
   [OWNER, 'getItem', { TableName, Key }],
   [OWNER, 'getItem', { TableName: arn, Key }],
   [OWNER, 'putItem', { Item: { other, id }, TableName }],
@@ -140,6 +182,27 @@ test('the document client is routed, and reads each value once', async () => {
   assert.equal(reads, 1);
   const input = expression('n = :n AND b = :b', { IndexName: 'byPair', ExpressionAttributeValues: { ':n': -1.5, ':b': b.B } });
   assert.deepEqual(await called((connection) => connection.documentClient().query(input)), [ownerOf(n, b)]);
+});
+
+test('a request of several megabytes is routed', async () => {
+  const { called } = await mapped();
+  const put = (id) => ({ PutRequest: { Item: { data: { B: new Uint8Array(400_000) }, id } } });
+  const Orders = [id, ...Array.from({ length: 9 }, (_, at) => ({ S: `${at}` }))].map(put);
+  assert.deepEqual(await called((connection) => connection.batchWriteItem({ RequestItems: { Orders } })), [OWNER]);
+});
+
+test('new connections derive no ids for the shards that were called before', async () => {
+  const { state, called } = await mapped();
+  const both = async () => [await called(getItem), await called((connection) => connection.listTables({}))];
+  await both();
+  state.ids = 0;
+  assert.deepEqual([await both(), state.ids], [[[OWNER], [0]], 0]);
+});
+
+test('a new object for the same namespace, as jurisdiction() returns, finds the map', async () => {
+  const { state, namespace } = await mapped();
+  await getItem(connect({ ...namespace }, 'shop'));
+  assert.deepEqual(state.calls, [0, OWNER]);
 });
 
 test('PartiQL, and whatever the router does not understand, goes to any shard', async (t) => {
