@@ -36,7 +36,7 @@ export async function measureEdge({ rounds, count, isQuick }) {
  * CPU time per call, in microseconds. Each subject has a process of its own, and so pays for its own garbage. A figure is the mean over
  * the rounds, because a median would omit the checkpoints.
  */
-export async function compare(start, subjects, operations, { rounds, count }) {
+export async function compare(start, subjects, operations, { rounds, count, roundMsMin = 0 }) {
   const running = [];
   for (const [name, options] of Object.entries(subjects)) {
     const [workerd, subject] = [await start(options), { name, count, ...options }];
@@ -45,6 +45,7 @@ export async function compare(start, subjects, operations, { rounds, count }) {
   }
   // V8 needs thousands of calls to optimise the code, so the first half of the rounds does not count.
   for (let round = -rounds; round < rounds; round += 1) {
+    const paced = sleep(roundMsMin);
     for (const operation of operations) {
       for (const { workerd, subject, samples } of running) {
         const microseconds = await workerd.cpuOf('run', subject, operation, BURST[operation]);
@@ -52,6 +53,7 @@ export async function compare(start, subjects, operations, { rounds, count }) {
       }
     }
     running.push(running.shift());
+    await paced;
   }
   const figure = (times) => ({ ...summary(times), median: times.reduce((sum, time) => sum + time) / times.length });
   return Object.fromEntries(

@@ -3,6 +3,7 @@
 import { env } from 'cloudflare:workers';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { partitionHash } from '../target/js/cloudflare/partition-hash.js';
+import { JsonView } from '../target/js/cloudflare/request-view.js';
 import { observed, rpcsOf, shardStates, untilIdle } from '../tests/runtimes/connect/shards.mjs';
 import { seededRandom } from './clients.mjs';
 import { item } from './documents.mjs';
@@ -79,7 +80,7 @@ export default serveCommands({
   async transactionRpcs(_, participants) {
     const numbers = (await idle()).slice(-participants).map(({ from, to }) => {
       for (let n = 0; ; n += 1) {
-        const hash = partitionHash([{ S: keyOf(n).pk }]);
+        const hash = partitionHash([new JsonView({ S: keyOf(n).pk })]);
         if (from <= hash && hash <= to) return n;
       }
     });

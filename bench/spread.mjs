@@ -11,14 +11,17 @@ const ITEMS = 12_800;
 const ITEM_BYTES = 390;
 /** Shards halve, so all have split equally often when they are this full. */
 const FILL = 0.71;
+/** A process has a major garbage collection about every 60 rounds. A shorter run would charge it to only some of the subjects. */
+const ROUNDS = 120;
+/** Keeps a shard below the request rate at which it splits. */
+const ROUND_MS_MIN = 1_000;
 const CPU_TIMES_MAX = 1.2;
 const HOLD_MS_MAX = 3_000;
 const WORKER = { entry: 'spread-worker.mjs', classes: ['Orders'] };
 
 export async function measureSpread({ rounds, isQuick }) {
   if (obstacle() !== undefined) return console.log(`\nA spread database: skipped, because ${obstacle()}`);
-  // A shard that is busy for a minute would split.
-  await withWorkerd((start) => byShards(start, Math.min(rounds, 20)), WORKER);
+  await withWorkerd((start) => byShards(start, isQuick ? rounds : ROUNDS), WORKER);
   await withWorkerd((start) => largeSplit(start, isQuick ? 10 : 100), WORKER);
 }
 
@@ -29,7 +32,8 @@ async function byShards(start, rounds) {
     return processes.at(-1);
   };
   const subjects = Object.fromEntries(SHARDS.map((shards) => [shards, { shards }]));
-  const cpu = Object.values(await compare(startSubject, subjects, ['get', 'put'], { rounds, count: ITEMS }));
+  const plan = { rounds, count: ITEMS, roundMsMin: ROUND_MS_MIN };
+  const cpu = Object.values(await compare(startSubject, subjects, ['get', 'put'], plan));
   const each = async (measure) => {
     const results = [];
     for (const [at, { send }] of processes.entries()) results.push(await measure(send, at));
