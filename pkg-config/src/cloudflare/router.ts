@@ -59,15 +59,8 @@ const maps = new MapCache(CACHE_SIZE_MAX);
 /** The root, for a client without a map. */
 export const UNMAPPED_ROOT: Target = { shard: ROOT, name: undefined, hint: NO_MAP };
 
-/** Deriving an id costs keyed hashes. Unlike a stub, an id outlives the incoming request. */
-interface NamespaceCache {
-  /** Distinguishes it from other namespaces and jurisdictions, in which a name has another id. It is the first id that was derived. */
-  readonly key: string;
-  /** A target belongs to a map, so its id is freed with it. */
-  readonly ids: WeakMap<Target, unknown>;
-}
-
-const namespaces = new WeakMap<ObjectNamespace, NamespaceCache>();
+/** The ids of shards, which cost keyed hashes to derive. Unlike a stub, an id outlives the incoming request. It is freed with its map. */
+const shardIds = new WeakMap<ObjectNamespace, WeakMap<Target, unknown>>();
 
 export class Router {
   readonly #namespace: ObjectNamespace;
@@ -82,17 +75,9 @@ export class Router {
     this.#stubOptions = stubOptions;
   }
 
-  get #namespaceCache(): NamespaceCache {
-    let cache = namespaces.get(this.#namespace);
-    if (cache === undefined) {
-      cache = { key: String(this.#idOf(UNMAPPED_ROOT)), ids: new WeakMap() };
-      namespaces.set(this.#namespace, cache);
-    }
-    return cache;
-  }
-
+  /** Only the root's id identifies a database: a name has another id in each namespace and jurisdiction, and a wrapper may rewrite names. */
   get #key(): string {
-    this.#cacheKey ??= `${this.#namespaceCache.key} ${this.#name}`;
+    this.#cacheKey ??= `${this.#idOf(UNMAPPED_ROOT)} ${this.#name}`;
     return this.#cacheKey;
   }
 
@@ -133,16 +118,17 @@ export class Router {
 
   /** The namespace carries the jurisdiction, so shards are found in that of their root. */
   #idOf(target: Target): unknown {
-    if (target === UNMAPPED_ROOT) {
-      this.#rootId ??= this.#namespace.idFromName(this.#name);
+    const namespace = this.#namespace;
+    if (target.name === undefined) {
+      this.#rootId ??= namespace.idFromName(this.#name);
       return this.#rootId;
     }
-    const { ids } = this.#namespaceCache;
-    let id = ids.get(target);
-    if (id === undefined) {
-      id = this.#namespace.idFromName(target.name ?? this.#name);
-      ids.set(target, id);
+    let ids = shardIds.get(namespace);
+    if (ids === undefined) {
+      ids = new WeakMap();
+      shardIds.set(namespace, ids);
     }
-    return id;
+    if (!ids.has(target)) ids.set(target, namespace.idFromName(target.name));
+    return ids.get(target);
   }
 }

@@ -191,18 +191,38 @@ test('a request of several megabytes is routed', async () => {
   assert.deepEqual(await called((connection) => connection.batchWriteItem({ RequestItems: { Orders } })), [OWNER]);
 });
 
-test('new connections derive no ids for the shards that were called before', async () => {
+test('a new connection derives only the id of the root', async () => {
   const { state, called } = await mapped();
-  const both = async () => [await called(getItem), await called((connection) => connection.listTables({}))];
-  await both();
+  await called(getItem);
   state.ids = 0;
-  assert.deepEqual([await both(), state.ids], [[[OWNER], [0]], 0]);
+  assert.deepEqual([await called(getItem), state.ids], [[OWNER], 1]);
 });
 
 test('a new object for the same namespace, as jurisdiction() returns, finds the map', async () => {
   const { state, namespace } = await mapped();
-  await getItem(connect({ ...namespace }, 'shop'));
+  const copy = { ...namespace };
+  await assert.rejects(getItem(connect(copy, 'another database')));
+  await getItem(connect(copy, 'shop'));
   assert.deepEqual(state.calls, [0, OWNER]);
+});
+
+test('tenants behind one namespace that rewrites names share no map and no id', async () => {
+  const tenants = [spread(), spread()];
+  let current;
+  const namespace = {
+    idFromName: (name) => ({
+      tenant: current,
+      id: current.namespace.idFromName(name),
+      toString: () => current.namespace.idFromName(name),
+    }),
+    get: ({ tenant, id }) => tenant.namespace.get(id),
+  };
+  for (const tenant of [...tenants, ...tenants]) {
+    current = tenant;
+    await putItem(connect(namespace, 'shop'));
+    await connect(namespace, 'shop').listTables({});
+  }
+  for (const { state } of tenants) assert.deepEqual(state.calls, [0, 0, OWNER, 0]);
 });
 
 test('PartiQL, and whatever the router does not understand, goes to any shard', async (t) => {
