@@ -83,6 +83,13 @@ describe('signatures', () => {
   const client = (credentials) => new DynamoDB({ endpoint, region: 'us-east-1', credentials, maxAttempts: 1 });
   const list = (credentials) => client(credentials).listTables({});
 
+  test('db.fetch() takes the host from the URL of a request without that header', async () => {
+    const { headers, body } = signed('https://database.example:8443');
+    const { host, ...rest } = headers;
+    const statusAt = async (url) => (await db.fetch(url, { method: 'POST', headers: rest, body })).status;
+    assert.deepEqual([await statusAt(`https://${host}/`), await statusAt('https://another.example/')], [200, 400]);
+  });
+
   test('the SDK signs, and is believed', async () => {
     const dynamo = client({ accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'secret' });
     assert.deepEqual((await dynamo.listTables({})).TableNames, []);
