@@ -146,8 +146,11 @@ test('this.db reaches all shards from any of them, also after it was closed', as
   assert.equal((await shop.inside(child, ({ instance }) => instance.doc.scan({ TableName }))).Count, IDS.length);
   await shop.inside(child, ({ instance }) => instance.db.compact());
   assert.deepEqual(await shop.inside(child, ({ instance }) => instance.db.verify()), []);
-  const { segments, storedBytes } = await shop.inside(child, ({ instance }) => instance.db.storageStats());
+  const { segments, storedBytes, cachedBytes } = await shop.inside(child, ({ instance }) => instance.db.storageStats());
   assert.ok(segments >= shop.stored.length && storedBytes > 0);
+  const ownStats = ({ instance: { db } }) => Object.getPrototypeOf(db).storageStats.call(db);
+  const own = await Promise.all(shop.stored.map((object) => shop.inside(object, ownStats)));
+  assert.equal(cachedBytes, Math.max(...own.map((stats) => stats.cachedBytes)), 'shards may share their cache');
   assert.deepEqual(messages, []);
 });
 

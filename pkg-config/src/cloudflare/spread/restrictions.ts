@@ -51,5 +51,7 @@ export function restrict(db: Snowglobe, shards: Maintainer): void {
 
 function sum(a: StorageStats, b: StorageStats): StorageStats {
   const names = Object.keys(a) as (keyof StorageStats)[];
-  return Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as StorageStats;
+  const sums = Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as StorageStats;
+  // The shards in an isolate share one cache.
+  return { ...sums, cachedBytes: Math.max(a.cachedBytes, b.cachedBytes) };
 }
