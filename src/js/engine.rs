@@ -55,6 +55,8 @@ const REGISTERS: usize = 8;
 
 /// Largest request area: room for three bytes a character of the longest body that AWS takes, several times over.
 const REQUEST_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// A smaller area is rounded up, so that requests of growing size rarely move it.
+const ROUNDED_AREA_BYTES: usize = 1024 * 1024;
 
 /// The operations' names with a space between; a name's place is the number that [`Engine::call`] takes. One string, since each that
 /// crosses the boundary costs opening several microseconds.
@@ -149,17 +151,34 @@ impl Engine {
         self.registers.as_ptr().addr()
     }
 
+    /// Frees the request area.
+    #[wasm_bindgen(js_name = releaseRequest)]
+    pub fn release_request(&mut self) {
+        self.request = Vec::new();
+    }
+
+    /// Frees the last response, which the host has copied.
+    #[wasm_bindgen(js_name = releaseResponse)]
+    pub fn release_response(&mut self) {
+        self.response = Vec::new();
+        self.set(Register::Length, 0);
+    }
+
     /// Makes sure that the request area holds `capacity` bytes, whose contents are lost if it does not yet; returns its address. Returns 0,
     /// and leaves no area, when that cannot be: then the registers have the error.
     #[wasm_bindgen(js_name = requestBuffer)]
     pub fn request_buffer(&mut self, capacity: usize) -> usize {
         if self.request.len() < capacity {
             self.request = Vec::new();
+            let size = match capacity {
+                ..ROUNDED_AREA_BYTES => capacity.next_power_of_two(),
+                _ => capacity,
+            };
             let refusal = if capacity > REQUEST_BYTES_MAX {
                 Error::RequestEntityTooLargeException
-            } else if let Some(area) = memory::take(capacity.next_power_of_two()) {
+            } else if let Some(area) = memory::take(size) {
                 self.request = area;
-                self.request.resize(capacity.next_power_of_two(), 0);
+                self.request.resize(size, 0);
                 return self.request.as_ptr().addr();
             } else {
                 Error::ServiceUnavailable(Unavailable::Memory {

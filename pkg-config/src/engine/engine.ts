@@ -20,6 +20,10 @@ export interface Engine {
    * there is no area, and the registers describe the error.
    */
   requestBuffer(capacity: number): number;
+  /** Frees the request area. */
+  releaseRequest(): void;
+  /** Frees the last response. */
+  releaseResponse(): void;
   /** Runs an operation whose request lies in the request area; returns a {@link Status}. */
   call(operation: number, length: number, now: number): number;
   /** Runs one HTTP exchange likewise. Signatures may use the callers' time. */

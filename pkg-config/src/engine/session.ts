@@ -12,6 +12,7 @@ import {
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { Decoder } from '../codec/decoder.js';
+import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
 import { MemoryWindow } from '../codec/memory.js';
 import {
   Backend,
@@ -270,22 +271,31 @@ export class Session extends Backend implements EncodedResponse {
     const execution = { operation, length: bytes.length, reader, id, mayRetry: true, bytes };
     const cached = id?.isRetry ? this.useStored((engine) => engine.keptAnswer(id.client, id.number)) : undefined;
     if (cached !== undefined) return this.respond(cached, { ...execution, id: undefined, mayRetry: false });
-    return this.respond(this.run(operation, this.writeRequest(bytes)), execution);
+    return this.respond(this.runCopy(operation, bytes), execution);
   }
 
   /** Executes an operation that has a number and no name. It is not retried. */
   executeOnce<Result>(operation: number, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
     const execution = { operation, length: bytes.length, reader, id: undefined, mayRetry: false, bytes };
-    return this.respond(this.run(operation, this.writeRequest(bytes)), execution);
+    return this.respond(this.runCopy(operation, bytes), execution);
+  }
+
+  /** Many engines may share the memory, so none keeps the area of a large request. */
+  private runCopy(operation: number, bytes: Uint8Array): number {
+    return this.run(operation, this.writeRequest(bytes), bytes.length > BUFFER_BYTES_KEPT);
   }
 
   /** Executes the request in the request area, and returns a {@link Status}. */
-  private run(operation: number, length: number): number {
+  private run(operation: number, length: number, releasesArea = false): number {
     const now = this.now();
     const callersNow = operation === EXCHANGE ? this.clock.callersNow() : 0;
     try {
       const status =
         operation === EXCHANGE ? this.engine.exchange(length, now, callersNow) : this.engine.call(operation, length, now);
+      if (releasesArea) {
+        this.engine.releaseRequest();
+        this.base = this.limit = 0;
+      }
       this.afterCall();
       return status;
     } catch (error) {
@@ -305,6 +315,9 @@ export class Session extends Backend implements EncodedResponse {
     }
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
+    // With a storage, the result outlives the next call, so it is a copy.
+    const isCopied = this.persistence !== undefined && this.rejection === undefined;
+    if (isCopied && this.length > BUFFER_BYTES_KEPT) this.engine.releaseResponse();
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
     const stored = reader.skipsStorage ? undefined : this.whenStored(mayHaveWritten ? 'write' : 'read');
     if (stored === undefined) {
@@ -322,10 +335,7 @@ export class Session extends Backend implements EncodedResponse {
       };
       if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten || isForwarded, giveUp);
       if (!mayRetry) return giveUp();
-      return this.respond(this.run(execution.operation, this.writeRequest(execution.bytes!)), {
-        ...execution,
-        mayRetry: false,
-      });
+      return this.respond(this.runCopy(execution.operation, execution.bytes!), { ...execution, mayRetry: false });
     };
     const pending = new Pending<Result>();
     stored.then(
