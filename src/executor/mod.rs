@@ -190,7 +190,7 @@ impl Executor {
         let estimate = MemoryEstimate::of(&work, &self.cluster);
         let is_write = estimate != MemoryEstimate::Read;
         let meter = RequestMeter::start(&self.cluster, now, request.operation, &work);
-        if let Err(error) = self.admit(estimate.with_journal(self.unpersisted_bytes)) {
+        if let Err(error) = self.admit(estimate) {
             meter.fail(&mut self.cluster.counters(), now, &error);
             return CallResult {
                 response: Response::Failed(error),
@@ -333,7 +333,7 @@ impl Executor {
         CallResult { response, ..call }
     }
 
-    /// Checks that there is memory for work, and that a write can be stored.
+    /// Checks that there is memory for work and for its commit batch, and that a write can be stored.
     ///
     /// # Errors
     /// ServiceUnavailable.
@@ -344,7 +344,7 @@ impl Executor {
                 let reason = reason.clone();
                 Err(Error::ServiceUnavailable(Unavailable::Storage { reason }))
             }
-            _ => self.memory.check(estimate),
+            _ => self.memory.check(estimate.with_journal(self.unpersisted_bytes)),
         }
     }
 

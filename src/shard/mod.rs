@@ -49,7 +49,7 @@ pub use state::ShardState;
 
 use crate::cluster::{Cluster, ClusterOptions, Ticket, local};
 use crate::error::Error;
-use crate::executor::{CallResult, Completed, Executor, OwnedRequest, Request};
+use crate::executor::{CallResult, Completed, Executor, MemoryEstimate, OwnedRequest, Request};
 use crate::features::Feature;
 use crate::live::{LiveQueries, Scope};
 use crate::request::plan::{Plan, Work};
@@ -278,7 +278,9 @@ impl Shard {
         node.scheduler.run(&mut self.tasks, now);
         std::mem::swap(executor, &mut node.executor());
         tracker::track(node, &executor.cluster);
-        if node.state().take_modified() {
+        let written_bytes = node.state().take_written_bytes();
+        if written_bytes > 0 {
+            executor.add_unpersisted(MemoryEstimate::Grow(written_bytes));
             local::note_change(&mut executor.cluster);
         }
         self.is_stalled = executor.cluster.is_stalled();

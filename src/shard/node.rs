@@ -15,7 +15,7 @@ use super::{backfill, control};
 use crate::cluster::{Purpose, Random};
 use crate::error::Error;
 use crate::error::spread::Unsupported;
-use crate::executor::Executor;
+use crate::executor::{Executor, MemoryEstimate};
 use crate::replica::{Canary, is_in};
 use crate::request::plan::{Outcome, Work};
 use crate::table::Catalog;
@@ -185,6 +185,8 @@ impl Node {
 
     /// Executes work on the local rows.
     pub fn submit(&self, work: Work) -> impl Future<Output = Result<Outcome, Error>> {
+        let estimate = MemoryEstimate::of(&work, &self.executor().cluster);
+        self.executor().add_unpersisted(estimate);
         self.execute(|cluster| cluster.submit(cluster.now(), work))
     }
 

@@ -17,6 +17,9 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::rc::Rc;
 
+/// A forwarded request is in memory as itself, as the body of a message, and in the mailbox.
+const MESSAGE_COPIES: usize = 3;
+
 /// A request that its sender has authorized. Planning is deterministic, so the receiver plans it again.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Forward {
@@ -163,7 +166,13 @@ async fn forward(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>, plan:
         | Work::Answer => true,
     };
     let is_write = !is_read(request.operation);
+    let estimate = MemoryEstimate::of(&plan.work, &node.executor().cluster);
     drop(plan);
+    if let MemoryEstimate::Grow(_) = estimate {
+        // The request and its message stay in memory until the reply, and any number of them may be in flight.
+        let copies = MemoryEstimate::Grow(request.tree.len().saturating_mul(MESSAGE_COPIES));
+        node.executor().memory().check(copies)?;
+    }
     let mut reply = node.call(lead, Forward::new(node, request)).await;
     if is_write && is_idempotent && matches!(reply, Err(Fault::Lost)) {
         // The first attempt may still commit, so only a success of the second is certain.
@@ -177,7 +186,14 @@ async fn forward(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>, plan:
 async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, retry: &Retry) -> Reply<Vec<u8>> {
     let meter = {
         let executor = node.executor();
-        executor.admit(MemoryEstimate::of(&work, &executor.cluster))?;
+        let estimate = MemoryEstimate::of(&work, &executor.cluster);
+        if matches!(work, Work::BatchWrite(_)) {
+            // A batch stays in memory as a whole, but its owners journal and admit it in slices.
+            executor.admit(MemoryEstimate::Delete)?;
+            executor.memory().check(estimate)?;
+        } else {
+            executor.admit(estimate)?;
+        }
         RequestMeter::start(&executor.cluster, node.now(), request.operation, &work)
     };
     let outcome = match work {

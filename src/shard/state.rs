@@ -115,7 +115,8 @@ pub struct ShardState {
     values: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The keys that have changed since the last commit batch, each with its stored value, which is empty if there is none.
     stored: BTreeMap<Vec<u8>, Vec<u8>>,
-    is_modified: bool,
+    /// The size of the keys and values that were written since [`ShardState::take_written_bytes`].
+    written_bytes: usize,
 }
 
 impl ShardState {
@@ -150,9 +151,9 @@ impl ShardState {
     }
 
     pub(super) fn put_bytes(&mut self, key: Vec<u8>, value: Vec<u8>) {
+        self.written_bytes = self.written_bytes.saturating_add(key.len() + value.len());
         let previous = self.replace(key.clone(), value);
         self.stored.entry(key).or_insert(previous);
-        self.is_modified = true;
     }
 
     pub(super) fn put(&mut self, key: Vec<u8>, value: &impl Serialize) {
@@ -165,9 +166,9 @@ impl ShardState {
         }
     }
 
-    /// Whether a value was written since the last call.
-    pub(super) fn take_modified(&mut self) -> bool {
-        std::mem::take(&mut self.is_modified)
+    /// The bytes written since the last call. It is 0 only if nothing was written or removed.
+    pub(super) fn take_written_bytes(&mut self) -> usize {
+        std::mem::take(&mut self.written_bytes)
     }
 
     /// Writes what has changed since the last commit batch. A value that was added and removed meanwhile costs nothing.
