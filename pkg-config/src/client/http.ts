@@ -269,8 +269,9 @@ export async function answerFetch(endpoint: Exchanger, input: Request | string |
   const isRequest = init === undefined && typeof input === 'object' && !(input instanceof URL);
   const request = isRequest ? input : new Request(input, init);
   const url = new URL(request.url);
+  const headers = Object.fromEntries(request.headers);
   // A request that has not crossed a network has no `Host`, although its signature covers it.
-  const headers = { host: url.host, ...Object.fromEntries(request.headers) };
+  if ('authorization' in headers) headers['host'] ??= url.host;
   const body = await webBody(request);
   const response = await endpoint.exchange(
     { method: request.method, path: url.pathname + url.search, headers, body },
