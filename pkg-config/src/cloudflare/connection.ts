@@ -16,8 +16,9 @@ import {
 import { defineOperations, type Operations } from '../client/operations.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
+import type { ObjectNamespace } from './object-ids.js';
 import { SHARDS } from './protocol.js';
-import { type ObjectNamespace, Router } from './router.js';
+import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
 export type { ObjectNamespace };

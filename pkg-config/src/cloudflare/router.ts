@@ -1,14 +1,9 @@
 // Chooses the object for each request of a connection, and keeps the maps that responses bring.
 import { targetOf } from './first-key.js';
+import { ObjectIds, type ObjectNamespace } from './object-ids.js';
 import { addressFrame, bodyStart, splitRouting } from './protocol.js';
 import { FlatView } from './request-view.js';
 import { NO_MAP, ROOT, ShardMap, type Target } from './shard-map.js';
-
-/** A Durable Object namespace, such as `env.SHOP`. */
-export interface ObjectNamespace<Id = unknown, StubOptions = unknown> {
-  idFromName(name: string): Id;
-  get(id: Id, options?: StubOptions): unknown;
-}
 
 interface ObjectStub {
   snowglobe(frame: Uint8Array, hint: string): Promise<unknown>;
@@ -59,15 +54,11 @@ const maps = new MapCache(CACHE_SIZE_MAX);
 /** The root, for a client without a map. */
 export const UNMAPPED_ROOT: Target = { shard: ROOT, name: undefined, hint: NO_MAP };
 
-/** The ids of shards, which cost keyed hashes to derive. Unlike a stub, an id outlives the incoming request. It is freed with its map. */
-const shardIds = new WeakMap<ObjectNamespace, WeakMap<Target, unknown>>();
-
 export class Router {
   readonly #namespace: ObjectNamespace;
   readonly #name: string;
   readonly #stubOptions: unknown;
-  #rootId: unknown;
-  #cacheKey: string | undefined;
+  #knownIds: ObjectIds | undefined;
 
   constructor(namespace: ObjectNamespace, name: string, stubOptions: unknown) {
     this.#namespace = namespace;
@@ -75,14 +66,13 @@ export class Router {
     this.#stubOptions = stubOptions;
   }
 
-  /** Only the root's id identifies a database: a name has another id in each namespace and jurisdiction, and a wrapper may rewrite names. */
-  get #key(): string {
-    this.#cacheKey ??= `${this.#idOf(UNMAPPED_ROOT)} ${this.#name}`;
-    return this.#cacheKey;
+  get #ids(): ObjectIds {
+    this.#knownIds ??= ObjectIds.of(this.#namespace, this.#name);
+    return this.#knownIds;
   }
 
   get #map(): ShardMap | undefined {
-    return maps.isEmpty ? undefined : maps.get(this.#key);
+    return maps.isEmpty ? undefined : maps.get(this.#ids.key);
   }
 
   get isSpread(): boolean {
@@ -97,7 +87,7 @@ export class Router {
 
   /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
   sender(target: Target): (frame: Uint8Array) => Promise<unknown> {
-    const stub = this.#namespace.get(this.#idOf(target), this.#stubOptions) as ObjectStub;
+    const stub = this.#namespace.get(this.#ids.idOf(target), this.#stubOptions) as ObjectStub;
     return (frame) => {
       addressFrame(frame, target.shard);
       return stub.snowglobe(frame, target.hint);
@@ -108,27 +98,11 @@ export class Router {
   learn(frame: unknown): unknown {
     const routed = splitRouting(frame);
     if (routed === undefined) return frame;
-    if (routed.routing !== undefined) maps.set(this.#key, new ShardMap(routed.routing, this.#map));
+    if (routed.routing !== undefined) maps.set(this.#ids.key, new ShardMap(routed.routing, this.#map));
     return routed.response;
   }
 
   forget(): void {
-    maps.delete(this.#key);
-  }
-
-  /** The namespace carries the jurisdiction, so shards are found in that of their root. */
-  #idOf(target: Target): unknown {
-    const namespace = this.#namespace;
-    if (target.name === undefined) {
-      this.#rootId ??= namespace.idFromName(this.#name);
-      return this.#rootId;
-    }
-    let ids = shardIds.get(namespace);
-    if (ids === undefined) {
-      ids = new WeakMap();
-      shardIds.set(namespace, ids);
-    }
-    if (!ids.has(target)) ids.set(target, namespace.idFromName(target.name));
-    return ids.get(target);
+    maps.delete(this.#ids.key);
   }
 }

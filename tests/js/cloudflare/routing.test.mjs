@@ -191,11 +191,17 @@ test('a request of several megabytes is routed', async () => {
   assert.deepEqual(await called((connection) => connection.batchWriteItem({ RequestItems: { Orders } })), [OWNER]);
 });
 
-test('a new connection derives only the id of the root', async () => {
-  const { state, called } = await mapped();
-  await called(getItem);
-  state.ids = 0;
-  assert.deepEqual([await called(getItem), state.ids], [[OWNER], 1]);
+/** Like the runtime's own namespace objects. */
+const bindingOf = (namespace) => Object.create({ ...namespace, [Symbol.toStringTag]: 'DurableObjectNamespace' });
+
+test('new connections through a binding derive no ids', async () => {
+  const { state, namespace } = await mapped();
+  const binding = bindingOf(namespace);
+  await getItem(connect(binding, 'shop'));
+  Object.assign(state, { ids: 0, calls: [] });
+  await getItem(connect(binding, 'shop'));
+  await connect(binding, 'shop').listTables({});
+  assert.deepEqual([state.calls, state.ids], [[OWNER, 0], 0]);
 });
 
 test('a new object for the same namespace, as jurisdiction() returns, finds the map', async () => {
@@ -207,22 +213,22 @@ test('a new object for the same namespace, as jurisdiction() returns, finds the 
 });
 
 test('tenants behind one namespace that rewrites names share no map and no id', async () => {
-  const tenants = [spread(), spread()];
-  let current;
-  const namespace = {
-    idFromName: (name) => ({
-      tenant: current,
-      id: current.namespace.idFromName(name),
-      toString: () => current.namespace.idFromName(name),
-    }),
-    get: ({ tenant, id }) => tenant.namespace.get(id),
-  };
-  for (const tenant of [...tenants, ...tenants]) {
-    current = tenant;
-    await putItem(connect(namespace, 'shop'));
-    await connect(namespace, 'shop').listTables({});
+  const asProxy = (members) =>
+    new Proxy(bindingOf(spread().namespace), { get: (binding, name) => members[name] ?? binding[name] });
+  for (const wrap of [(members) => members, (members) => Object.create(members), asProxy]) {
+    const tenants = [spread(), spread()];
+    let current;
+    const namespace = wrap({
+      idFromName: (name) => current.namespace.idFromName(name),
+      get: (id) => tenants.find((tenant) => id.startsWith(tenant.namespace.idFromName(''))).namespace.get(id),
+    });
+    for (const tenant of [...tenants, ...tenants]) {
+      current = tenant;
+      await putItem(connect(namespace, 'shop'));
+      await connect(namespace, 'shop').listTables({});
+    }
+    for (const { state } of tenants) assert.deepEqual(state.calls, [0, 0, OWNER, 0]);
   }
-  for (const { state } of tenants) assert.deepEqual(state.calls, [0, 0, OWNER, 0]);
 });
 
 test('PartiQL, and whatever the router does not understand, goes to any shard', async (t) => {
