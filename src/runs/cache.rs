@@ -1,7 +1,7 @@
 //! The block cache, with CLOCK eviction. Several databases may share one.
 //!
-//! Segments refer to their blocks weakly, so a block stays readable while the cache, a scan or a pin holds it. Eviction happens only
-//! between rounds of loading, and spares what the last round has read. So a read that needs more blocks than fit still completes.
+//! Segments refer to their blocks weakly, so a block stays readable while the cache, a scan or a pin holds it. Unless memory is scarce,
+//! eviction happens only between rounds of loading, and spares what the last round has read.
 
 use super::Segment;
 use super::block::Block;
@@ -61,7 +61,7 @@ impl Cached {
         }
     }
 
-    fn used(&self) -> u32 {
+    pub(super) fn used(&self) -> u32 {
         match self {
             Cached::Head(head) => head.used.get(),
             Cached::Block(block) => block.used.get(),

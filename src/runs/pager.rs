@@ -3,8 +3,11 @@
 //! The host works in rounds: it takes the reads that have been requested, supplies their bytes, retries every reader that had a miss, and
 //! ends the round. A failed read fails the readers that need it in that round. Later readers request it again.
 //!
+//! What a round loads is pinned for as long as the retried readers use it. So they make progress even if the cache is emptied meanwhile.
+//!
 //! A storage that reads synchronously can also serve a request's first misses directly, which saves the stall and the round.
 
+use super::cache::Cached;
 use super::{Cache, Location, Segment, Unread};
 use crate::sort;
 use std::cell::{Cell, OnceCell, RefCell};
@@ -32,8 +35,10 @@ pub struct Pager {
     rounds: Cell<usize>,
     requested: RefCell<Vec<Read>>,
     failed: RefCell<Vec<Read>>,
-    /// Blocks that bypass the cache.
-    pub(super) transient: RefCell<Vec<Rc<super::block::Block>>>,
+    /// The heads and blocks that rounds have loaded, and that waiting readers may still need.
+    pinned: RefCell<Vec<Cached>>,
+    /// The cache's round number when the latest round began. Shrinking and other databases advance that number too.
+    began: Cell<u32>,
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
@@ -85,7 +90,8 @@ impl Pager {
             rounds: Cell::new(0),
             requested: RefCell::default(),
             failed: RefCell::default(),
-            transient: RefCell::default(),
+            pinned: RefCell::default(),
+            began: Cell::new(0),
             stats: Cell::default(),
             backlog: Cell::new(0),
         })
@@ -177,6 +183,7 @@ impl Pager {
     /// Starts a round, and returns its reads. Adjacent requests are combined.
     pub fn begin_round(&self) -> Vec<Read> {
         self.cache.begin_round();
+        self.began.set(self.cache.round());
         self.rounds.update(|rounds| rounds + 1);
         let mut reads = self.requested.take();
         sort::by(&mut reads, |a, b| {
@@ -207,14 +214,22 @@ impl Pager {
         is_intact
     }
 
+    /// Keeps a head or block in memory until the round ends. A direct read needs no pin, because its reader does not wait.
+    pub(super) fn pin(&self, loaded: Cached) {
+        if self.rounds.get() > 0 {
+            self.pinned.borrow_mut().push(loaded);
+        }
+    }
+
     /// Ends a round, after its readers were retried.
     pub fn end_round(&self) {
         self.rounds.update(|rounds| rounds.saturating_sub(1));
         self.failed.take();
         // A reader that restarts after a miss needs the same blocks again.
-        let round = self.has_requests().then(|| self.cache.round());
-        self.transient
+        let (has_requests, began) = (self.has_requests(), self.began.get());
+        let elapsed = self.cache.round().wrapping_sub(began);
+        self.pinned
             .borrow_mut()
-            .retain(|block| Some(block.used.get()) == round);
+            .retain(|pinned| has_requests && pinned.used().wrapping_sub(began) <= elapsed);
     }
 }

@@ -260,6 +260,7 @@ impl Segment {
                 let head = Rc::new(head);
                 self.head.replace(Rc::downgrade(&head));
                 cache.insert(self, Cached::Head(Rc::clone(&head)));
+                self.pager.pin(Cached::Head(Rc::clone(&head)));
                 head
             }
         };
@@ -283,9 +284,7 @@ impl Segment {
                 continue;
             };
             handle.block.replace(Rc::downgrade(&block));
-            if is_bulk {
-                self.pager.transient.borrow_mut().push(Rc::clone(&block));
-            }
+            self.pager.pin(Cached::Block(Rc::clone(&block)));
             if !is_bulk || !self.pager.is_resident() && cache.bytes() < cache.capacity() {
                 cache.insert(self, Cached::Block(block));
             }

@@ -212,6 +212,33 @@ fn a_reader_that_restarts_after_each_miss_completes_without_a_cache() {
     }
 }
 
+/// Under memory pressure, every admission check empties the cache.
+#[test]
+fn readers_complete_although_the_cache_is_emptied_before_each_attempt() {
+    for seed in 0..SEEDS {
+        let mut store = Store::new(1 << 20);
+        let (runs, model) = filled(&mut store, &mut Rand32::new(seed));
+        let expected: Vec<_> = model.into_iter().collect();
+        let empty_cache = || while store.pager.cache.shrink() {};
+
+        let (mut scan, mut found) = (runs.scan(&KeyRange::all(), true, 0), Vec::new());
+        let resumed = store.read(|| {
+            empty_cache();
+            collect(&mut scan, &mut found)
+        });
+        assert_eq!((resumed, &found), (Ok(()), &expected));
+
+        let restarted = store.read(|| {
+            empty_cache();
+            let mut found = Vec::new();
+            let scanned = collect(&mut runs.scan(&KeyRange::all(), true, 300), &mut found);
+            empty_cache();
+            scanned.map(|()| found)
+        });
+        assert_eq!(restarted, Ok(expected));
+    }
+}
+
 #[test]
 fn a_damaged_byte_fails_some_reads_and_changes_no_result() {
     for seed in 0..SEEDS {

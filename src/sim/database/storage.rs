@@ -51,6 +51,8 @@ impl Disk {
                 "a segment that is read is stored"
             );
         }
+        // As under memory pressure: only the pins keep what the readers need.
+        while pager.cache.capacity() == 0 && pager.cache.shrink() {}
         let result = retry();
         pager.end_round();
         result
