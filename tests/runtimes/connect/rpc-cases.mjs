@@ -324,13 +324,15 @@ test('a full storage rejects writes, and loses nothing', async () => {
 });
 
 test('a full memory rejects writes, and loses nothing', async () => {
-  const { doc, reset } = open(env.SMALL);
+  const { doc, stub, reset } = open(env.SMALL);
   const { stored, error } = await fill(doc);
-  assert.deepEqual([error.name, error.statusCode, stored > 0], ['ServiceUnavailable', 503, true]);
+  assert.deepEqual([error.name, error.statusCode, stored > 2], ['ServiceUnavailable', 503, true]);
   assert.match(error.message, /memory/);
   await reset();
   assert.equal(await count(doc), stored);
-  for (let id = 0; id < 20; id += 1) await doc.delete({ TableName, Key: { id: `${id}` } });
+  for (let id = 2; id < stored; id += 1) await doc.delete({ TableName, Key: { id: `${id}` } });
+  // Deleted items stay in memory until their runs are merged.
+  await stub().compact();
   await doc.put({ TableName, Item: { id: 'more' } });
-  assert.equal(await count(doc), stored - 19);
+  assert.equal(await count(doc), 3);
 });

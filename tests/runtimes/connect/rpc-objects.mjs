@@ -54,9 +54,14 @@ export class Guarded extends Shop {
   }
 }
 
+/** A paged database can exceed its memory, so this one is resident. */
 export class Small extends Shop {
   options() {
-    return { memoryLimitBytes: 64 * 2 ** 20 };
+    return { memoryLimitBytes: 64 * 2 ** 20, cacheBytes: Number.POSITIVE_INFINITY };
+  }
+
+  async compact() {
+    await this.db.compact();
   }
 }
 
