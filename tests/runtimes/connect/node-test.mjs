@@ -15,7 +15,9 @@ export function describe(title, define) {
   current = parent;
 }
 
-async function outcome({ body }) {
+async function outcome({ title, body }) {
+  // For report() in workers.mjs.
+  console.log(`test: ${title}`);
   // Lets workerd's event loop go idle. After minutes without that, its 30 s timeout of blockConcurrencyWhile() has fired immediately.
   await scheduler.wait(1);
   const hooks = [];

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { Miniflare } from 'miniflare';
@@ -42,10 +43,18 @@ export const worker = (modules, classes, more) => ({
   ...more,
 });
 
+/** The title of the last test that has started inside workerd. */
+let latestTest;
+
+function onOutput(chunk) {
+  for (const [, title] of String(chunk).matchAll(/^test: (.*)/gm)) latestTest = title;
+  if (process.env.WORKERD_LOG) process.stderr.write(chunk);
+}
+
 /** workerd logs every reset of an object. `WORKERD_LOG=1` shows its output. */
 export function startWorkerd(options) {
   const handleRuntimeStdio = (...streams) => {
-    for (const stream of streams) stream.on('data', (chunk) => process.env.WORKERD_LOG && process.stderr.write(chunk));
+    for (const stream of streams) stream.on('data', onOutput);
   };
   return new Miniflare({ cf: false, handleRuntimeStdio, ...options });
 }
@@ -63,9 +72,17 @@ export const nodeTest = {
   setup: ({ onResolve }) => onResolve({ filter: /^node:test$/ }, () => ({ path: here('node-test.mjs') })),
 };
 
+/** Below the timeout of a test file, which would not say where workerd hangs. Long runs, such as `SEEDS=20`, are not in CI. */
+const HANG_MS = 600_000;
+
+async function failOnHang() {
+  await sleep(HANG_MS, undefined, { ref: false });
+  assert.fail(`workerd has not finished the test "${latestTest}"`);
+}
+
 /** Reports the results of `runTests()` as subtests of `t`. A test whose title ends in a key of `expected` must fail with that message. */
 export async function report(t, response, expected = {}) {
-  const results = await json(response);
+  const results = await Promise.race([json(response), ...(process.env.CI ? [failOnHang()] : [])]);
   assert.notEqual(results.length, 0);
   for (const { title, failure } of results) {
     const [, message] = Object.entries(expected).find(([end]) => title.endsWith(end)) ?? [];
