@@ -154,6 +154,26 @@ fn a_new_replica_gets_no_index_that_is_being_deleted() {
     assert_eq!(run_regions(&Scenario { steps, ..scenario(559) }).err(), None);
 }
 
+fn check_steps(seed: u64, steps: &str) {
+    let steps = steps.parse().unwrap();
+    assert_eq!(
+        run(&Scenario {
+            steps,
+            ..scenario(seed)
+        })
+        .err(),
+        None,
+        "seed {seed}"
+    );
+}
+
+#[test]
+fn a_resumed_replica_loads_the_rows_of_its_queued_requests() {
+    check_steps(1_145, "7,46-47,50-52,71");
+    // Two of them are walks, of which only one can be suspended.
+    check_steps(2_838, "4-5,15-17,26-28,30,33-36,38-40");
+}
+
 #[test]
 fn a_seed_repeats_its_run() {
     for seed in 0..4 {

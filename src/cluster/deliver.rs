@@ -66,7 +66,7 @@ impl Cluster {
     /// Delivers to a replica that may be down, paused or lagging.
     #[cold]
     #[inline(never)]
-    pub(super) fn deliver_under_faults(&mut self, id: ReplicaId, from: ActorId, message: Message) {
+    fn deliver_under_faults(&mut self, id: ReplicaId, from: ActorId, message: Message) {
         Feature::Simulation.assert_built();
         let Some(message) = self.supervisor().intercept(id, from, message) else {
             return;

@@ -46,9 +46,10 @@ pub(super) fn drain(cluster: &mut Cluster, until: Time) {
     }
 }
 
-fn deliver(cluster: &mut Cluster, envelope: Envelope) {
+/// Delivers a message, or stalls until its rows are loaded. A replica that is down reads nothing.
+pub(super) fn deliver(cluster: &mut Cluster, envelope: Envelope) {
     if let (ActorId::Replica(id), Message::Replica(message)) = (envelope.to, &envelope.message)
-        && let Some(mut replica) = cluster.replicas.get(id)
+        && let Some(mut replica) = cluster.replicas.get(id).filter(|_| cluster.is_up(id))
     {
         if let Likeness::Mirror(leader) = replica.likeness() {
             replica = cluster.replicas.get(leader).unwrap_or(replica);

@@ -1,11 +1,11 @@
 //! The fault injection commands. Each takes effect immediately; one that returns an error changes nothing.
 
-use super::{Outage, Supervisor};
-use crate::cluster::Cluster;
+use super::{Outage, Queued, Supervisor};
 use crate::cluster::admin::REPLICAS;
-use crate::cluster::message::{ActorId, ControlMessage, PartitionId, ReplicaId};
+use crate::cluster::message::{ActorId, ControlMessage, Envelope, PartitionId, ReplicaId};
 use crate::cluster::runtime::trace::{Cut, DownReason, EventKind};
 use crate::cluster::topology::{SplitReason, Target};
+use crate::cluster::{Cluster, paging};
 use crate::features::Feature;
 use crate::replica::Replica;
 use crate::time::Span;
@@ -126,14 +126,22 @@ impl Cluster {
 
     /// Resumes paused replicas, and delivers their queued messages.
     pub fn resume_replicas(&mut self, target: &Target) -> Result<(), UnknownTarget> {
+        let mut undelivered = Vec::new();
         for id in self.supervisor().resolve(target)? {
             if matches!(self.faults.outages.get(&id), Some(Outage::Paused(_))) {
-                for queued in self.faults.end_outage(id) {
-                    self.deliver_under_faults(id, queued.from, queued.message.into());
+                for Queued { from, message, .. } in self.faults.end_outage(id) {
+                    let (to, message) = (ActorId::Replica(id), message.into());
+                    let envelope = Envelope { from, to, message };
+                    if self.is_stalled() {
+                        undelivered.push(envelope);
+                    } else {
+                        paging::deliver(self, envelope);
+                    }
                 }
                 self.supervisor().record_up(id);
             }
         }
+        self.runtime.deliver_first(undelivered);
         self.drain(self.now());
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The runtime's state in a stored database. When a message needs blocks that are not in memory, the region *stalls*: it delivers nothing, and
 //! its time stands still, until the host has loaded them. So no lease expires, and the order of messages does not depend on the cache.
 
-use super::Runtime;
+use super::{Due, Runtime};
 use crate::cluster::message::{ActorId, Envelope, Message, ReplicaId};
 use crate::ordered::OrderedMap;
 use crate::replica::SuspendedWalk;
@@ -65,6 +65,14 @@ impl Runtime {
             paging.stall.replace(stall).is_none(),
             "a stalled region delivers nothing"
         );
+    }
+
+    /// Queues messages that have already arrived, for delivery right after the stalled one.
+    pub fn deliver_first(&mut self, envelopes: Vec<Envelope>) {
+        self.sent += envelopes.len() as u64;
+        for envelope in envelopes.into_iter().rev() {
+            self.due.push_front(Due { sent: 0, envelope });
+        }
     }
 
     /// Visits the messages in flight.

@@ -159,6 +159,23 @@ test('requests that wait for blocks are executed in the order of their calls', a
   await Promise.all([db.close(), (await fork).close()]);
 });
 
+test('resumed replicas load the blocks of their queued requests', async () => {
+  const db = await Snowglobe.open({ storage: compacted.recover(), cacheBytes: 0 });
+  const doc = db.documentClient();
+  db.cluster.pause('a');
+  db.cluster.pause('b');
+  db.cluster.pause('c');
+  const numbers = range(20).map((at) => at * 101);
+  const query = (n) =>
+    doc.query({ TableName, KeyConditionExpression: 'pk = :pk', ExpressionAttributeValues: { ':pk': keyOf(n).pk } });
+  const requests = Promise.all([Promise.all(numbers.map(query)), put(db, numbers, 1), get(db, 7)]);
+  db.cluster.resume();
+  const [pages, , item] = await requests;
+  assert.deepEqual(new Set(pages.map(({ Count }) => Count)), new Set([ITEMS / 300]));
+  assert.deepEqual([item, await get(db, 101)], [itemOf(7), itemOf(101, 1)]);
+  await db.close();
+});
+
 test('a read that the storage fails is rejected with the cause, and the next one succeeds', async () => {
   const storage = compacted.recover();
   const db = await Snowglobe.open({ storage });
