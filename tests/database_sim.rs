@@ -175,6 +175,11 @@ fn a_resumed_replica_loads_the_rows_of_its_queued_requests() {
 }
 
 #[test]
+fn a_stream_loses_no_record_while_the_clock_catches_up_with_its_shard() {
+    check_steps(7_523, "20-23,26");
+}
+
+#[test]
 fn a_seed_repeats_its_run() {
     for seed in 0..4 {
         for simulator in [run, run_regions] {

@@ -80,7 +80,7 @@ pub use runtime::ExpiryFilter;
 pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{EventKind, Trace, TraceEvent, TraceLevel};
-pub use snapshot::{Committed, ImageVersion, ShardChainSnapshot};
+pub use snapshot::{Committed, ImageVersion, ShardChainSnapshot, fix_record_times};
 pub use topology::{Layout, Partition, Partitions, TableOrIndex, Target, even_shares};
 pub use transaction::Coordinator;
 pub use transaction::tokens::token_of;

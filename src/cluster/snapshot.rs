@@ -163,11 +163,27 @@ fn decided<'a>(leader: &'a Replica, cluster: &'a Cluster) -> impl Iterator<Item 
     })
 }
 
+/// The replica that has the most of the log that a shard chain reads.
+fn source_of<'a>(chain: &ShardChain, cluster: &'a Cluster) -> Option<&'a Replica> {
+    cluster.most_advanced(cluster.partition(chain.subscription()?.route().partition)?)
+}
+
+/// Makes the shard chains keep to the current snapshot for the records that they have yet to make, because it is being persisted.
+pub fn fix_record_times(cluster: &mut Cluster) {
+    let last_entry = |chain: &ShardChain| Some((chain.id(), source_of(chain, cluster)?.applied()));
+    let (last_entries, now): (Vec<_>, _) = (cluster.shard_chains().filter_map(last_entry).collect(), cluster.now());
+    for (id, last) in last_entries {
+        if let Some(chain) = cluster.consumers.shard_chains.get_mut(id) {
+            chain.fix_times(last, now);
+        }
+    }
+}
+
 impl ShardChainSnapshot {
     /// Includes the log entries that are committed but have not reached the shard chain.
     fn of(chain: &ShardChain, cluster: &Cluster) -> Self {
         let unread = chain.subscription().and_then(|subscription| {
-            let leader = cluster.most_advanced(cluster.partition(subscription.route().partition)?)?;
+            let leader = source_of(chain, cluster)?;
             let commits = decided(leader, cluster).map(|prepared| {
                 Rc::new(Entry {
                     sequence: leader.applied().next(),

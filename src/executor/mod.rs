@@ -23,7 +23,7 @@ pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response
 pub use snapshot_query::{QueryProgress, SnapshotQuery};
 
 use crate::cluster::backup::jobs;
-use crate::cluster::{Cluster, Committed, Completion, Ticket, paging};
+use crate::cluster::{Cluster, Committed, Completion, Ticket, fix_record_times, paging};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Plan, Work};
 use crate::request::respond::respond;
@@ -362,6 +362,7 @@ impl Executor {
     /// rejected before it outgrows the free memory.
     pub fn mark_persisted(&mut self) {
         self.unpersisted_bytes = Some(0);
+        fix_record_times(&mut self.cluster);
     }
 
     /// Whether a journal stores the data.

@@ -1,6 +1,6 @@
 //! The journal: whatever a region does, its groups and checkpoints make the same region again.
 
-use super::door::{Door, network};
+use super::door::{Door, network, put_body};
 use super::storage::snapshot;
 use oorandom::Rand64;
 use snowglobe::cluster::{Network, Target};
@@ -63,6 +63,7 @@ impl Owner {
     fn take(&mut self) -> Vec<u8> {
         let mut records = RecordWriter::new();
         let has_changed = self.journal.write_batch(&self.door.region, &mut records).unwrap();
+        self.door.region.executor.mark_persisted();
         assert_eq!(has_changed, !records.is_empty());
         records.into_bytes()
     }
@@ -212,9 +213,9 @@ impl Sink for Contents {
     fn shard_chain(&mut self, history: History) {
         self.0.push((format!("{history:?}"), Vec::new()));
     }
-    /// On a slow network a change is stored before its stream has it: what is stored may have an earlier time.
     fn change(&mut self, record: StreamRecord) {
-        let what = format!("{:?} {:?} {:?}", record.number, record.kind, record.author);
+        let at_ms = record.at.whole_ms();
+        let what = format!("{:?}", (record.number, at_ms, record.kind, record.author));
         let images = [Some(&record.keys), record.new.as_ref(), record.old.as_ref()];
         let images = images.into_iter().flatten().map(|item| item.bytes().to_vec());
         self.0.push((what, images.collect()));
@@ -390,6 +391,47 @@ fn partitions_that_are_split_and_replicas_that_die_leave_nothing_out() {
             }
         }
         assert!(most > 3, "seed {seed}: {most} partitions");
+    }
+}
+
+/// With latency, a write can be stored before a rollover is due, and reach its shard chain afterwards.
+#[test]
+fn a_stream_record_keeps_the_sequence_number_that_it_was_stored_with() {
+    const SHARD_LIFE_MS: u64 = 4 * 3_600_000;
+    let options = options(0, network([20.0, 20.0], 0.0, 0.0));
+    for lead_ms in (0..400).step_by(10) {
+        let mut owner = Owner::new(options.clone());
+        owner
+            .door
+            .ok(Operation::CreateTable, &TABLE.replace("\"T\"", "\"Things\""));
+        owner.door.put(1, "red");
+        owner.door.settle();
+        let opened_ms = owner
+            .door
+            .region
+            .cluster()
+            .shard_chains()
+            .next()
+            .unwrap()
+            .history()
+            .shards[0]
+            .id
+            .opened_ms();
+        owner
+            .door
+            .advance_ms(opened_ms + SHARD_LIFE_MS - lead_ms - owner.door.now.whole_ms());
+        for number in 2..5 {
+            drop(owner.door.begin(Operation::PutItem, &put_body(number, "red")));
+            for _ in 0..15 {
+                owner.door.advance_ms(10);
+                owner.save();
+            }
+        }
+        owner.door.put(5, "red");
+        owner.door.settle();
+        assert!(owner.save());
+        let again = owner.reopen(options.clone());
+        assert_same(&again, &owner, &format!("{lead_ms} ms before the rollover"));
     }
 }
 

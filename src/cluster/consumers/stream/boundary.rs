@@ -41,7 +41,8 @@ impl ShardChain {
         let before = self.history.records.len();
         if let Some((source, received)) = source.zip(self.subscription().and_then(Subscription::received)) {
             for entry in source.committed_after(received) {
-                self.history.record(&self.recording, &entry, out.now());
+                let at = self.times.take(&entry, out.now());
+                self.history.record(&self.recording, &entry, at);
             }
         }
         let recorded = self.history.records.len() - before;

@@ -7,15 +7,17 @@
 pub(in crate::cluster) mod boundary;
 mod read;
 mod record;
+mod record_times;
 
 use crate::cluster::consumers::subscription::Subscription;
-use crate::cluster::message::{ActorId, Ballot, Message, ShardChainId, StreamMessage};
+use crate::cluster::message::{ActorId, Ballot, Message, SequenceNumber, ShardChainId, StreamMessage};
 use crate::cluster::runtime::Runtime;
 use crate::error::Error;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::runs::{Log, Unread};
 use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView, TableName};
 use crate::time::{Span, Time};
+use record_times::RecordTimes;
 use std::rc::Rc;
 
 /// The retention period of stream records.
@@ -62,6 +64,7 @@ pub struct ShardChain {
     history: History,
     /// `None` once the chain has ended.
     subscription: Option<Subscription>,
+    times: RecordTimes,
 }
 
 impl ShardChain {
@@ -75,6 +78,7 @@ impl ShardChain {
             recording,
             history,
             subscription: None,
+            times: RecordTimes::default(),
         }
     }
 
@@ -99,11 +103,18 @@ impl ShardChain {
         self.subscription.as_ref()
     }
 
-    /// Its history with `entries`, which it has not received yet, recorded at `now`.
+    /// Dates the records of the log up to `last` that have no time yet.
+    pub(in crate::cluster) fn fix_times(&mut self, last: SequenceNumber, now: Time) {
+        if (self.subscription().and_then(Subscription::received)).is_some_and(|received| received < last) {
+            self.times.fix(last, now);
+        }
+    }
+
+    /// Its history with `entries`, which it has not received yet, as if they arrived at `now`.
     pub fn history_with(&self, entries: &[Rc<Entry>], now: Time) -> History {
         let mut history = self.history.clone();
         for entry in entries {
-            history.record(&self.recording, entry, now);
+            history.record(&self.recording, entry, self.times.of(entry, now));
         }
         history
     }
@@ -137,7 +148,7 @@ impl ShardChain {
                 let history = &mut self.history;
                 let (records, shards) = (history.records.len(), history.shards.len());
                 subscription.on_feed(own, &entries, out, &mut |entry| {
-                    history.record(&self.recording, entry, now)
+                    history.record(&self.recording, entry, self.times.take(entry, now))
                 });
                 let recorded = history.records.len() - records;
                 if history.trim(now) || history.shards.len() != shards {
