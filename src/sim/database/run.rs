@@ -12,7 +12,7 @@ use super::report::{Checked, Coverage, Scenario, ensure};
 use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
 use super::{outage, subscriptions};
-use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket};
+use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket, paging};
 use crate::persistence::Mode;
 use crate::region::{ClockStart, RegionOptions};
 use crate::request::Operation;
@@ -529,10 +529,23 @@ impl<'s> Run<'s> {
         self.node.storage.recover(options).map_err(corrupt)
     }
 
+    /// A paced backfill waits for checkpoints to store its output, and a jump in time takes none.
+    fn complete_backfills(&mut self) -> Checked {
+        let deadline = self.timeline.now() + Span::from_ms(10 * MINUTE_MS);
+        while paging::is_building(self.node.region.cluster()) {
+            ensure!(self.timeline.now() < deadline, "a backfill hangs", "at {deadline:?}");
+            self.flush()?;
+            while self.node.step_checkpoint(&mut self.coverage)? {}
+            self.pass(Span::from_ms(100))?;
+        }
+        Ok(())
+    }
+
     /// Heals all faults, lets background work finish, and checks everything.
     fn settle(&mut self) -> Checked {
         self.heal()?;
         self.drain()?;
+        self.complete_backfills()?;
         // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
         let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
         self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;

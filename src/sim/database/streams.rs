@@ -55,8 +55,9 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
             continue;
         };
         for key in 0..table.items.len() as Key {
-            let records = contents.records_of(key);
+            let mut records = contents.records_of(key);
             check_item(table, key, &records, recording, &run.timeline)?;
+            records.retain(|record| !may_have_returned(record, &run.timeline));
             contents.check_order(&records)?;
         }
         let Some(stream) = table.streams.get_mut(&switch.id) else {
@@ -85,6 +86,12 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
 /// Whether what was recorded at a tick is certain to be within the retention period.
 fn is_retained(timeline: &Timeline, tick: Tick) -> bool {
     timeline.age(tick) + Span::from_ms(1_000) < RETENTION
+}
+
+/// Whether a record may have expired before the clock was set back. Such records are readable again unless they were deleted meanwhile.
+fn may_have_returned(record: &Record, timeline: &Timeline) -> bool {
+    let expiry = record.second + RETENTION.micros() / 1_000_000;
+    expiry <= seconds(timeline.high_water(Tick::MAX - 1)) && timeline.set_back_seconds() > 0
 }
 
 /// Checks the records of one item against its versions.
@@ -153,6 +160,8 @@ fn is_delete(version: &Version<Option<Item>>) -> bool {
 struct Record {
     change: Change,
     shard: String,
+    /// When it was created.
+    second: u64,
 }
 
 /// Everything that a stream returns.
@@ -238,8 +247,9 @@ impl Contents {
             is_expiry: record.get("userIdentity").is_some(),
         };
         let sequence = body["SequenceNumber"].as_str().and_then(|number| number.parse().ok());
-        let shard = shard.to_owned();
-        let earlier = self.records.insert(sequence.unwrap_or(0), Record { change, shard });
+        let (shard, second) = (shard.to_owned(), body["ApproximateCreationDateTime"].as_u64());
+        let second = second.ok_or_else(|| finding!("a stream record has no time", "{record}"))?;
+        let earlier = (self.records).insert(sequence.unwrap_or(0), Record { change, shard, second });
         ensure!(
             earlier.is_none(),
             "two stream records have one sequence number",
