@@ -234,7 +234,10 @@ impl<'s> Run<'s> {
         self.log(|| format!("tick {tick}: {operation:?} {:.600}", body.to_string()));
         match client::send(&mut self.node.region, self.timeline.now(), operation, body) {
             Sent::Done(response) => self.receive(request, tick, response)?,
-            Sent::Pending(ticket) => drop(self.in_flight.insert(ticket, (request, tick))),
+            Sent::Pending(ticket) => {
+                self.in_flight.insert(ticket, (request, tick));
+                return self.collect_after(Some(ticket));
+            }
         }
         self.collect()
     }
@@ -261,12 +264,19 @@ impl<'s> Run<'s> {
     }
 
     fn collect(&mut self) -> Checked {
+        self.collect_after(None)
+    }
+
+    /// Receives the responses that are ready. That of `sent` comes first, as it does if no stall delays it.
+    fn collect_after(&mut self, sent: Option<Ticket>) -> Checked {
         if !self.profile.has_slow_loads {
             self.load();
         }
         self.coverage
             .hit_if(!self.node.region.queue.is_empty(), "request during a stall");
-        while let Some((ticket, result)) = self.node.region.next_completion() {
+        let mut completions: Vec<_> = std::iter::from_fn(|| self.node.region.next_completion()).collect();
+        completions.sort_by_key(|(ticket, _)| Some(*ticket) != sent);
+        for (ticket, result) in completions {
             if let Some((request, invoked)) = self.in_flight.remove(&ticket) {
                 self.receive(request, invoked, client::decode(result))?;
             }
