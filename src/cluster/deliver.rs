@@ -5,7 +5,7 @@ use super::inspect::stale_reads::LagMonitor;
 use super::message::{ActorId, ControlMessage, Envelope, Message, ReplicaId, TransactionMessage};
 use super::runtime::trace::DownReason;
 use super::topology::SplitReason;
-use super::{Cluster, backup};
+use super::{Cluster, backup, paging};
 use crate::features::Feature;
 use crate::replica::{self, Election, Replica, Reply, RoleName, ToAdmin};
 
@@ -44,6 +44,15 @@ impl Cluster {
             ActorId::Sweeper(id) => self.consumers.deliver_to_sweeper(id, message, runtime),
             ActorId::Admin => self.deliver_to_admin(from, message),
         }
+    }
+
+    /// Delivers a message outside the event loop. Returns it if the region is already stalled.
+    pub(super) fn try_deliver(&mut self, envelope: Envelope) -> Option<Envelope> {
+        if self.is_stalled() {
+            return Some(envelope);
+        }
+        paging::deliver(self, envelope);
+        None
     }
 
     #[inline]

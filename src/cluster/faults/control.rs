@@ -1,11 +1,11 @@
 //! The fault injection commands. Each takes effect immediately; one that returns an error changes nothing.
 
 use super::{Outage, Queued, Supervisor};
+use crate::cluster::Cluster;
 use crate::cluster::admin::REPLICAS;
 use crate::cluster::message::{ActorId, ControlMessage, Envelope, PartitionId, ReplicaId};
 use crate::cluster::runtime::trace::{Cut, DownReason, EventKind};
 use crate::cluster::topology::{SplitReason, Target};
-use crate::cluster::{Cluster, paging};
 use crate::features::Feature;
 use crate::replica::Replica;
 use crate::time::Span;
@@ -131,12 +131,7 @@ impl Cluster {
             if matches!(self.faults.outages.get(&id), Some(Outage::Paused(_))) {
                 for Queued { from, message, .. } in self.faults.end_outage(id) {
                     let (to, message) = (ActorId::Replica(id), message.into());
-                    let envelope = Envelope { from, to, message };
-                    if self.is_stalled() {
-                        undelivered.push(envelope);
-                    } else {
-                        paging::deliver(self, envelope);
-                    }
+                    undelivered.extend(self.try_deliver(Envelope { from, to, message }));
                 }
                 self.supervisor().record_up(id);
             }
