@@ -168,7 +168,7 @@ fn source_of<'a>(chain: &ShardChain, cluster: &'a Cluster) -> Option<&'a Replica
     cluster.most_advanced(cluster.partition(chain.subscription()?.route().partition)?)
 }
 
-/// Makes the shard chains keep to the current snapshot for the records that they have yet to make, because it is being persisted.
+/// Assigns the current time to the stream records that a commit batch stores before their shard chains have created them.
 pub fn fix_record_times(cluster: &mut Cluster) {
     let last_entry = |chain: &ShardChain| Some((chain.id(), source_of(chain, cluster)?.applied()));
     let (last_entries, now): (Vec<_>, _) = (cluster.shard_chains().filter_map(last_entry).collect(), cluster.now());

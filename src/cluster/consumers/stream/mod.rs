@@ -103,7 +103,7 @@ impl ShardChain {
         self.subscription.as_ref()
     }
 
-    /// Dates the records of the log up to `last` that have no time yet.
+    /// Assigns `now` to the log entries up to `last` that it has not received, unless they have a time.
     pub(in crate::cluster) fn fix_times(&mut self, last: SequenceNumber, now: Time) {
         if (self.subscription().and_then(Subscription::received)).is_some_and(|received| received < last) {
             self.times.fix(last, now);

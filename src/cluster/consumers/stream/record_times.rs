@@ -1,7 +1,7 @@
 //! The times of records that were persisted before their log entries reached the shard chain.
 //!
 //! A record's time decides whether its shard rolls over, and so its sequence number. The journal stores each number once, so the chain must
-//! later make the very records that were stored.
+//! later create identical records.
 
 use crate::cluster::message::SequenceNumber;
 use crate::replica::Entry;
@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 pub(super) struct RecordTimes(VecDeque<(SequenceNumber, Time)>);
 
 impl RecordTimes {
-    /// Gives the entries up to `last` a time, unless they have one.
+    /// Assigns a time to the entries up to `last` that have none.
     pub fn fix(&mut self, last: SequenceNumber, time: Time) {
         if self.0.back().is_none_or(|(fixed, _)| *fixed < last) {
             self.0.push_back((last, time));
@@ -26,7 +26,7 @@ impl RecordTimes {
         self.0.get(position).map_or(now, |(_, time)| *time)
     }
 
-    /// The same for the next entry of the log, whose time is then forgotten.
+    /// As [`RecordTimes::of`], for the next entry of the log. Drops a batch after its last entry.
     pub fn take(&mut self, entry: &Entry, now: Time) -> Time {
         let time = self.of(entry, now);
         self.0.pop_front_if(|(last, _)| *last <= entry.sequence);
