@@ -258,6 +258,21 @@ inEachBrowser('the life cycle', (browser) => {
       await reader.evaluate(open);
       assert.deepEqual(await ids(reader), ['guest', 'owner', 'single']);
     });
+
+    for (const durability of ['strict', 'relaxed']) {
+      browser.test(`a large write in a pagehide handler is stored, with '${durability}'`, async (t) => {
+        const tab = await browser.open((await serveSite(t)).address);
+        await tab.evaluate(open, { durability });
+        await tab.evaluate(() =>
+          addEventListener('pagehide', () => {
+            // Random bytes, because Chromium compresses a value before it compares its size with the limit for Blobs.
+            const parts = [0, 1].map(() => crypto.getRandomValues(new Uint8Array(50_000)));
+            void doc.put({ TableName: 'Notes', Item: { id: 'large', parts } });
+          }),
+        );
+        assert.deepEqual(await idsAfterReload(tab), ['large']);
+      });
+    }
   }
 
   browser.test('a terminated worker fails waiting calls, later calls and live queries', async (t) => {

@@ -1,5 +1,5 @@
 // Writes the journal of a database: each group of changes once, whole, before anybody is answered who may have seen them.
-import type { StorageAdapter } from '../storage/adapter.js';
+import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
 import { journalKey } from '../storage/keys.js';
 import { partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
 import type { Fencing, Opened } from './fencing.js';
@@ -69,6 +69,7 @@ export class Journal {
     }
     const key = this.#newValue(number, bytes);
     this.#value = undefined;
+    if (bytes.length > (storage.journalPartBytes ?? Number.POSITIVE_INFINITY)) return storage.batch(this.#parts(key, bytes));
     // A storage of somebody's own may have an `append` that means something else.
     const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
     if (!grows || bytes.length > bytesMax) return putWhole(storage, key, bytes);
@@ -79,9 +80,11 @@ export class Journal {
   /** Stores groups in one step, all or none, each as a value of its own. */
   writeTogether(groups: readonly Group[]): Promise<void> {
     this.cut();
-    return this.storage.batch(
-      groups.flatMap(({ number, bytes }) => partsOf(this.storage, this.#newValue(number, bytes), bytes)),
-    );
+    return this.storage.batch(groups.flatMap(({ number, bytes }) => this.#parts(this.#newValue(number, bytes), bytes)));
+  }
+
+  #parts(key: string, bytes: Uint8Array): StorageOperation[] {
+    return partsOf(this.storage, key, bytes, this.storage.journalPartBytes);
   }
 
   #newValue(first: number, bytes: Uint8Array): string {

@@ -6,7 +6,7 @@
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../base/host-timers.js';
-import { beforePageLeft, onPageLeft } from '../base/page-lifecycle.js';
+import { beforePageLeft } from '../base/page-lifecycle.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
@@ -19,6 +19,7 @@ import { type Group, Journal } from './journal.js';
 import { Segments } from './segments.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
+import { UnloadWriter } from './unload.js';
 
 /** When an answer is given: once what it shows is stored, or at once. */
 export type Durability = 'strict' | 'relaxed';
@@ -55,6 +56,7 @@ export class Persistence<Engine extends StoredEngine> {
   readonly #checkpoints: Checkpoints<Engine>;
   readonly #segments: Segments;
   readonly #loader: Loader;
+  readonly #unload: UnloadWriter;
   readonly #isStrict: boolean;
   readonly damagedCheckpoints: readonly Error[];
   readonly #tell: (event: StorageEvent) => void;
@@ -83,8 +85,6 @@ export class Persistence<Engine extends StoredEngine> {
   #next: Deferred | undefined;
   /** A group that the storage has refused. It is stored before any other. */
   #refused: Group | undefined;
-  /** What was written when the page was left. */
-  #leaving: Promise<void> | undefined;
   /** Why nothing can be stored. */
   #trouble: { readonly error: unknown; readonly isFinal: boolean } | undefined;
   /** When the storage last took changes, as `elapsedMs()` counts. */
@@ -145,11 +145,8 @@ export class Persistence<Engine extends StoredEngine> {
     this.#seen = engine.revision();
     this.#stored = this.#seen;
     this.#tell = tell;
-    const listeners = [onPageLeft(() => this.#leave())];
-    if (!this.#isStrict) listeners.push(beforePageLeft(() => this.#wake()));
-    this.#ignorePage = () => {
-      for (const remove of listeners) remove();
-    };
+    this.#unload = new UnloadWriter(this.#journal, () => this.#storeAtUnload());
+    this.#ignorePage = this.#isStrict ? () => {} : beforePageLeft(() => this.#storeBeforeUnload());
   }
 
   /** Commits the whole database by a checkpoint, and deletes all earlier ones. */
@@ -189,6 +186,7 @@ export class Persistence<Engine extends StoredEngine> {
    * Durable Object from hibernating.
    */
   touch(needsCheckpoint = false): void {
+    this.#unload.touch();
     // A process that has only read must not take the database over for that.
     if (needsCheckpoint && !this.#checkpoints.isRunning && (!this.#fencing.isNeeded || this.#fencing.term !== undefined)) {
       this.#isCheckpointDue = true;
@@ -337,6 +335,7 @@ export class Persistence<Engine extends StoredEngine> {
       await finish();
     } finally {
       this.#ignorePage();
+      this.#unload.close();
       this.#isClosed = true;
       clearHostTimeout(this.#retry);
       await this.#working?.promise;
@@ -402,12 +401,12 @@ export class Persistence<Engine extends StoredEngine> {
     return call;
   }
 
-  /** Whether the next commit would be a plain group. Relaxed writes do not wait for one. */
+  /** Whether the next commit would be a plain group. With `'relaxed'`, only a group that is awaited overlaps. */
   #mayOverlap(): boolean {
-    if (!this.#isStrict || this.#isStoring || this.#fencing.isNeeded || this.#isClosed || this.#failure !== undefined)
-      return false;
-    const isPlain = this.#trouble === undefined && this.#leaving === undefined && !this.#needsAll && !this.#isCheckpointDue;
-    return isPlain && this.#checkpoints.mayOverlap && !this.#engine.needsCheckpoint();
+    if (!this.#isStrict && this.#next === undefined) return false;
+    if (this.#isStoring || this.#fencing.isNeeded || this.#isClosed || this.#failure !== undefined) return false;
+    const isPlain = this.#trouble === undefined && !this.#needsAll && !this.#isCheckpointDue;
+    return isPlain && !this.#unload.isWriting && this.#checkpoints.mayOverlap && !this.#engine.needsCheckpoint();
   }
 
   #isAllStored(): boolean {
@@ -437,7 +436,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#isCheckpointDue = false;
     try {
       // The page has come back. Nothing may follow on a group that is not there.
-      if (!isOverlapping) await this.#leaving;
+      if (!isOverlapping) await this.#unload.settled();
       const beginning = this.#fencing.begin();
       if (beginning !== undefined) await beginning;
       if (this.#needsAll) await this.#storeWhole();
@@ -579,18 +578,28 @@ export class Persistence<Engine extends StoredEngine> {
     else this.#retry = backgroundTimeout(() => void this.#nextGroup(), RETRY_MS);
   }
 
-  /** Stores what is not stored yet in one step: the browser finishes what has begun, and nothing can follow on it. */
-  #leave(): void {
+  /** Starts the next group at once, even during a checkpoint. */
+  #storeBeforeUnload(): void {
+    if (this.#failure !== undefined || this.#trouble !== undefined) return;
+    const revision = this.#engine.revision();
+    if (revision !== this.#stored) void this.#storing(revision);
+  }
+
+  /** Stores all unsaved changes in one transaction. */
+  #storeAtUnload(): void {
     if (this.#failure !== undefined || this.#needsAll || this.#fencing.isNeeded || this.#trouble?.isFinal === true) return;
     const revision = this.#engine.revision();
     if (revision === this.#stored || this.#checkpoints.isCommitting || this.#engine.needsCheckpoint()) return;
     this.#fencing.begin();
     const taken = this.#take();
     if (taken === undefined && this.#refused === undefined) return;
-    // The group on its way may fail yet. Then the next one would be worth nothing without it.
+    // The group in flight may still fail, and the next one depends on it.
     const groups = [this.#refused, this.#underWay?.group, taken].filter((group) => group !== undefined);
-    this.#leaving = this.#journal.writeTogether(groups).then(
-      () => this.#markStored(revision),
+    this.#unload.write(
+      groups,
+      () => {
+        if (!this.#needsAll) this.#markStored(revision);
+      },
       (error) => {
         this.#needsAll = true;
         this.#stored = undefined;

@@ -130,6 +130,11 @@ export class Fence implements Ownership {
     return this.#apply({ operations, way: 'put', durability: 'relaxed', needsRollback: false, onStored: () => {} });
   }
 
+  /** Whether a write of several values is committed explicitly, and so can complete after the page has unloaded. */
+  get commitsBatches(): boolean {
+    return this.#rule === 'any';
+  }
+
   storedNothingAfter(count: number): boolean {
     return this.#lastStored <= count && [...this.#inProgress].every((write) => write <= count);
   }

@@ -11,6 +11,8 @@ import { type HeldLock, holdLock, hostLocks } from './web-lock.js';
 const LOCK_PATIENCE_MS = 3_000;
 /** The keys before it are the fence's. */
 const FIRST_CHARACTER = '\x01';
+/** Chromium turns a value over 64 KB into a Blob, and aborts its transaction if the page unloads. */
+const JOURNAL_PART_BYTES = 60 * 1024;
 
 /**
  * Stores in the browser's IndexedDB: a database for each name, with one object store from keys to bytes. A Web Lock decides which tab opens it,
@@ -19,6 +21,7 @@ const FIRST_CHARACTER = '\x01';
 export class IndexedDbStorage implements StorageAdapter {
   readonly maxValueBytes = 8 * 1024 * 1024;
   readonly maxAppendedBytes = GROWING_BYTES_MAX;
+  readonly journalPartBytes?: number;
   /** Undefined without Web Locks. */
   readonly lock: HeldLock | undefined;
   /** The database's random id. Undefined if there was no room for it. */
@@ -31,6 +34,7 @@ export class IndexedDbStorage implements StorageAdapter {
     this.#connection = connection;
     this.#fence = fence;
     this.lock = lock;
+    if (fence.commitsBatches) this.journalPartBytes = JOURNAL_PART_BYTES;
   }
 
   /**

@@ -13,8 +13,12 @@ export async function putWhole(storage: StorageAdapter, key: string, value: Uint
 }
 
 /** Splits a value into parts within the storage's size limit. */
-export function partsOf(storage: StorageAdapter, key: string, value: Uint8Array): { key: string; value: Uint8Array }[] {
-  const bytesMax = storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES;
+export function partsOf(
+  storage: StorageAdapter,
+  key: string,
+  value: Uint8Array,
+  bytesMax = storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES,
+): { key: string; value: Uint8Array }[] {
   return Array.from({ length: Math.max(Math.ceil(value.length / bytesMax), 1) }, (_, part) => ({
     key: partKey(key, part),
     value: value.subarray(part * bytesMax, (part + 1) * bytesMax),

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { pretendPage } from '../../support/pretend-page.mjs';
 import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 
 const TableName = 'Things';
@@ -209,22 +210,8 @@ test('a storage that refuses any one change loses nothing that is answered befor
   }
 });
 
-/** Has this process pass for a page, whose end is `leave()`. */
-function pretendPage(t) {
-  const listeners = new Set();
-  globalThis.document = {};
-  globalThis.addEventListener = (type, listener) => type === 'pagehide' && listeners.add(listener);
-  globalThis.removeEventListener = (_, listener) => listeners.delete(listener);
-  t.after(() => {
-    for (const name of ['document', 'addEventListener', 'removeEventListener']) delete globalThis[name];
-  });
-  return () => {
-    for (const listener of listeners) listener({ persisted: true });
-  };
-}
-
 test('a page that is left at any time, and comes back, goes on with everything', async (t) => {
-  const leave = pretendPage(t);
+  const dispatch = pretendPage(t);
   const whole = new AppendingStorage();
   await live(whole, large);
   for (let left = 2; left <= whole.changes; left += 1) {
@@ -238,7 +225,7 @@ test('a page that is left at any time, and comes back, goes on with everything',
         changes += 1;
         if (changes === left) {
           meanwhile = put(99).run(db.documentClient());
-          leave();
+          dispatch('pagehide', 'pageshow');
         }
         return change.apply(this, given);
       };
@@ -253,7 +240,7 @@ test('a page that is left at any time, and comes back, goes on with everything',
 });
 
 test('a page that is left while the storage refuses leaves no gap', async (t) => {
-  const leave = pretendPage(t);
+  const dispatch = pretendPage(t);
   const storage = new AppendingStorage();
   const db = await Snowglobe.open({ storage, seed: 1 });
   await create.run(undefined, db);
@@ -266,7 +253,7 @@ test('a page that is left while the storage refuses leaves no gap', async (t) =>
   };
   await assert.rejects(put(1).run(doc));
   storage.append = append;
-  leave();
+  dispatch('pagehide');
   assert.match(await stored(storage.recover()), /^1 k1 10, 2 k2 10 /);
   await db.flush();
   await meanwhile;
@@ -274,7 +261,7 @@ test('a page that is left while the storage refuses leaves no gap', async (t) =>
 });
 
 test('what is stored when a page is left is answered when it is there', async (t) => {
-  const leave = pretendPage(t);
+  const dispatch = pretendPage(t);
   const storage = new AppendingStorage();
   const db = await Snowglobe.open({ storage, seed: 1 });
   await create.run(undefined, db);
@@ -290,7 +277,7 @@ test('what is stored when a page is left is answered when it is there', async (t
     .then(() => {
       isAnswered = true;
     });
-  leave();
+  dispatch('pagehide');
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(isAnswered, false);
   store();

@@ -34,6 +34,7 @@ const utf8 = new TextEncoder();
 export class EncryptedStorage implements StorageAdapter {
   readonly maxValueBytes?: number;
   readonly maxAppendedBytes?: number;
+  readonly journalPartBytes?: number;
   readonly append?: (key: string, bytes: Uint8Array) => Promise<void>;
   readonly sync?: () => Promise<void>;
   /** Set if other databases share the master key. It rotates the key of all of them. */
@@ -66,6 +67,7 @@ export class EncryptedStorage implements StorageAdapter {
     this.#close = close;
     if (storage.maxValueBytes !== undefined) this.maxValueBytes = storage.maxValueBytes - OVERHEAD_BYTES;
     if (storage.maxAppendedBytes !== undefined) this.maxAppendedBytes = storage.maxAppendedBytes;
+    if (storage.journalPartBytes !== undefined) this.journalPartBytes = storage.journalPartBytes;
     if (storage.append !== undefined) this.append = (name, bytes) => this.#append(name, bytes);
     if (storage.sync !== undefined) this.sync = () => storage.sync!();
   }
