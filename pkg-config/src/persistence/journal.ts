@@ -1,7 +1,7 @@
 // Writes the journal of a database: each group of changes once, whole, before anybody is answered who may have seen them.
-import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
+import type { StorageOperation } from '../storage/adapter.js';
 import { journalKey } from '../storage/keys.js';
-import { partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
+import { type JournalStorage, partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
 import type { Fencing, Opened } from './fencing.js';
 
 /** A group as a journal value that has nothing else. */
@@ -24,7 +24,7 @@ export class Journal {
   #checkpointed = 0;
 
   constructor(
-    private readonly storage: StorageAdapter,
+    private readonly storage: JournalStorage,
     private readonly database: string,
     readonly fencing: Fencing,
     end: Opened,

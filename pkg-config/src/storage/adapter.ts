@@ -52,12 +52,6 @@ export interface StorageAdapter {
   /** The maximum length to which `append` grows a value. Defaults to `maxValueBytes`. */
   readonly maxAppendedBytes?: number;
   /**
-   * If set, a longer journal value is divided into parts of this size, which one batch stores.
-   *
-   * @internal
-   */
-  readonly journalPartBytes?: number;
-  /**
    * Resolves when all writes are on disk. Implement it for hosts that resolve `put` early but hold back outgoing messages until
    * the write is durable. The database's `flush()` and `close()` wait for it. Allowed only if `isExclusive` is true.
    */

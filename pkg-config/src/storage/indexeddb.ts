@@ -5,6 +5,7 @@ import { emptiedError, failureOf, IndexedDbConnection, keysOf, refusalOf, settle
 import { Fence } from './indexeddb-fence.js';
 import { createInstance, INSTANCE_KEY, readInstance } from './indexeddb-instance.js';
 import type { Ownership } from './ownership.js';
+import type { JournalStorage } from './values.js';
 import { type HeldLock, holdLock, hostLocks } from './web-lock.js';
 
 /** A page that reloads gives up its lock a moment after the new page asks for it. */
@@ -18,7 +19,7 @@ const JOURNAL_PART_BYTES = 60 * 1024;
  * Stores in the browser's IndexedDB: a database for each name, with one object store from keys to bytes. A Web Lock decides which tab opens it,
  * and a fence stops every tab that opened it earlier.
  */
-export class IndexedDbStorage implements StorageAdapter {
+export class IndexedDbStorage implements JournalStorage {
   readonly maxValueBytes = 8 * 1024 * 1024;
   readonly maxAppendedBytes = GROWING_BYTES_MAX;
   readonly journalPartBytes?: number;

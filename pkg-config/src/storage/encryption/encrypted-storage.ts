@@ -12,7 +12,7 @@ import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
 import { cipherKey as keyName, nextCipherKey } from '../keys.js';
-import { getValue } from '../values.js';
+import { getValue, type JournalStorage } from '../values.js';
 import { type Cipher, type CryptoKey, cipherOf, derivedCipher, KEY_BYTES, randomBytes, TAG_BYTES } from './cipher.js';
 import { deleteBallots, storeFirstKey } from './first-key.js';
 import { FRAME_HEAD_BYTES, NONCE_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
@@ -52,7 +52,7 @@ export class EncryptedStorage implements StorageAdapter {
   #isWhole: boolean;
 
   private constructor(
-    storage: StorageAdapter,
+    storage: JournalStorage,
     database: string,
     { key, isWhole }: DataKey,
     [salt, sessionCipher]: [Uint8Array, Cipher],
