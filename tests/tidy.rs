@@ -360,7 +360,7 @@ fn visit(directory: &Path, root: &Path, check: &mut impl FnMut(&Source<'_>)) {
 }
 
 fn root() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
+    PathBuf::from("src")
 }
 
 #[test]
@@ -477,7 +477,7 @@ fn documents(repository: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn files_that_the_documents_name_exist() {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let repository = Path::new(".");
     for document in documents(repository) {
         let text = fs::read_to_string(&document).unwrap();
         for path in paths(&text) {
@@ -506,7 +506,7 @@ fn message_kinds(source: &str) -> impl Iterator<Item = &str> {
 
 #[test]
 fn every_message_of_the_cluster_is_documented() {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let repository = Path::new(".");
     let pages =
         ["replication.md", "elections.md", "transactions.md"].map(|page| repository.join("docs/internals").join(page));
     let documented = pages.map(|page| fs::read_to_string(page).unwrap()).concat();
