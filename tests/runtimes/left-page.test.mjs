@@ -1,12 +1,12 @@
 // A page ends while it writes: it is reloaded, left for another, closed, or it crashes. What was answered is there afterwards.
-// With 'relaxed', Chromium aborts the last transaction if it is still queued behind another, so only flushed writes are certain here.
-// tests/js/storage/unload.test.mjs checks that this transaction has all the others.
+// The one exception is a relaxed write that was submitted in time: Chromium aborts a transaction that is still queued when the page ends.
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { launchChromium } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
+import { until } from '../support/storage.mjs';
 
 const PAGE = `<!doctype html><link rel="icon" href="data:,">
 <script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js"}}</script>`;
@@ -37,14 +37,31 @@ async function write({ name, durability, life }) {
     });
     await db.flush();
   }
+  // Records the ids in unfinished transactions at unload. A value that Chromium may turn into a Blob does not count.
+  const submitted = new Map();
+  for (const method of ['put', 'add']) {
+    const original = IDBObjectStore.prototype[method];
+    IDBObjectStore.prototype[method] = function (value, key) {
+      const { transaction } = this;
+      if (key.includes('/journal/') && value.length < 64_000) {
+        submitted.set(transaction, (submitted.get(transaction) ?? '') + new TextDecoder('latin1').decode(value));
+        transaction.addEventListener('complete', () => submitted.delete(transaction));
+      }
+      return original.call(this, value, key);
+    };
+  }
+  const ids = [];
+  addEventListener('pagehide', () => {
+    const text = [...submitted.values()].join();
+    localStorage.setItem(`${name} ${life}`, JSON.stringify(ids.filter((id) => text.includes(id))));
+  });
   const doc = db.documentClient();
   const work = async (worker) => {
     for (let n = 0; ; n += 1) {
       const id = `${life}-${worker}-${n}`;
       await doc.put({ TableName: 'Things', Item: { id, filler: 'x'.repeat(n % 5 === 0 ? 30_000 : 30) } });
-      const flushes = durability === 'relaxed' && n === 10;
-      if (flushes) await db.flush();
-      globalThis.answered(id, durability === 'strict' || flushes);
+      ids.push(id);
+      globalThis.answered(id);
       // With 'relaxed', nothing else makes it wait for the page.
       await new Promise((resolve) => setTimeout(resolve));
     }
@@ -81,17 +98,14 @@ describe('a page that ends while it writes', () => {
     ['relaxed', ['reloaded', 'left for another', 'closed']],
   ]) {
     for (const end of ends) {
-      test(`${end}, ${durability}: durable writes are stored, and later ones without gaps`, async () => {
+      test(`${end}, ${durability}: every acknowledged write is stored, or was submitted in time`, async () => {
         const name = `${end} ${durability}`;
-        const durable = [];
+        const answered = [];
         for (let life = 0; life < 2; life += 1) {
-          let answered = 0;
           const page = await browser.context.newPage();
           const enough = new Promise((resolve) => {
-            void page.exposeFunction('answered', (id, isDurable) => {
-              if (isDurable) durable.push(id);
-              answered += 1;
-              if (answered >= 99) resolve();
+            void page.exposeFunction('answered', (id) => {
+              if (answered.push(id) % 100 === 99 - life) resolve();
             });
           });
           await page.goto(server.address);
@@ -103,11 +117,18 @@ describe('a page that ends while it writes', () => {
         const page = await browser.context.newPage();
         await page.goto(server.address);
         const there = new Set(await page.evaluate(read, name));
+        let lost = answered.filter((id) => !there.has(id));
+        for (const life of durability === 'relaxed' ? new Set(lost.map((id) => id[0])) : []) {
+          const submitted = () => page.evaluate((key) => JSON.parse(localStorage.getItem(key)), `${name} ${life}`);
+          await until(submitted);
+          const exempt = await submitted();
+          lost = lost.filter((id) => !exempt.includes(id));
+        }
+        assert.deepEqual(lost, []);
         const predecessors = [...there].filter((id) => !id.endsWith('-0')).map((id) => id.replace(/\d+$/, (n) => n - 1));
-        assert.ok(durable.length >= 2);
-        assert.deepEqual(
-          [...durable, ...predecessors].filter((id) => !there.has(id)),
-          [],
+        assert.ok(
+          predecessors.every((id) => there.has(id)),
+          "a worker's stored writes have no gap",
         );
         await page.close();
       });

@@ -578,7 +578,7 @@ export class Persistence<Engine extends StoredEngine> {
     else this.#retry = backgroundTimeout(() => void this.#nextGroup(), RETRY_MS);
   }
 
-  /** Starts the next group at once, even during a checkpoint. */
+  /** Starts the next group without the delay of `'relaxed'`, and lets it overlap a checkpoint. */
   #storeBeforeUnload(): void {
     if (this.#failure !== undefined || this.#trouble !== undefined) return;
     const revision = this.#engine.revision();
