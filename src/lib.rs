@@ -14,6 +14,7 @@
 //! | `fields` | tagged fields, the extensible encoding of stored data |
 //! | `checksum` | CRC-32 and CRC-32C |
 //! | `time` | virtual time, told by whoever calls |
+//! | `job` | the progress and the retries of background jobs |
 //! | `value` | attribute values as flat bytes, exact numbers, ordered keys, sizes, vectors |
 //! | `btree` | the copy-on-write tree that rows stand in |
 //! | `runs` | sorted runs in the storage, their merges, and the block cache |
@@ -56,6 +57,7 @@ pub mod fields;
 pub mod float;
 pub mod global;
 pub mod http;
+pub mod job;
 #[cfg(target_arch = "wasm32")]
 pub mod js;
 pub mod lab;

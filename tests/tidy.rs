@@ -23,6 +23,7 @@ const LAYERS: &[&str] = &[
     "fields",
     "checksum",
     "time",
+    "job",
     "value",
     "btree",
     "runs",
