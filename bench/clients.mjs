@@ -9,6 +9,20 @@ export async function runClients(count, inFlight, request) {
   await Promise.all(Array.from({ length: inFlight }, client));
 }
 
+/** Like `runClients`, and returns the latency of each request in milliseconds. */
+export async function latenciesOf(count, inFlight, request) {
+  const times = [];
+  await runClients(count, inFlight, async (n) => {
+    const start = performance.now();
+    await request(n);
+    times.push(performance.now() - start);
+  });
+  return times;
+}
+
+/** By the nearest rank. `share` is in (0, 1]. */
+export const percentile = (values, share) => Float64Array.from(values).sort()[Math.ceil(share * values.length) - 1];
+
 /** The 32-bit finalizer of MurmurHash3. It is a bijection, so distinct numbers stay distinct. */
 export function mix(number) {
   const first = Math.imul(number ^ (number >>> 16), 0x85ebca6b);

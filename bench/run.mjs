@@ -1,10 +1,11 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread`
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,overwrites,slow-storage,
+// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread`
 // selects sections; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the tables of docs/performance.md.
+// `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
@@ -16,11 +17,13 @@ import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
 import { measureCapacity, measureLarge } from './large.mjs';
 import { measureLive } from './live.mjs';
+import { measureOverwrites } from './overwrites.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
 import { measure, summary } from './rounds.mjs';
 import { measureShared } from './shared.mjs';
+import { measureSlowStorage } from './slow-storage.mjs';
 import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
@@ -30,7 +33,7 @@ import { measureVectors } from './vectors.mjs';
 import { measureYcsb } from './ycsb.mjs';
 
 const OPERATIONS = ['put', 'get', 'query 20', 'batch write 25', 'update'];
-const BURST = { put: 400, get: 400, 'query 20': 40, 'batch write 25': 40, update: 400 };
+const BURST = { put: 400, get: 400, 'query 20': 40, 'batch write 25': 40, update: 400, fork: 40 };
 const HTTP_BURST = { put: 20, get: 20, 'query 20': 10, 'batch write 25': 5, update: 20 };
 const TARGETS = {
   put: { subject: 'snowglobe', limit: 1 },
@@ -46,6 +49,7 @@ const TRANSACTION = 'transaction 10';
 const TRANSACTION_PUTS_MAX = 15;
 const MEMORY_ITEMS = 100_000;
 const MEMORY_BYTES_MAX = 700;
+const REGRESSION_MAX = 1.03;
 const GROWTH_MAX = 1.5;
 const COLD_MS_MAX = 30;
 const CONSOLE_SCRIPT_MS_MAX = 4;
@@ -54,7 +58,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,large,ycsb,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,large,ycsb,overwrites,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
 
@@ -64,6 +68,7 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
     full: { type: 'boolean', default: false },
     scale: { type: 'string' },
+    baseline: { type: 'string' },
     write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
   },
@@ -79,11 +84,14 @@ const cli = fileURLToPath(new URL('../pkg/dist/cli.js', import.meta.url));
 
 console.log(`Node ${process.version}, ${count} items of about 400 bytes, ${rounds} rounds`);
 if (sections.has('in-process')) await inProcess();
+if (options.baseline) await againstBaseline();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
 if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('ycsb')) await measureYcsb({ scale, rounds });
+if (sections.has('overwrites')) await measureOverwrites({ scale });
+if (sections.has('slow-storage')) await measureSlowStorage({ scale });
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
@@ -109,11 +117,28 @@ async function inProcess() {
     await snowglobeSubject(core.Snowglobe, count, { name: 'snowglobe/core' }),
     ...(await openPeers(count)),
   ];
-  const operations = [...OPERATIONS, TRANSACTION];
+  const operations = [...OPERATIONS, TRANSACTION, 'fork'];
   const results = await measure(subjects, operations, { rounds, burst: { ...BURST, [TRANSACTION]: 40 } });
   printComparison('In process, in Node', results, operations, subjects[0].name, TARGETS);
   const puts = results.snowglobe[TRANSACTION].median / results.snowglobe.put.median;
   printTarget(puts <= TRANSACTION_PUTS_MAX, `${TRANSACTION}: ${puts.toFixed(1)} puts, target ${TRANSACTION_PUTS_MAX}`);
+  for (const subject of subjects) await subject.close();
+}
+
+async function againstBaseline() {
+  const other = await import(pathToFileURL(`${options.baseline}/dist/entries/node.js`));
+  const subjects = [
+    await snowglobeSubject(other.Snowglobe, count, { name: 'baseline' }),
+    await snowglobeSubject(Snowglobe, count),
+  ];
+  const operations = ['put', 'get', 'fork'];
+  // A difference of a few percent takes many rounds to resolve.
+  const results = await measure(subjects, operations, { rounds: 10 * rounds, warmUp: 2 * rounds, burst: BURST });
+  console.log(`\nIn memory, against ${options.baseline}`);
+  for (const operation of operations) {
+    const times = results.snowglobe[operation].median / results.baseline[operation].median;
+    printTarget(times <= REGRESSION_MAX, `${operation}: ${ratio(times)}, target ${REGRESSION_MAX}×`);
+  }
   for (const subject of subjects) await subject.close();
 }
 

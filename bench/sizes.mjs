@@ -8,3 +8,10 @@ export const SNOWGLOBE_OPTIONS = { durability: 'strict', cacheBytes: CACHE_BYTES
 
 /** A count at full size times `scale`, in whole hundreds. */
 export const scaled = (count, scale) => Math.max(Math.round((count * scale) / 100), 1) * 100;
+
+/** For the latency sections: 200,000 items behind a cache of 16 MB. The cache is scaled too, so that most reads miss at any scale. */
+export function latencySizes(scale) {
+  // A smaller cache would not hold a Scan page.
+  const share = Math.max(scale, 0.25);
+  return { count: scaled(200_000, share), cacheBytes: Math.round(16 * share) * 1024 * 1024 };
+}

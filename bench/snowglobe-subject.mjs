@@ -66,5 +66,6 @@ export async function snowglobeSubject(Snowglobe, count, { name = 'snowglobe', .
   await db.createTable(TABLE_DEFINITION);
   const doc = db.documentClient();
   await load(doc, count);
-  return { name, operations: documentOperations(doc, count), close: () => db.close(), db };
+  const fork = async () => (await db.fork()).close();
+  return { name, operations: { ...documentOperations(doc, count), fork }, close: () => db.close(), db };
 }

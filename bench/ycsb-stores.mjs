@@ -1,4 +1,4 @@
-// The databases of the YCSB section. All have the same cache size, read consistently, and acknowledge a write once it is on disk.
+// The databases of the YCSB and overwrite sections. All have the same cache size, read consistently, and acknowledge a write once it is on disk.
 // A record is an object with an `id`. `scan` returns up to `limit` records that follow an id in the database's own order.
 
 import { Snowglobe } from 'snowglobe';
@@ -28,9 +28,9 @@ function grouped(commit) {
   };
 }
 
-async function snowglobe(directory) {
+async function snowglobe(directory, { cacheBytes }) {
   const TableName = 'usertable';
-  const db = await Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage: { directory } });
+  const db = await Snowglobe.open({ ...SNOWGLOBE_OPTIONS, cacheBytes, storage: { directory } });
   await db.createTable({
     TableName,
     BillingMode: 'PAY_PER_REQUEST',
@@ -49,13 +49,13 @@ async function snowglobe(directory) {
   };
 }
 
-async function betterSqlite3(path) {
+async function betterSqlite3(path, { cacheBytes }) {
   const { default: Database } = await import('better-sqlite3');
   const database = new Database(path);
   database.pragma('locking_mode = EXCLUSIVE');
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
-  database.pragma(`cache_size = -${CACHE_BYTES / 1024}`);
+  database.pragma(`cache_size = -${cacheBytes / 1024}`);
   // A rowid table: in a WITHOUT ROWID table, each record of this size would take an overflow page.
   database.exec('CREATE TABLE usertable (id TEXT PRIMARY KEY, body TEXT)');
   const upsert = database.prepare('INSERT INTO usertable VALUES (?, ?) ON CONFLICT (id) DO UPDATE SET body = excluded.body');
@@ -72,10 +72,9 @@ async function betterSqlite3(path) {
   };
 }
 
-async function classicLevel(directory) {
+async function classicLevel(directory, { cacheBytes, isCompressible }) {
   const { ClassicLevel } = await import('classic-level');
-  // The records are random, so compression would only cost time.
-  const database = new ClassicLevel(directory, { valueEncoding: 'json', cacheSize: CACHE_BYTES, compression: false });
+  const database = new ClassicLevel(directory, { valueEncoding: 'json', cacheSize: cacheBytes, compression: isCompressible });
   await database.open();
   const operation = (value) => ({ type: 'put', key: value.id, value });
   return {
@@ -89,12 +88,12 @@ async function classicLevel(directory) {
   };
 }
 
-/** Snowglobe, and then every peer that is installed. */
-export async function openStores(folder) {
-  const stores = [await snowglobe(`${folder}/snowglobe`)];
+/** Snowglobe, and then every peer that is installed. YCSB's records are random, so compression would only cost time. */
+export async function openStores(folder, options = { cacheBytes: CACHE_BYTES, isCompressible: false }) {
+  const stores = [await snowglobe(`${folder}/snowglobe`, options)];
   for (const open of [betterSqlite3, classicLevel]) {
     try {
-      stores.push(await open(`${folder}/${open.name}`));
+      stores.push(await open(`${folder}/${open.name}`, options));
     } catch (error) {
       console.log(`skipped: ${open.name}: ${error.message.split('\n')[0]}`);
     }
