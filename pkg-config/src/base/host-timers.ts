@@ -27,6 +27,28 @@ export const hostIdle = (): Promise<void> =>
 /** Whether Jest, Vitest or Sinon had installed fake timers before the import. Those may never fire. */
 const isFake = 'clock' in hostTimeout || '_isMockFunction' in hostTimeout;
 
+/** A deadline is a chain of timers, so that a suspended process or a blocked thread uses up only one of them. */
+const DEADLINE_STEPS = 4;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Calls `expire` after `ms`, unless the returned function is called first. Without real timers there is no deadline. */
+export function deadlineTimer(expire: () => void, ms: number): () => void {
+  const stepMs = Math.ceil(ms / DEADLINE_STEPS);
+  let timer: ReturnType<typeof hostTimeout> | undefined;
+  let steps = 0;
+  const step = (): void => {
+    timer = hostTimeout(++steps < DEADLINE_STEPS ? step : expire, stepMs);
+  };
+  try {
+    if (!isFake && stepMs <= TIMER_MS_MAX) step();
+  } catch {
+    // The global scope of a Worker has no timers, and no I/O either.
+  }
+  return () => {
+    if (timer !== undefined) clearHostTimeout(timer);
+  };
+}
+
 /** The approximate time for which long work blocks the event loop. */
 const SLICE_MS = 20;
 

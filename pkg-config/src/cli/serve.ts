@@ -91,7 +91,11 @@ class Databases {
       this.#openOne(options),
     );
     this.#opened.push(others);
-    return withSelect(served, (request) => others.select(request));
+    return withSelect(
+      served,
+      (request) => others.select(request),
+      () => others.served,
+    );
   }
 
   async close(): Promise<void> {
@@ -121,7 +125,11 @@ class Databases {
     const served = await this.#served(regions.get(first), open);
     await this.#start(regions.get(first));
     this.#offerForks(regions.get(first), rest);
-    return withSelect(served, ({ headers }) => others.get(signedRegion(headers['authorization'])));
+    return withSelect(
+      served,
+      ({ headers }) => others.get(signedRegion(headers['authorization'])),
+      () => [...others.values()],
+    );
   }
 
   async #served(db: Snowglobe, { credentials, storage }: OpenOptions): Promise<ServedDatabase> {
@@ -161,8 +169,12 @@ class Databases {
   }
 }
 
-function withSelect({ endpoint, options }: ServedDatabase, select: RouteOptions['select']): ServedDatabase {
-  return { endpoint, options: { ...options, select } };
+function withSelect(
+  { endpoint, options }: ServedDatabase,
+  select: RouteOptions['select'],
+  others: RouteOptions['others'],
+): ServedDatabase {
+  return { endpoint, options: { ...options, select, others } };
 }
 
 /** Logs the operation and the status of each API request, but none of its data. */

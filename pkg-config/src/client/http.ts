@@ -1,6 +1,8 @@
 // HTTP without a server: passes a request to the engine, for `fetch` and for the AWS SDK's request handlers. The engine
 // produces the response (operations, errors, health, CORS, signatures, checksums). This file handles bodies, headers and aborts.
+
 import { bodyBytesMax, joined } from '../base/bytes.js';
+import { isPageBuild } from '../base/edition.js';
 import { AbortError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { Decoder } from '../codec/decoder.js';
@@ -9,6 +11,7 @@ import { FlatWriter } from '../codec/writer.js';
 import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
+import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
 /** A parsed HTTP request. Header names are lowercase. */
 export interface HttpRequest {
@@ -119,8 +122,9 @@ export class HttpChannel {
     // Application code may send a request while another one is being encoded.
     while (this.backend.busy) await undefined;
     this.backend.check();
-    // An access check shows no data, and must work while the storage fails.
-    const reader = request.check === undefined ? this.reader : { ...this.reader, skipsStorage: true };
+    // Access checks and health checks show no data, and must work while the storage fails.
+    const reader =
+      request.check === undefined && request.method === 'POST' ? this.reader : { ...this.reader, skipsStorage: true };
     const result = this.backend.exchange(this.writer.encode(request), reader);
     if (!(result instanceof Pending)) return result;
     const response = result.promise();
@@ -178,6 +182,8 @@ export class HttpEndpoint {
 
   /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
+    if (!isPageBuild && isReadinessCheck(request) && request.check === undefined)
+      return isReady(this.backend).then(readinessResponse);
     return this.channel.exchange(request, signal);
   }
 }

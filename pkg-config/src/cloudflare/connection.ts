@@ -1,4 +1,5 @@
 // `connect()`: the clients of a database in a Durable Object, for the Worker that calls it.
+
 import { expect } from '../base/checks.js';
 import { DynamoDBServiceException, ResourceNotFoundException } from '../base/errors.js';
 import { type AbortSignalLike, type Caller, jsonCaller } from '../client/caller.js';
@@ -14,11 +15,12 @@ import {
   sdkRequestHandler,
 } from '../client/http.js';
 import { defineOperations, type Operations } from '../client/operations.js';
+import { isReadinessCheck, readinessResponse } from '../client/readiness.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { SHARDS } from './protocol.js';
+import { READY, SHARDS } from './protocol.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
@@ -87,8 +89,8 @@ export class ObjectConnection {
       const shards: Shard[] = JSON.parse(new TextDecoder().decode(await this.#channel.inquire(SHARDS)));
       return shards.map(({ name = this.#name, from, to, bytes }) => ({ name, from, to, bytes }));
     } catch (error) {
-      // An object without `spread` does not know the operation, and one of an earlier release cannot parse it.
-      if (!/^(?:UnknownOperation|Serialization)Exception$/.test((error as Error).name)) throw error;
+      // An object without `spread` does not know the operation.
+      if (!isUnknownOperation(error as Error)) throw error;
       return [{ name: this.#name, from: FIRST_HASH, to: LAST_HASH, bytes: await this.#databaseBytes() }];
     }
   }
@@ -117,6 +119,8 @@ export class ObjectConnection {
   }
 
   async #exchange(request: HttpRequest, signal: AbortSignalLike | undefined): Promise<HttpResponse> {
+    if (isReadinessCheck(request))
+      return readinessResponse(await this.#channel.inquire(READY).then(([flag]) => flag === 1, isUnknownOperation));
     return httpOutcome(request, await this.#attempt(request, signal), this.#router.isSpread);
   }
 
@@ -142,6 +146,9 @@ export class ObjectConnection {
     });
   }
 }
+
+/** An object of an earlier release may be unable to parse an opaque operation. */
+const isUnknownOperation = ({ name }: Error): boolean => /^(?:UnknownOperation|Serialization)Exception$/.test(name);
 
 const isFetcher = (binding: object): boolean => Reflect.has(Object.getPrototypeOf(binding) ?? {}, 'fetch');
 

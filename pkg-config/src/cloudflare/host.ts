@@ -1,10 +1,12 @@
 // Hosts a database in a Durable Object: it connects the database with the object's RPC method, alarm, stream handler and sockets.
+
 import { expect, isRecord } from '../base/checks.js';
 import { isVirtual, makeClock } from '../base/clock.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { failureOf } from '../base/serialized-error.js';
 import type { DocumentClient } from '../client/document-client.js';
+import { isReady } from '../client/readiness.js';
 import { type LazyModules, lazyModule } from '../database/lazy-modules.js';
 import { Snowglobe } from '../database/snowglobe.js';
 import type { ObjectDatabase } from '../durable-object/object-database.js';
@@ -19,7 +21,7 @@ import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
-import { failureFrame, goneFrame, isOpaque, parseRequest, successFrame } from './protocol.js';
+import { failureFrame, goneFrame, isOpaque, parseRequest, READY, successFrame } from './protocol.js';
 import { isServerError, Schema } from './schema.js';
 import { hintParser, ROOT } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
@@ -276,11 +278,17 @@ export class ObjectHost {
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
       }
       if (!isOpaque(request.operation)) response = await this.instance.database.backend.execute(request, frames).promise();
+      else if (request.operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
       else response = spread === undefined ? failureFrame(NOT_SPREAD) : await spread.execute(request.operation!, request.bytes);
     } catch (error) {
       response = failureFrame(failureOf(error));
     }
     return spread === undefined ? response : spread.withRouting(response, request.hint);
+  }
+
+  /** A check must not create a database that was destroyed. */
+  async #isReady(): Promise<boolean> {
+    return this.#state === 'destroyed' || isReady(this.instance.database.backend);
   }
 
   #nextTime(): number | undefined {

@@ -1,4 +1,5 @@
 // The life cycle of a database around its opening: the upgrade of its schema, and its deletion.
+
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { nodeModule } from '../base/node-modules.js';
@@ -14,6 +15,7 @@ import { ENTRIES } from '../storage/file-names.js';
 import { noIndexedDb, refusalOf } from '../storage/indexeddb-connection.js';
 import { MemoryStorage } from '../storage/memory.js';
 import { OpfsStorage } from '../storage/opfs.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
 import { deleteShared } from '../tabs/deletion.js';
 import { rejectMissingFeatures } from '../template/core-support.js';
 import { isNameOpen, Location, outdate } from './locations.js';
@@ -85,7 +87,8 @@ export function deleteDatabase(settings: Settings): Promise<void> {
   });
 }
 
-async function deleteAt(location: Location | undefined, { name, storage }: Settings): Promise<void> {
+async function deleteAt(location: Location | undefined, settings: Settings): Promise<void> {
+  const { name, storage } = settings;
   const closeAll = async (): Promise<void> => {
     await location?.closeOutdated(null);
     await abandonedStores();
@@ -95,7 +98,7 @@ async function deleteAt(location: Location | undefined, { name, storage }: Setti
   if (isStorageAdapter(storage)) {
     return borrow(storage, async () => {
       await closeAll();
-      await deleteStored(storage, name, mayHaveOwners(storage, name));
+      await deleteStored(new ReadDeadline(settings).around(storage), name, mayHaveOwners(storage, name));
     });
   }
   await closeAll();

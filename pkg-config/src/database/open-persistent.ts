@@ -4,6 +4,7 @@ import { isCore, isPageBuild } from '../base/edition.js';
 import { isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { StorageError } from '../base/storage-error.js';
+import { GuardedStorage } from '../durable-object/guarded-storage.js';
 import { EvictedError, loadOnce } from '../durable-object/load.js';
 import { ObjectDatabase, type Opener } from '../durable-object/object-database.js';
 import { backfilled } from '../engine/backfilled.js';
@@ -27,6 +28,7 @@ import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { emptiedError, noIndexedDb, refusalOf } from '../storage/indexeddb-connection.js';
 import { cipherKey, isTombstone, sharedMarkerKey } from '../storage/keys.js';
 import { OpfsStorage } from '../storage/opfs.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
 import { relocked } from '../storage/revocable-lock.js';
 import { getValue } from '../storage/values.js';
 import type { HeldLock } from '../storage/web-lock.js';
@@ -47,24 +49,31 @@ export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof Folder
 type DeploymentKind = 'memory' | 'tabs' | 'object' | 'shared' | 'single';
 
 async function deploymentOf(settings: Settings, isRestore: boolean): Promise<DeploymentKind> {
-  const { storage, name } = settings;
+  const { storage } = settings;
   if (isInMemory(settings)) return 'memory';
   if (storage === 'indexeddb' || storage === 'auto')
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
   if (isPageBuild || !isStorageAdapter(storage)) return 'single';
   if (storage instanceof DurableObjectStorage) return 'object';
   if (typeof storage.create !== 'function' || (await isRegion(settings, storage, isRestore))) return 'single';
-  return (await hasConditionalWrites(storage, name)) ? 'shared' : 'single';
+  return (await hasConditionalWrites(storage, settings)) ? 'shared' : 'single';
+}
+
+/** Releasing the result releases `storage`. A Durable Object's guard has its own deadline, which excludes its waits for memory. */
+function withDeadline(storage: StorageAdapter, settings: Settings): StorageAdapter {
+  if (!isPageBuild && storage instanceof GuardedStorage) return storage;
+  return new ReadDeadline(settings).around(storage, () => release(storage));
 }
 
 /** A database that is already shared stays so, whatever its name. */
 async function isRegion(settings: Settings, storage: StorageAdapter, isRestore: boolean): Promise<boolean> {
   const { name } = settings;
-  const isShared = async () => (await getValue(storage, sharedMarkerKey(name))) !== undefined;
+  const timed = withDeadline(storage, settings);
+  const isShared = async () => (await getValue(timed, sharedMarkerKey(name))) !== undefined;
   if (!name.includes('@') || (await isShared())) return false;
   if (isNamedAsRegion(settings)) return true;
   // Core rejects global tables anyway, and a restore any existing data.
-  if (isCore || isRestore || (await survey(formatOf(await engineModule()), storage, name)).liveKeys.length === 0) return false;
+  if (isCore || isRestore || (await survey(formatOf(await engineModule()), timed, name)).liveKeys.length === 0) return false;
   let isGlobal = false;
   await borrow(storage, async () => {
     const opened = withSession(await openAlone({ ...settings, onProgress: undefined }), settings);
@@ -101,7 +110,8 @@ async function openTab(settings: Settings, seed: number | undefined): Promise<Ta
 async function openWithManyWriters(settings: Settings): Promise<OpenDatabase> {
   const module = await engineModule();
   const storage = (await openStorage(settings)) as SharedStorage;
-  const encrypt = (surveyed: Survey) => encrypted(settings.name, settings.encryptionKey!, storage, surveyed);
+  const encrypt = (plain: StorageAdapter, surveyed: Survey) =>
+    encrypted(settings.name, settings.encryptionKey!, plain, surveyed);
   return openShared(module, formatOf(module), settings, storage, encrypt);
 }
 
@@ -143,11 +153,13 @@ export async function openAlone(settings: Settings): Promise<LocalDatabase> {
 }
 
 /** The leader does not check a follower's key. If the key changes from now on, this tab is notified. */
-async function checkKey({ name, encryptionKey }: Settings, tab: Tab): Promise<void> {
+async function checkKey(settings: Settings, tab: Tab): Promise<void> {
+  const { name, encryptionKey } = settings;
   if (encryptionKey === undefined) return;
   try {
     const { databaseKey } = await lazyModule('encryption');
-    await IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, encryptionKey));
+    const read = () => IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, encryptionKey));
+    await new ReadDeadline(settings).run(cipherKey(name), read);
   } catch (error) {
     await tab.close();
     throw error;
@@ -251,10 +263,12 @@ async function intoStorage(
   notify: (event: StorageEvent) => void,
 ): Promise<StoredDatabase> {
   const format = formatOf(module);
+  let adapter: StorageAdapter | undefined;
   let storage: StorageAdapter | undefined;
   let ownsKey = false;
   const openEmpty = async () => {
-    storage = await open();
+    adapter = await open();
+    storage = withDeadline(adapter, settings);
     const { liveKeys, empty, ...surveyed } = await survey(format, storage, settings.name);
     if (liveKeys.length > 0) {
       throw new Error(
@@ -274,8 +288,8 @@ async function intoStorage(
   try {
     engine = (await readSnapshot(module, settings, source, async () => (await target()).outer)) as Engine & StoredEngine;
     await backfilled(engine);
-    const { empty, encryption } = await target();
-    persistence = persist(format, settings, storage!, encryption, engine, { ...empty, isSnapshot: true, refused: [] }, notify);
+    const { empty, encryption, outer } = await target();
+    persistence = persist(format, settings, adapter!, outer, engine, { ...empty, isSnapshot: true, refused: [] }, notify);
     await persistence.storeAll();
     return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
@@ -296,9 +310,10 @@ async function fromStorage(
   module: EngineModule,
   settings: Settings,
   keys: Keys,
-  given: StorageAdapter,
+  adapter: StorageAdapter,
   notify: (event: StorageEvent) => void,
 ): Promise<StoredDatabase> {
+  const given = withDeadline(adapter, settings);
   let storage = given;
   let persistence: StoredDatabase['persistence'] | undefined;
   try {
@@ -317,7 +332,7 @@ async function fromStorage(
     }
     for (const reason of found.refused) warnOfFallback(settings.name, reason);
     const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
-    persistence = persist(format, settings, given, encryption, engine, found, notify);
+    persistence = persist(format, settings, adapter, storage, engine, found, notify);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     await encryption?.encryptRest(encryptionKey!, () => persistence!.compact());
@@ -361,20 +376,21 @@ async function encrypted(name: string, key: MasterKey, storage: StorageAdapter, 
   return share(await EncryptedStorage.open(storage, name, key, surveyed, () => release(storage))) as EncryptedStorage;
 }
 
+/** `storage` is `adapter` with its deadline and encryption. */
 function persist(
   format: StoredFormat<unknown>,
-  { durability, name }: Settings,
+  { durability, name, encryptionKey }: Settings,
+  adapter: StorageAdapter,
   storage: StorageAdapter,
-  encryption: EncryptedStorage | undefined,
   engine: Engine & StoredEngine,
   found: Omit<Found<unknown>, 'engine'>,
   notify: (event: StorageEvent) => void,
 ): StoredDatabase['persistence'] {
-  const options = { durability, isEncrypted: encryption !== undefined };
-  const args = [format, encryption ?? storage, name, engine, found, options, notify] as const;
-  if (!(storage instanceof IndexedDbStorage || storage instanceof OpfsStorage)) return new Persistence(...args);
-  void storage.siteData.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(name) }));
-  return new SitePersistence(storage.siteData, ...args);
+  const options = { durability, isEncrypted: encryptionKey !== undefined };
+  const args = [format, storage, name, engine, found, options, notify] as const;
+  if (!(adapter instanceof IndexedDbStorage || adapter instanceof OpfsStorage)) return new Persistence(...args);
+  void adapter.siteData.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(name) }));
+  return new SitePersistence(adapter.siteData, ...args);
 }
 
 async function openStorage(settings: Settings): Promise<StorageAdapter> {

@@ -4,6 +4,7 @@
 // Both remove the latest writes first. So it is enough to check, before each request and each write, that the latest write is still there.
 
 import { StorageError } from '../base/storage-error.js';
+import type { Settings } from '../options/options.js';
 import { release } from '../persistence/sharing.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
 import { cipherKey, journalPrefix } from '../storage/keys.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
 import type { Lease } from './lease.js';
 import { registry } from './registry.js';
 
@@ -43,6 +45,10 @@ export class GuardedStorage implements StorageAdapter {
   readonly maxValueBytes: number;
   readonly maxAppendedBytes: number;
   readonly isExclusive = true;
+  /** Closing ends the reads of data. The checks of {@link isIntact} outlive the engine. */
+  readonly #reads: ReadDeadline;
+  readonly #checks: ReadDeadline;
+  private readonly database: string;
   readonly #growing = new GrowingValue();
   /** Holds random bytes, by which the registry recognises the engine of an earlier instance of the same object. */
   readonly #idKey: string;
@@ -59,14 +65,17 @@ export class GuardedStorage implements StorageAdapter {
 
   constructor(
     private readonly storage: DurableObjectStorage,
-    private readonly database: string,
+    settings: Settings,
     private readonly lease: Lease,
     /** Called on each use after the lease was revoked. Returns the error. */
     private readonly revoked: () => Error,
   ) {
     this.maxValueBytes = storage.maxValueBytes;
     this.maxAppendedBytes = storage.maxAppendedBytes;
-    this.#idKey = `${database}/object-id`;
+    this.database = settings.name;
+    this.#reads = new ReadDeadline(settings);
+    this.#checks = new ReadDeadline(settings);
+    this.#idKey = `${settings.name}/object-id`;
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
   }
 
@@ -93,7 +102,7 @@ export class GuardedStorage implements StorageAdapter {
   async isIntact(): Promise<boolean> {
     if (this.isIntactNow()) return true;
     const witnesses = this.#witnesses;
-    const values = await Promise.all(witnesses.map(({ key }) => this.storage.get(key)));
+    const values = await Promise.all(witnesses.map(({ key }) => this.#read(key, this.#checks)));
     if (witnesses.every((witness, at) => matches(witness, values[at]))) return !this.#hasGap;
     // This database may have deleted the value meanwhile.
     if (witnesses !== this.#witnesses) return this.isIntact();
@@ -101,11 +110,15 @@ export class GuardedStorage implements StorageAdapter {
     return false;
   }
 
+  #read(key: string, deadline = this.#reads): Promise<Uint8Array | undefined> {
+    return deadline.run(key, () => this.storage.get(key));
+  }
+
   async get(key: string): Promise<Uint8Array | undefined> {
     const listed = this.#listed.get(key);
     await registry.admitRead(this.lease);
     if (listed !== undefined) return this.#run(async () => listed);
-    const value = await this.#run(() => this.storage.get(key));
+    const value = await this.#run(() => this.#read(key));
     this.lease.readBytes += value?.length ?? 0;
     if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
     return value;
@@ -113,7 +126,8 @@ export class GuardedStorage implements StorageAdapter {
 
   async list(prefix: string): Promise<string[]> {
     const keepsValues = this.lease.isLoading && prefix === journalPrefix(this.database);
-    const keys = await this.#run(() => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values)));
+    const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values));
+    const keys = await this.#run(() => this.#reads.run(prefix, list));
     const newest = keys.at(-1);
     if (newest !== undefined && !this.#hasWritten) this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
     return keys;
@@ -167,7 +181,7 @@ export class GuardedStorage implements StorageAdapter {
     const isConfirmed = this.isIntactNow();
     if (!isConfirmed) await this.rejectIfEmptied();
     // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
-    const id = isConfirmed || key === this.#idKey ? NOTHING : this.storage.get(this.#idKey);
+    const id = isConfirmed || key === this.#idKey ? NOTHING : this.#read(this.#idKey, this.#checks);
     const [foundId] = await Promise.all([id, this.#run(() => this.storage.put(key, value))]);
     if (foundId === undefined) {
       this.#hasGap = true;
@@ -209,6 +223,7 @@ export class GuardedStorage implements StorageAdapter {
     if (this.#isClosed) return;
     this.#isClosed = true;
     registry.revoke(this.lease);
+    this.#reads.close();
     await release(this.storage);
   }
 

@@ -49,7 +49,7 @@ export async function load(
       reloader?.onRevoked(lease);
       return new EvictedError();
     };
-    const guard = new GuardedStorage(share(storage) as DurableObjectStorage, settings.name, lease, revoked);
+    const guard = new GuardedStorage(share(storage) as DurableObjectStorage, settings, lease, revoked);
     registry.bind(lease, guard);
     try {
       await guard.readId();

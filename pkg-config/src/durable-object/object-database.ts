@@ -59,7 +59,6 @@ export class ObjectDatabase implements EngineSource {
   /** The guard of the last engine, if that had stored everything. */
   #previous: GuardedStorage | undefined;
   readonly #waiting = new Set<Promise<unknown>>();
-  #isFailing = false;
   /** Why nothing is loaded any more. */
   #ended: Error | undefined;
 
@@ -143,7 +142,8 @@ export class ObjectDatabase implements EngineSource {
       if (loaded !== this.#current) continue;
       if (!isIntact) {
         const error = emptiedError(this.settings.name);
-        if (loaded.lease.hasUnstoredWrites && !this.#isFailing) this.#tell({ state: 'failing', reason: error.reason, error });
+        if (loaded.lease.hasUnstoredWrites && this.events.state !== 'failing')
+          this.events.tell({ state: 'failing', reason: error.reason, error });
         this.#unload(error);
         continue;
       }
@@ -159,7 +159,7 @@ export class ObjectDatabase implements EngineSource {
     const loaded = await load(
       this.#storage,
       settings,
-      (module, guard) => open(module, settings, guard, (event) => this.#tell(event)),
+      (module, guard) => open(module, settings, guard, (event) => this.events.tell(event)),
       {
         workload: this.workload,
         onRevoked: () => this.checkLease(),
@@ -189,13 +189,8 @@ export class ObjectDatabase implements EngineSource {
       this.#abandon(failure);
     };
     if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
-    if (this.#isFailing) this.#tell({ state: 'saved' });
+    if (this.events.state !== 'saved') this.events.tell({ state: 'saved' });
     if (this.backend.isOpen) await this.onLoad?.(session);
-  }
-
-  #tell(event: StorageEvent): void {
-    if (event.state !== 'growing') this.#isFailing = event.state === 'failing';
-    this.events.tell(event);
   }
 
   /** Drops the engine. Only called in this object's own context. */

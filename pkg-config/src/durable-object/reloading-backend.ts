@@ -84,6 +84,11 @@ export class ReloadingBackend extends SwitchingBackend {
     return this.session?.storageState() ?? { isSaved: true, savedAtElapsed: undefined, fault: this.#source.fault };
   }
 
+  /** An engine that was only evicted stays so. */
+  override probeStorage(): Promise<void> | undefined {
+    return this.#source.fault === undefined ? super.probeStorage() : this.#source.whenReady(() => {});
+  }
+
   /** Continues with a loaded engine. `isUnchanged` says that it has the same data as the previous one. */
   load(loaded: Loaded, isUnchanged: boolean): void {
     this.#loaded = loaded;

@@ -83,6 +83,8 @@ export interface StorageState {
   readonly error?: unknown;
   /** Whether another process has taken over the database, so that every request fails. */
   readonly isTaken?: boolean;
+  /** Why reads from the storage are failing. */
+  readonly readError?: unknown;
 }
 
 /** The source of `$metadata.requestId`. The sessions of one database share it. */
@@ -175,6 +177,11 @@ export abstract class Backend {
 
   /** Undefined for a database in memory. */
   abstract storageState(): StorageState | undefined;
+
+  /** Checks the storage, so that {@link storageState} is current although no request has used it. */
+  probeStorage(): Promise<void> | undefined {
+    return this.session?.persistence?.probe?.();
+  }
 
   /** These change when a stream gets a record, and when the cluster logs an event. */
   abstract readonly recordCount: number;

@@ -43,6 +43,8 @@ export interface SessionPersistence {
   /** A promise that the response must await, if any. It rejects if the response must not be sent. */
   whenStored(kind: ResponseKind): Promise<void> | undefined;
   state(): StorageState;
+  /** Checks the storage, so that {@link state} is current. */
+  probe?(): Promise<void>;
   /** Why newer checkpoints than the one that was opened could not be read. */
   readonly damagedCheckpoints?: readonly Error[];
   /** Resolves once the current state is stored. */

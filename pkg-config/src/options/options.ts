@@ -137,6 +137,11 @@ export interface DatabaseOptions {
    * and the interval at which live queries and subscriptions poll. The default is 1,000.
    */
   staleMs?: number;
+  /**
+   * How many milliseconds a read from the storage may take. After that, the requests that need it fail, and a `storage` event fires. The
+   * default is 30,000; `Infinity` disables the deadline.
+   */
+  readTimeoutMs?: number;
   /** Called while a persistent database loads, with the bytes read so far and the total. */
   onProgress?: ProgressHandler;
   /** Options of the simulated cluster. */
@@ -178,6 +183,7 @@ export interface Settings {
   readonly memoryLimitBytes: number | undefined;
   readonly cacheBytes: number | undefined;
   readonly staleMs: number;
+  readonly readTimeoutMs: number;
   /** Returns the engine's option `spread` for one load. Only a `SnowglobeObject` sets it. */
   readonly spread?: () => object;
   /** Whether a damaged block fails the opening of a resident database. */
@@ -205,6 +211,7 @@ const OPTION_NAMES = [
   'memoryLimitBytes',
   'cacheBytes',
   'staleMs',
+  'readTimeoutMs',
   'onProgress',
   'cluster',
   'persistentStorage',
@@ -246,10 +253,12 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {})
   const isLimit =
     memoryLimitBytes === undefined || (memoryLimitBytes >= MEMORY_BYTES_MIN && memoryLimitBytes <= MEMORY_BYTES_MAX);
   expect(isLimit, 'memoryLimitBytes', memoryLimitBytes, `a number of bytes from ${MEMORY_BYTES_MIN} to ${MEMORY_BYTES_MAX}`);
-  const { cacheBytes, staleMs = 1_000, onProgress } = options;
+  const { cacheBytes, staleMs = 1_000, readTimeoutMs = 30_000, onProgress } = options;
   const isSize = cacheBytes === undefined || (typeof cacheBytes === 'number' && cacheBytes >= 0);
   expect(isSize, 'cacheBytes', cacheBytes, 'a number of bytes, or Infinity');
   expect(typeof staleMs === 'number' && staleMs >= 0, 'staleMs', staleMs, 'a number of milliseconds, or Infinity');
+  const isTimeout = typeof readTimeoutMs === 'number' && readTimeoutMs > 0;
+  expect(isTimeout, 'readTimeoutMs', readTimeoutMs, 'a positive number of milliseconds, or Infinity');
   expect(onProgress === undefined || typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
@@ -271,6 +280,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {})
     memoryLimitBytes,
     cacheBytes,
     staleMs,
+    readTimeoutMs,
     onProgress,
     cluster,
     persistentStorage,

@@ -2,7 +2,7 @@
 // stored, and what each response waits for.
 
 import { type Deferred, deferred, failed } from '../base/deferred.js';
-import { isCore } from '../base/edition.js';
+import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../base/host-timers.js';
 import { beforePageLeft } from '../base/page-lifecycle.js';
@@ -24,6 +24,7 @@ import type { Opened } from './fencing.js';
 import { OwnerLog } from './owner-log.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
+import { StorageHealth } from './storage-health.js';
 import { UnloadWatcher } from './unload.js';
 
 /** When a response is sent: once what it shows is stored, or immediately. */
@@ -67,7 +68,7 @@ export class Persistence<Engine extends StoredEngine> {
   readonly #unload: UnloadWatcher;
   readonly #listeners: ((() => void) | undefined)[];
   readonly #isStrict: boolean;
-  readonly #tell: (event: StorageEvent) => void;
+  readonly #health: StorageHealth;
 
   #outage: { readonly error: unknown; readonly isFinal: boolean } | undefined;
   /** When the last commit ended, as `elapsedMs()` counts. */
@@ -97,7 +98,7 @@ export class Persistence<Engine extends StoredEngine> {
   ) {
     this.#storage = storage;
     this.#engine = engine;
-    this.#tell = tell;
+    this.#health = new StorageHealth(tell);
     this.#isStrict = durability === 'strict';
     this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
     this.damagedCheckpoints = found.refused;
@@ -106,6 +107,7 @@ export class Persistence<Engine extends StoredEngine> {
     const { fencing, segments } = this.#log;
     // A later owner deletes the segments that this process still reads.
     segments.onMissing = () => (fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead());
+    segments.health = this.#health;
     const direct = segments.directSource();
     if (direct !== undefined) engine.setDirectSource(direct);
     this.#loader = new Loader(engine, segments);
@@ -195,7 +197,7 @@ export class Persistence<Engine extends StoredEngine> {
 
   async #verifyOwnership(): Promise<void> {
     try {
-      await this.#log.fencing.verify();
+      await this.#health.watch({ kind: 'check', retry: () => this.#verifyOwnership() }, this.#log.fencing.verify());
     } catch (error) {
       if (isTaken(error) || reasonOf(error) === 'emptied') this.#driver.fail(error);
       throw error;
@@ -207,7 +209,17 @@ export class Persistence<Engine extends StoredEngine> {
     const error = this.#outage?.error;
     const fault = this.#outage === undefined ? undefined : messageOf(error);
     const isSaved = fault === undefined && this.#engine.isSaved() === true;
-    return { isSaved, savedAtElapsed: this.#savedAt, fault, error, isTaken: isTaken(error) };
+    return { isSaved, savedAtElapsed: this.#savedAt, fault, error, isTaken: isTaken(error), readError: this.#health.readError };
+  }
+
+  /** Brings {@link state} up to date. It writes only to retry a failed commit. */
+  async probe(): Promise<void> {
+    if (isPageBuild || this.#outage?.isFinal === true) return;
+    await Promise.allSettled([
+      this.#outage && this.#request('commit'),
+      this.#log.fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead(),
+      this.#health.probe(),
+    ]);
   }
 
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
@@ -274,6 +286,7 @@ export class Persistence<Engine extends StoredEngine> {
   async #release(): Promise<void> {
     for (const remove of this.#listeners) remove?.();
     this.#unload.close();
+    this.#health.close();
     this.#setTimer();
     await this.#driver.stop(new DatabaseClosedError());
     await this.#log.fencing.checked;
@@ -325,7 +338,7 @@ export class Persistence<Engine extends StoredEngine> {
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
     else if (event.kind === 'checkpointed') this.#isCompactionUnfinished = event.isUnfinished;
     else if (event.kind === 'checkpointFailed')
-      this.#tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
   }
 
   #onCommit(): void {
@@ -335,7 +348,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#outage !== undefined) {
       this.#outage = undefined;
       this.#setTimer();
-      this.#tell({ state: 'saved' });
+      this.#health.tell({ state: 'saved' });
     }
     this.onSettled();
   }
@@ -345,8 +358,9 @@ export class Persistence<Engine extends StoredEngine> {
     this.#outage = { error, isFinal };
     this.#retryAt = this.retriesOnDemand && !isFinal ? Date.now() + RETRY_MS : Number.POSITIVE_INFINITY;
     this.#setTimer(this.retriesOnDemand || isFinal ? undefined : () => this.#retry(), RETRY_MS);
+    if (isFinal) this.#health.close();
     if (!isNew) return;
-    this.#tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
+    this.#health.tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
     this.onSettled();
   }
 }

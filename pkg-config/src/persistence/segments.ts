@@ -1,4 +1,5 @@
 // Reads and writes the segments of a database. A segment is divided into small parts, unless the storage can read ranges.
+
 import { joined } from '../base/bytes.js';
 import { StorageError } from '../base/storage-error.js';
 import type { SegmentSource } from '../engine/loader.js';
@@ -7,6 +8,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { isDirect, readInto } from '../storage/direct-read.js';
 import { partKey, segmentKey, segmentName, segmentPrefix } from '../storage/keys.js';
 import { getValue, type RangeReader, rangeReader, storedKeys } from '../storage/values.js';
+import type { StorageHealth } from './storage-health.js';
 
 /** A random read of this size costs little more than one of a single block, and Deno KV accepts it. */
 const PART_BYTES = 60 * 1024;
@@ -34,9 +36,12 @@ export class Segments implements SegmentSource {
   readonly partBytes: number;
   /** Called if a value is missing. It throws if that has another cause than damage. */
   onMissing: () => Promise<void> | undefined = () => undefined;
+  /** Records the outcomes of reads, if set. */
+  health: StorageHealth | undefined;
   readonly #readRange: RangeReader | undefined;
   /** Adjacent blocks are often in the same part. */
   readonly #reading = new Map<string, Promise<Uint8Array | undefined>>();
+  #probes = 0;
   #isClosed = false;
 
   constructor(
@@ -76,7 +81,7 @@ export class Segments implements SegmentSource {
     for (let at = offset; at < offset + length; ) {
       const start = at % partBytes;
       const count = Math.min(partBytes - start, offset + length - at);
-      pieces.push(this.#piece(partKey(key, Math.floor(at / partBytes)), start, count));
+      pieces.push(this.#piece(checkpoint, partKey(key, Math.floor(at / partBytes)), start, count));
       at += count;
     }
     if (pieces.length === 1) return pieces[0]!;
@@ -89,6 +94,7 @@ export class Segments implements SegmentSource {
   directSource(): DirectSource | undefined {
     const { storage, database } = this;
     if (!isDirect(storage)) return undefined;
+    const read = storage[readInto].bind(storage);
     // Formatting and hashing a key would take a fifth of each read.
     const recent = new Array<{ checkpoint: number; epoch: number; number: number; key: string } | undefined>(RECENT_KEYS);
     return {
@@ -99,7 +105,7 @@ export class Segments implements SegmentSource {
           recent[number % RECENT_KEYS] = slot;
         }
         try {
-          return !this.#isClosed && storage[readInto](slot.key, offset, target);
+          return !this.#isClosed && read(slot.key, offset, target);
         } catch {
           return false;
         }
@@ -108,14 +114,36 @@ export class Segments implements SegmentSource {
   }
 
   /** A range of one value. Missing bytes are zeros, so that they do not shift the blocks after them. */
-  async #piece(key: string, start: number, length: number): Promise<Uint8Array> {
-    const found = await (this.#readRange?.(key, start, length) ??
-      this.#part(key).then((all) => all?.subarray(start, start + length)));
+  async #piece(checkpoint: number, key: string, start: number, length: number): Promise<Uint8Array> {
+    const reading =
+      this.#readRange?.(key, start, length) ?? this.#part(key).then((all) => all?.subarray(start, start + length));
+    void this.health?.watch(
+      {
+        kind: 'block',
+        id: this.#readRange === undefined ? key : `${key} ${start}`,
+        retry: () => this.#probe(key, start, length),
+        readOther: () => this.#probeOther(checkpoint, key),
+      },
+      reading,
+    );
+    const found = await reading;
     if (found?.length === length) return found;
     await this.onMissing();
     const padded = new Uint8Array(length);
     padded.set(found ?? []);
     return padded;
+  }
+
+  /** No request shares this read: a Worker may cancel it. */
+  #probe(key: string, start: number, length: number): Promise<unknown> {
+    return this.#readRange?.(key, start, length) ?? getValue(this.storage, key);
+  }
+
+  /** Reads another value of the same checkpoint, a different one each time. If there is none, it reads a missing key. */
+  async #probeOther(checkpoint: number, failed: string): Promise<unknown> {
+    const { storage, database } = this;
+    const others = (await storedKeys(storage, database, segmentPrefix(database, checkpoint))).filter((key) => key !== failed);
+    return this.#probe(others[this.#probes++ % others.length] ?? segmentKey(database, 0, 0, 0), 0, 1);
   }
 
   #part(key: string): Promise<Uint8Array | undefined> {

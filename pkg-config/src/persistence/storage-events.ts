@@ -7,8 +7,9 @@ export interface StorageEvent {
   /**
    * `'failing'`: a change could not be persisted, and writes are rejected from now on. `'saved'`: everything is persisted again.
    * `'growing'`: changes are persisted, but obsolete data cannot be deleted, so the storage keeps growing.
+   * `'unreadable'`: reads fail or time out, and so do the requests that need them. `'saved'` follows when they succeed again.
    */
-  state: 'saved' | 'failing' | 'growing';
+  state: 'saved' | 'failing' | 'growing' | 'unreadable';
   /** Why the storage failed. */
   reason?: StorageErrorReason;
   /** The storage's error. */
@@ -19,6 +20,8 @@ export interface StorageEvent {
 export type StorageEventHandler = (event: StorageEvent) => void;
 
 export class StorageEvents {
+  /** The latest state, apart from `'growing'`. */
+  state: StorageEvent['state'] = 'saved';
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
 
@@ -44,6 +47,7 @@ export class StorageEvents {
 
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
+    if (event.state !== 'growing') this.state = event.state;
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);
     for (const handler of [...this.#handlers]) {
@@ -58,5 +62,7 @@ function tellLog({ state, error }: StorageEvent): void {
     console.error('snowglobe: the database could not be persisted; writes are rejected until the storage recovers', error);
   } else if (state === 'growing') {
     console.error('snowglobe: checkpoints are failing, so storage use keeps growing', error);
+  } else if (state === 'unreadable') {
+    console.error('snowglobe: reads from the storage are failing', error);
   }
 }

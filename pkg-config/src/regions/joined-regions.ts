@@ -3,6 +3,7 @@
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, makeClock } from '../base/clock.js';
 import { answerFetch, type HttpEndpoint, signedRegion } from '../client/http.js';
+import { isReadinessCheck, jointReadiness } from '../client/readiness.js';
 import type { Session } from '../engine/session.js';
 import type { Around, RegionLinks } from '../engine/test-hook.js';
 import { type DatabaseOptions, rejectSchema, type Settings, type StorageOption, settingsOf } from '../options/options.js';
@@ -133,12 +134,15 @@ export class JoinedRegions<Database extends Closable> implements Iterable<Databa
 
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     const request = new Request(input, init);
-    return answerFetch(this.#signed(request.headers.get('authorization')).endpoint, request);
+    return answerFetch(this.httpEndpoint(), request);
   }
 
   httpEndpoint(): Pick<HttpEndpoint, 'exchange' | 'describe'> {
     return {
-      exchange: (request, signal) => this.#signed(request.headers['authorization']).endpoint.exchange(request, signal),
+      exchange: (request, signal) =>
+        isReadinessCheck(request)
+          ? jointReadiness(this.#members.map(({ endpoint }) => endpoint.exchange(request)))
+          : this.#signed(request.headers['authorization']).endpoint.exchange(request, signal),
       describe: () => this.#members[0]!.endpoint.describe(),
     };
   }

@@ -90,7 +90,15 @@ export class RemoteBackend extends SwitchingBackend {
     const { storage } = this.detachedState.status;
     const error = storage?.state === 'failing' ? storageErrorOf(storage) : undefined;
     const isTaken = error?.reason === 'taken';
-    return { isSaved: storage?.state !== 'failing', savedAtElapsed: undefined, fault: error?.message, error, isTaken };
+    const readError = storage?.state === 'unreadable' ? storageErrorOf(storage) : undefined;
+    return {
+      isSaved: storage?.state !== 'failing',
+      savedAtElapsed: undefined,
+      fault: error?.message,
+      error,
+      isTaken,
+      readError,
+    };
   }
 
   protected dispatch(task: Task): void {
@@ -182,6 +190,7 @@ export class RemoteBackend extends SwitchingBackend {
       this.#link = link;
       this.#unavailable = undefined;
       this.detachedState.reset(status);
+      if (status.storage === undefined) this.endReadOutage();
       if (isNewOwner) this.switchSource(this.detachedState);
       if (this.isObserved || !this.hasFailover) this.detachedState.observe(this.isObserved);
       for (const task of this.#sortedTasks().values()) this.#transmit(task);
@@ -189,6 +198,11 @@ export class RemoteBackend extends SwitchingBackend {
       this.sourceChanged(status);
     }
     this.onMessage(welcome);
+  }
+
+  /** A new owner has read the database, and does not know that its predecessor could not. */
+  protected endReadOutage(): void {
+    if (this.events.state === 'unreadable') this.events.tell({ state: 'saved' });
   }
 
   #update(status: Status): void {

@@ -108,6 +108,7 @@ export class FailoverBackend extends RemoteBackend {
   /** Switches to a local engine, which runs the tasks that the former leader left unanswered. Returns this tab's id as the owner. */
   lead(local: FencedDatabase): number {
     const { owner, tasks } = this.takeOver();
+    this.endReadOutage();
     this.#persistence = new FencedPersistence(local);
     const session = this.attach(local.engine, local.module, this.#persistence);
     for (const query of this.liveQueries.values()) this.subscribeOn(session, query);

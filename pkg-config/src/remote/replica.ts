@@ -35,7 +35,9 @@ export class StatusReplica implements DatabaseState {
   }
 
   update(status: Status): void {
-    this.status = { ...this.status, ...status };
+    const { storage } = this.status;
+    // A failed checkpoint does not end an outage.
+    this.status = { ...this.status, ...status, ...(status.storage?.state === 'growing' && storage && { storage }) };
     const { events, view } = status;
     if (events !== undefined) {
       const added = lastOf(events.notes, events.noted - this.#log.noted);

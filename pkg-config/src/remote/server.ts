@@ -88,8 +88,9 @@ export class DatabaseServer {
     const { backend, views } = this.#served;
     if (!this.#isOpen) return;
     const { owner, options } = this.#options;
-    const { error } = backend.storageState() ?? {};
-    const failure = error !== undefined && { storage: { state: 'failing' as const, ...storageFailureOf(error) } };
+    const { error, readError } = backend.storageState() ?? {};
+    const [state, cause] = [error === undefined ? 'unreadable' : 'failing', error ?? readError] as const;
+    const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
     const status = { ...statusOf(backend), ...(!isCore && { network: views.network() }), ...failure };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
     this.#transport.send({ kind: 'welcome', ...handshake, options, status });

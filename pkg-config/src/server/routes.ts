@@ -1,6 +1,7 @@
 // The routes of `snowglobe serve`: one table of path, access rule and handler. It needs no particular HTTP server.
 
 import type { AccessCheck, HttpRequest, HttpResponse } from '../client/http.js';
+import { isReadinessCheck, jointReadiness, readinessPath } from '../client/readiness.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Credentials } from '../options/options.js';
@@ -45,6 +46,8 @@ export interface RouteOptions extends OriginOptions {
   files?: ((request: ServerRequest) => Promise<BodyReply | undefined>) | undefined;
   /** Returns another database for a request, or a denial. It is called only for requests from allowed origins. */
   select?: ((request: ServerRequest) => Selection | Promise<Selection>) | undefined;
+  /** The open databases that `select` can return. The server is ready only if they are, too. */
+  others?: (() => readonly ServedDatabase[]) | undefined;
   /** Called with the error of each request that gets status 500, and of each live query that fails. */
   onInternalError?: ((error: { message: string; cause?: unknown }) => void) | undefined;
 }
@@ -190,6 +193,13 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
       service: 'application-autoscaling',
       reject: rejectScaling,
       handle: (request, authorize) => answerScaling(scaled, request, authorize),
+    },
+    {
+      name: readinessPath,
+      matches: isReadinessCheck,
+      key: 'never',
+      handle: (request) =>
+        jointReadiness([{ endpoint }, ...(options.others?.() ?? [])].map((served) => served.endpoint.exchange(request))),
     },
     {
       name: 'Health check and console',

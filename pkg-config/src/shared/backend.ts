@@ -10,7 +10,6 @@ import { Pending } from '../engine/pending.js';
 import type { Session, SessionPersistence, SupersededError } from '../engine/session.js';
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
-import type { StorageEvents } from '../persistence/storage-events.js';
 import type { PositionCommand } from '../streams/positions.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
@@ -58,12 +57,11 @@ export class SharedBackend extends SwitchingBackend {
     store: SharedStore,
     private readonly engines: EngineFactory,
     first: LoadedEngine,
-    events: StorageEvents,
     private readonly settings: Settings,
   ) {
     super(settings);
     engines.clock = this.clock;
-    this.#rounds = new Rounds(store, engines, this.#tasks(), events, settings.staleMs);
+    this.#rounds = new Rounds(store, engines, this.#tasks(), settings.staleMs);
     if (isWorkerd) {
       // A timer would fire in a request that is not the working one. Every request processes what is due.
       this.clock.onIdleDeadline = () => {};
@@ -101,6 +99,15 @@ export class SharedBackend extends SwitchingBackend {
 
   storageState(): StorageState {
     return this.#rounds.state();
+  }
+
+  override async probeStorage(): Promise<void> {
+    const rounds = this.#rounds;
+    if (rounds.isDeleted) return;
+    // Tasks would accumulate behind a commit that hangs.
+    const isBusy = this.#driver === undefined && this.#queue.size + this.#running.size > 0;
+    await Promise.allSettled([isBusy || this.#refresh(), rounds.store.health.probe()]);
+    await this.#rounds.probeWrites();
   }
 
   protected dispatch(task: Task): void {

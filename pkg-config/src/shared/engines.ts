@@ -1,5 +1,6 @@
 // Builds engines from a shared log. The log's root and groups are in memory, and so are the catalog and recently used blocks: after another
 // instance has written, a new engine costs a replay and no storage call.
+
 import type { Clock } from '../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { StorageError } from '../base/storage-error.js';
@@ -11,7 +12,9 @@ import { type Settings, storedEngineOptions } from '../options/options.js';
 import type { Driver } from '../persistence/driver.js';
 import { checked, warnOfFallback } from '../persistence/recovery.js';
 import { locationAt, Segments } from '../persistence/segments.js';
+import type { StorageHealth } from '../persistence/storage-health.js';
 import type { SharedStorage } from '../storage/adapter.js';
+import type { ReadDeadline } from '../storage/read-deadline.js';
 import type { Conversion, SingleWriterState } from './conversion.js';
 import { randomId } from './keys.js';
 import type { Root, SharedLog } from './log.js';
@@ -29,6 +32,8 @@ export interface SharedStore {
   readonly isEncrypted: boolean;
   readonly log: SharedLog;
   readonly conversion: Conversion<Engine & StoredEngine>;
+  readonly deadline: ReadDeadline;
+  readonly health: StorageHealth;
 }
 
 type EngineUser = 'session' | 'checkpoint';
@@ -204,6 +209,7 @@ export class EngineFactory {
   #source(own: SharedLog, reader: () => Pick<LoadedEngine, 'generation' | 'origin' | 'isValid' | 'isReleased'>): SegmentSource {
     const { storage, database } = this.store;
     const segments = new Segments(storage, database);
+    segments.health = this.store.health;
     segments.onMissing = async () => {
       const state = reader();
       if ((await state.origin?.isCurrent()) === false) state.isValid = false;

@@ -1,4 +1,5 @@
 // Opens a database that any number of instances read and write, in a storage with conditional writes.
+
 import { StorageError, storageError } from '../base/storage-error.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
@@ -9,10 +10,12 @@ import { changeKeyOf } from '../persistence/local-database.js';
 import { survey } from '../persistence/recovery.js';
 import { release } from '../persistence/sharing.js';
 import { StorageEvents } from '../persistence/storage-events.js';
+import { StorageHealth } from '../persistence/storage-health.js';
 import type { SharedStorage, StorageAdapter } from '../storage/adapter.js';
 import { DenoKvStorage } from '../storage/deno-kv.js';
 import type { EncryptedStorage, MasterKey, Survey } from '../storage/encryption/encrypted-storage.js';
 import { deletionKey, sharedMarkerKey } from '../storage/keys.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
 import { getValue } from '../storage/values.js';
 import { Anchor } from './anchor.js';
 import { SharedBackend } from './backend.js';
@@ -26,7 +29,8 @@ import { SharedLog } from './log.js';
  *
  * @throws StorageError if it reports success for a key that exists, or if the storage fails
  */
-export async function hasConditionalWrites(storage: StorageAdapter, database: string): Promise<boolean> {
+export async function hasConditionalWrites(adapter: StorageAdapter, settings: Settings): Promise<boolean> {
+  const [storage, database] = [new ReadDeadline(settings).around(adapter), settings.name];
   if (typeof storage.create !== 'function' || storage.isExclusive === true) return false;
   const key = probeKey(database);
   const [first, second] = [randomId(), randomId()].map((id) => new TextEncoder().encode(String(id)));
@@ -48,7 +52,7 @@ export async function hasConditionalWrites(storage: StorageAdapter, database: st
   if (stored === first!.join() && results[1] === false) return true;
   if (results[0] !== true || (stored !== first!.join() && stored !== second!.join())) return false;
   // Deno KV itself never does that, so this is a test double.
-  if (storage instanceof DenoKvStorage && (await getValue(storage, sharedMarkerKey(database))) === undefined) {
+  if (adapter instanceof DenoKvStorage && (await getValue(storage, sharedMarkerKey(database))) === undefined) {
     console.warn(
       `snowglobe: this Deno KV ignores check(), so the database "${database}" is not shared, and has one owner at a time`,
     );
@@ -74,32 +78,48 @@ export async function openShared(
   module: EngineModule,
   format: StoredFormat<Engine & StoredEngine>,
   settings: Settings,
-  plain: SharedStorage,
-  encrypt: (surveyed: Survey) => Promise<EncryptedStorage>,
+  adapter: SharedStorage,
+  encrypt: (plain: SharedStorage, surveyed: Survey) => Promise<EncryptedStorage>,
 ) {
   const { name: database, encryptionKey } = settings;
+  const deadline = new ReadDeadline(settings);
+  const plain = deadline.around(adapter, () => release(adapter));
   let storage = plain;
   let backend: SharedBackend | undefined;
+  const events = new StorageEvents();
+  // A failure of the opening goes to its caller.
+  const health = new StorageHealth((event) => events.tell(event, backend !== undefined));
   let isReleased = false;
   const close = async (): Promise<void> => {
     await backend?.close();
     if (isReleased) return;
     isReleased = true;
+    health.close();
     await release(storage);
   };
   try {
     const surveyed = encryptionKey && (await survey(format, plain, database));
     if (!surveyed && (await getValue(plain, deletionKey(database))) !== undefined) await completeDeletion(plain, database);
     const anchor = new Anchor(plain, database);
-    const encryption = surveyed && (await encrypt(withSlots(surveyed, anchor, database)));
+    const encryption = surveyed && (await encrypt(plain, withSlots(surveyed, anchor, database)));
     storage = (encryption as SharedStorage | undefined) ?? plain;
     const conversion = new Conversion(format, storage, database, anchor, surveyed?.empty.keys);
     const log = new SharedLog(storage, plain, database, anchor, conversion);
-    const store = { module, format, storage, database, isEncrypted: encryption !== undefined, log, conversion };
-    const [engines, events] = [new EngineFactory(store, settings), new StorageEvents()];
+    const store = {
+      module,
+      format,
+      storage,
+      database,
+      isEncrypted: encryption !== undefined,
+      log,
+      conversion,
+      deadline,
+      health,
+    };
+    const engines = new EngineFactory(store, settings);
     await log.sync();
     if (log.root !== undefined) await conversion.restoreMarker(plain);
-    const shared = new SharedBackend(store, engines, await engines.load(log), events, settings);
+    const shared = new SharedBackend(store, engines, await engines.load(log), settings);
     backend = shared;
     await encryption?.encryptRest(encryptionKey!, () => shared.compact().then(() => conversion.mark()));
     return {

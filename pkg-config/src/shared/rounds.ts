@@ -8,9 +8,9 @@ import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, Session, SessionPersistence } from '../engine/session.js';
 import { Wait } from '../engine/stored-format.js';
 import { messageOf, reasonOf } from '../persistence/driver.js';
-import type { StorageEvents } from '../persistence/storage-events.js';
 import { type CheckpointMode, type CheckpointOutcome, Committer } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
+import { PLACEHOLDER, probeKey } from './keys.js';
 import { portableDeferred } from './portable-promise.js';
 
 /** After a failure, work that no request waits for is retried after this time. */
@@ -70,14 +70,16 @@ export class Rounds {
   #working: Promise<void> | undefined;
   #isStopped = false;
   #isHandedOver = false;
+  /** One key for all probes, so that failing deletes leave no more. */
+  readonly #probeKey: string;
 
   constructor(
     readonly store: SharedStore,
     private readonly engines: EngineFactory,
     private readonly tasks: Tasks,
-    private readonly events: StorageEvents,
     private readonly staleMs: number,
   ) {
+    this.#probeKey = probeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
   }
 
@@ -107,7 +109,14 @@ export class Rounds {
     const { error } = this.#rejection ?? this.#failure ?? {};
     const fault = error === undefined ? undefined : messageOf(error);
     const isSaved = fault === undefined && !this.#hasChanges;
-    return { isSaved, savedAtElapsed: this.#savedAt, fault, error, isTaken: this.isDeleted };
+    return {
+      isSaved,
+      savedAtElapsed: this.#savedAt,
+      fault,
+      error,
+      isTaken: this.isDeleted,
+      readError: this.store.health.readError,
+    };
   }
 
   get #hasChanges(): boolean {
@@ -276,7 +285,7 @@ export class Rounds {
     try {
       const commit = committer.commit(loaded);
       isCommit = commit !== undefined;
-      const check = commit ?? (needsCheck ? committer.confirm(loaded) : undefined);
+      const check = commit ?? (needsCheck ? this.#check(loaded) : undefined);
       if (check === undefined) return round?.resolve();
       this.#inFlight = { round, through: isCommit ? started : 0 };
       const isConfirmed = await check;
@@ -295,6 +304,11 @@ export class Rounds {
     }
     // The interrupted tasks return to the queue.
     await undefined;
+  }
+
+  #check(loaded: LoadedEngine): Promise<boolean> {
+    const { health, log } = this.store;
+    return health.watch({ kind: 'check', retry: () => log.copy().sync() }, this.committer.confirm(loaded));
   }
 
   async #reload(doubt?: Doubt): Promise<void> {
@@ -320,12 +334,34 @@ export class Rounds {
     if (this.#isStopped) return;
     if (isTaken(error)) this.#loaded.engine.refuseRequests(messageOf(error));
     else this.#loaded.engine.refuseWrites(messageOf(error));
-    if (isTaken(error)) this.#persistence.onSettled();
+    if (!isTaken(error)) return;
+    this.store.health.close();
+    this.#persistence.onSettled();
   }
 
   #saved(): void {
     this.#savedAt = elapsedMs();
-    if (this.#failure !== undefined) this.events.tell({ state: 'saved' });
+    this.#recovered();
+  }
+
+  /** Ends a write outage if the storage works again. The failed changes are discarded, so no commit is left that would show that. */
+  async probeWrites(): Promise<void> {
+    const failure = this.#failure;
+    const isCurrent = () => failure === this.#failure && this.#rejection === undefined && !this.#isStopped;
+    if (failure === undefined || !isCurrent()) return;
+    const { storage, deadline, log } = this.store;
+    const key = this.#probeKey;
+    try {
+      await log.copy().sync();
+      await deadline.run(key, () => storage.create(key, PLACEHOLDER).finally(() => storage.delete(key)));
+      if (isCurrent()) this.#recovered();
+    } catch (error) {
+      if (isCurrent() && isTaken(error)) this.#fail(error, true);
+    }
+  }
+
+  #recovered(): void {
+    if (this.#failure !== undefined) this.store.health.tell({ state: 'saved' });
     this.#failure = undefined;
   }
 
@@ -333,8 +369,17 @@ export class Rounds {
   #backOff(error: unknown): void {
     this.#failedAt = elapsedMs();
     this.committer.failRequests(error);
+    if (!isWorkerd) this.#scheduleRetry();
+  }
+
+  #scheduleRetry(): void {
     clearHostTimeout(this.#retry);
-    if (!this.#isStopped && !isWorkerd) this.#retry = backgroundTimeout(() => this.wake(), RETRY_MS + 1);
+    if (this.#isStopped) return;
+    this.#retry = backgroundTimeout(async () => {
+      this.wake();
+      await this.probeWrites();
+      if (this.#failure !== undefined && !this.isDeleted) this.#scheduleRetry();
+    }, RETRY_MS + 1);
   }
 
   #fail(error: unknown, isReported: boolean): void {
@@ -344,7 +389,7 @@ export class Rounds {
     this.#backOff(error);
     if (isTaken(error)) this.#reject(error);
     else if (!isReported) return;
-    if (this.#failure === undefined || isTaken(error)) this.events.tell({ state: 'failing', ...described(error) });
+    if (this.#failure === undefined || isTaken(error)) this.store.health.tell({ state: 'failing', ...described(error) });
     this.#failure = { error };
   }
 
@@ -355,7 +400,7 @@ export class Rounds {
       else {
         // A backfill would request the next one at once.
         this.#backOff(outcome.error);
-        this.events.tell({ state: 'growing', ...described(outcome.error) });
+        this.store.health.tell({ state: 'growing', ...described(outcome.error) });
       }
     }
     this.#onChange?.();
@@ -389,8 +434,8 @@ export class Rounds {
    * even if that work continues.
    */
   handOver(error: Error): Rounds {
-    const { store, engines, tasks, events, staleMs } = this;
-    const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, events, staleMs);
+    const { store, engines, tasks, staleMs } = this;
+    const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
     this.#loaded.isValid = false;
     this.#isHandedOver = true;
     this.committer.abandon(error);

@@ -2,6 +2,7 @@ import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { fromStore, StorageError } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 import { applyEach, keysOf, objectName, withRetries } from './object-store.js';
+import { abortRead } from './read-deadline.js';
 
 /** The options of {@link S3Storage}. */
 export interface S3StorageOptions {
@@ -60,6 +61,22 @@ const directoryBucketError = (): StorageError =>
     'S3 directory buckets (S3 Express One Zone) are not supported: their listings are not sorted, and need a prefix that ends in "/". Use a general purpose bucket',
   );
 
+/** A read that the database has given up must not be retried, or keep the process alive. */
+function abortable<Result>(read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  const controller = new AbortController();
+  return Object.assign(read(controller.signal), { [abortRead]: () => controller.abort() });
+}
+
+/** Like `AbortSignal.any()`, which not all hosts have. */
+function attemptSignal(aborted: AbortSignal | null | undefined): AbortSignal {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  if (!aborted) return timeout;
+  aborted.throwIfAborted();
+  const controller = new AbortController();
+  for (const signal of [timeout, aborted]) signal.onabort = () => controller.abort(signal.reason);
+  return controller.signal;
+}
+
 /** Storage adapter for an S3 bucket, or a compatible store with conditional writes. Any number of instances can share it. */
 export class S3Storage implements StorageAdapter {
   readonly supportsGetRange = true;
@@ -84,29 +101,36 @@ export class S3Storage implements StorageAdapter {
     if (DIRECTORY_BUCKET.test(this.#url)) return Promise.reject(directoryBucketError());
     const send = this.#fetch;
     const attempt = async (): Promise<Reply> => {
-      const response = await send(`${this.#url}/${path}`, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });
+      const response = await send(`${this.#url}/${path}`, { ...init, signal: attemptSignal(init.signal) });
       const reply = { status: response.status, body: new Uint8Array(await response.arrayBuffer()) };
       const isExpected = expected.includes(reply.status) && elements(reply.body, 'Code')[0] !== 'NoSuchBucket';
       if (path.startsWith('?') && isCutOff(reply.body)) throw new Error('a listing is incomplete');
       if (response.ok || isExpected) return reply;
       throw failure(reply);
     };
-    return fromStore(STORE, withRetries(attempt, isTransient));
+    return fromStore(
+      STORE,
+      withRetries(attempt, (error) => !init.signal?.aborted && isTransient(error)),
+    );
   }
 
-  async get(key: string): Promise<Uint8Array | undefined> {
-    const { status, body } = await this.#send(objectName(key), { method: 'GET' }, 404);
-    return status === 404 ? undefined : body;
+  get(key: string): Promise<Uint8Array | undefined> {
+    return abortable(async (signal) => {
+      const { status, body } = await this.#send(objectName(key), { method: 'GET', signal }, 404);
+      return status === 404 ? undefined : body;
+    });
   }
 
-  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    checkRange(offset, length);
-    const headers = { range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
-    const { status, body } = await this.#send(objectName(key), { method: 'GET', headers }, 404, 416);
-    if (status === 404) return undefined;
-    // A store may ignore the range.
-    const start = status === 206 ? 0 : offset;
-    return status === 416 ? new Uint8Array(0) : body.subarray(start, start + length);
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    return abortable(async (signal) => {
+      checkRange(offset, length);
+      const headers = { range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
+      const { status, body } = await this.#send(objectName(key), { method: 'GET', headers, signal }, 404, 416);
+      if (status === 404) return undefined;
+      // A store may ignore the range.
+      const start = status === 206 ? 0 : offset;
+      return status === 416 ? new Uint8Array(0) : body.subarray(start, start + length);
+    });
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
@@ -122,10 +146,14 @@ export class S3Storage implements StorageAdapter {
     await this.#send(objectName(key), { method: 'DELETE' }, 404);
   }
 
-  async list(prefix: string): Promise<string[]> {
+  list(prefix: string): Promise<string[]> {
+    return abortable((signal) => this.#list(prefix, signal));
+  }
+
+  async #list(prefix: string, signal: AbortSignal): Promise<string[]> {
     const names: string[] = [];
     for (let next = ''; ; ) {
-      const { body } = await this.#page(objectName(prefix), next);
+      const { body } = await this.#page(objectName(prefix), next, signal);
       const [isTruncated] = elements(body, 'IsTruncated');
       if (isTruncated === undefined)
         throw new StorageError('failed', `${STORE} returned no listing: url must be that of a bucket`);
@@ -137,14 +165,14 @@ export class S3Storage implements StorageAdapter {
     }
   }
 
-  async #page(prefix: string, next: string): Promise<Reply> {
+  async #page(prefix: string, next: string, signal: AbortSignal): Promise<Reply> {
     try {
-      return await this.#send(`?list-type=2&prefix=${encodeURIComponent(prefix)}${next}`, { method: 'GET' });
+      return await this.#send(`?list-type=2&prefix=${encodeURIComponent(prefix)}${next}`, { method: 'GET', signal });
     } catch (error) {
       // A proxy may hide the bucket's name.
       const isRejected = (error as { status?: number }).status === 400 && !isTransient(error);
       if (!isRejected || next !== '' || prefix.endsWith('/')) throw error;
-      await this.#page(`${prefix}/`, '');
+      await this.#page(`${prefix}/`, '', signal);
       throw directoryBucketError();
     }
   }

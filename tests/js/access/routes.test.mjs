@@ -60,6 +60,7 @@ const ROUTES = {
     service: 'application-autoscaling',
     isOfTable: true,
   },
+  '/ready': { path: '/ready', open: 'always' },
   'Health check and console': { path: '/', open: 'always' },
   'Other requests': { ...SCAN, path: '/elsewhere', open: 'never', service: 'dynamodb', isOfTable: true },
 };

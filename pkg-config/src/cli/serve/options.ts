@@ -20,6 +20,7 @@ Serve a database and its console over HTTP.
   --data DIR              persist the database in this directory
   --name NAME             database name within the directory (default snowglobe)
   --cache-bytes N         size of the block cache with --data (default 33554432)
+  --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
   --regions A,B           serve multiple regions; requests are routed by the region in their signature
@@ -103,6 +104,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       host: { type: 'string', default: '127.0.0.1' },
       data: { type: 'string' },
       name: { type: 'string' },
+      'read-timeout-ms': { type: 'string' },
       'cache-bytes': { type: 'string' },
       memory: { type: 'boolean', default: false },
       region: { type: 'string' },
@@ -149,6 +151,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
   if (values.name !== undefined) open.name = values.name;
+  if (values['read-timeout-ms'] !== undefined)
+    open.readTimeoutMs = integer('--read-timeout-ms', values['read-timeout-ms'], Number.MAX_SAFE_INTEGER, 1);
   if (values['cache-bytes'] !== undefined)
     open.cacheBytes = integer('--cache-bytes', values['cache-bytes'], Number.MAX_SAFE_INTEGER);
   if (values.seed !== undefined) open.seed = integer('--seed', values.seed, Number.MAX_SAFE_INTEGER);

@@ -33,6 +33,8 @@ const SUBDIRECTORY = 'databases';
 const SIGNATURE = /Credential=([^/,]+)\/[^/,]*\/([^/,]+)\/(dynamodb|monitoring|application-autoscaling)\//;
 
 export class SeparateDatabases {
+  /** The databases that have been opened. */
+  readonly served: ServedDatabase[] = [];
   /** By {@link databaseName}. */
   readonly #opened = new Map<string, Promise<Opened>>();
 
@@ -99,8 +101,11 @@ export class SeparateDatabases {
     const opening = this.openDatabase(options);
     this.names.add(name);
     this.#opened.set(name, opening);
-    // The next request tries again.
-    opening.catch(() => this.#opened.delete(name));
+    opening.then(
+      ({ served }) => this.served.push(served),
+      // The next request tries again.
+      () => this.#opened.delete(name),
+    );
     return opening;
   }
 }
