@@ -1,11 +1,22 @@
 // The wasm modules of `snowglobe` and `snowglobe/core`: cargo, wasm-bindgen and, for a release, wasm-opt. What it leaves in target/glue
 // and target/glue-core goes into the package as it is.
 
-import { appendFileSync, copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { cargoTargets, coreGlue, glue, inRoot } from '../lib/paths.mjs';
 import { ask, run, sideBySide } from '../lib/run.mjs';
 import { fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
+import { reordered } from '../split/reorder.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
 import { isKept, keepBuilt, takeBuilt } from './built-modules.mjs';
 import { coldCodeFlags } from './cold-code.mjs';
@@ -59,6 +70,7 @@ const INPUTS = [
     .map((name) => `src/${name}`),
   ...['Cargo.toml', 'Cargo.lock', '.cargo'],
   ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
+  ...['binary', 'calls', 'instructions', 'prune', 'reorder'].map((name) => `scripts/split/${name}.mjs`),
 ];
 
 /**
@@ -163,4 +175,5 @@ async function optimiseWasm({ name, folder, targetDir }, level) {
     log: `${name}-opt`,
     hint: '`npm run build -- --wasm-opt=none` leaves this step out.',
   });
+  if (name === CORE.name) writeFileSync(file, reordered(readFileSync(file)));
 }

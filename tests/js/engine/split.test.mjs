@@ -13,6 +13,7 @@ import { calls } from '../../../scripts/split/calls.mjs';
 import { hotFunctions } from '../../../scripts/split/hot.mjs';
 import { functionsThatRan, instrumented } from '../../../scripts/split/instrument.mjs';
 import { pruned } from '../../../scripts/split/prune.mjs';
+import { reordered } from '../../../scripts/split/reorder.mjs';
 import { split } from '../../../scripts/split/split.mjs';
 import { packageRoot } from '../../support/package.mjs';
 
@@ -331,3 +332,18 @@ for (const [name, source] of Object.entries(SOURCES)) {
     assert.deepEqual(inNode(program), [...Array(3).fill('ModuleLoadError'), []]);
   });
 }
+
+test('reordering makes similar functions adjacent, and keeps calls, pointers and exports', () => {
+  const bytes = assembled(`
+    (module
+      (import "host" "one" (func $one (result i32)))
+      (table 1 1 funcref)
+      (elem (i32.const 0) $twin)
+      (func (export "first") (result i32) (i32.add (i32.const 123456789) (call $other)))
+      (func $other (export "other") (result i32) (call_indirect (result i32) (i32.const 0)))
+      (func $twin (export "twin") (result i32) (i32.sub (i32.const 123456789) (call $one))))`);
+  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(reordered(bytes)), { host: { one: () => 1 } });
+  // The name of an exported function is its index.
+  assert.deepEqual([exports.first.name, exports.twin.name, exports.other.name], ['1', '2', '3']);
+  assert.equal(exports.first(), 2 * 123456789 - 1);
+});
