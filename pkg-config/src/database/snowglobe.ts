@@ -72,7 +72,7 @@ type Item = Record<string, AttributeValue>;
 export interface OpenOptions extends DatabaseOptions, SchemaOptions<Snowglobe> {}
 
 /** Identifies the database for {@link Snowglobe.delete}, with the defaults of {@link Snowglobe.open}. */
-export type DeleteOptions = Pick<OpenOptions, 'name' | 'storage'>;
+export type DeleteOptions = Pick<OpenOptions, 'name' | 'storage' | 'readTimeoutMs'>;
 
 /** The options of {@link Snowglobe.createFrom}. */
 export interface CreateFromOptions {
