@@ -6,6 +6,51 @@
 //! a key in the middle of n entries moves those behind it, so nothing that a caller can make large belongs here.
 
 use std::borrow::Borrow;
+use std::collections::VecDeque;
+
+/// A map whose keys arrive and leave in roughly ascending order, such as the tickets of requests. An entry moves only those between it and
+/// the nearer end, so it may be large.
+#[derive(Debug)]
+pub struct OrderedQueue<K, V>(VecDeque<(K, V)>);
+
+impl<K, V> Default for OrderedQueue<K, V> {
+    fn default() -> Self {
+        OrderedQueue(VecDeque::new())
+    }
+}
+
+impl<K: Ord, V> OrderedQueue<K, V> {
+    fn position(&self, key: &K) -> Result<usize, usize> {
+        self.0.binary_search_by(|(own, _)| own.cmp(key))
+    }
+
+    /// The keys, ascending.
+    pub fn keys(&self) -> impl ExactSizeIterator<Item = &K> {
+        self.0.iter().map(|(key, _)| key)
+    }
+
+    /// The value of a key.
+    pub fn get(&self, key: &K) -> Option<&V> {
+        Some(&self.0.get(self.position(key).ok()?)?.1)
+    }
+
+    /// The same, mutable.
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        let at = self.position(key).ok()?;
+        Some(&mut self.0.get_mut(at)?.1)
+    }
+
+    /// Adds a key that it does not have.
+    pub fn insert(&mut self, key: K, value: V) {
+        let (Ok(at) | Err(at)) = self.position(&key);
+        self.0.insert(at, (key, value));
+    }
+
+    /// Removes a key, and returns its value.
+    pub fn remove(&mut self, key: &K) -> Option<V> {
+        Some(self.0.remove(self.position(key).ok()?)?.1)
+    }
+}
 
 /// A map in the order of its keys.
 #[derive(Clone, Debug, PartialEq, Eq)]

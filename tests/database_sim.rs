@@ -7,7 +7,7 @@
 )]
 
 use snowglobe::replica::{Canary, put_in};
-use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_regions};
+use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_call_order, run_regions};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -132,6 +132,18 @@ fn one_region_matches_the_model() {
 }
 
 #[test]
+fn results_are_those_of_call_order() {
+    let hard_states = [
+        "cancelled write",
+        "checkpoint beside queued writes",
+        "failed read",
+        "read that overtakes a write",
+        "split",
+    ];
+    check_seeds(run_call_order, 100, &hard_states);
+}
+
+#[test]
 fn several_regions_converge() {
     let hard_states = [
         "GSI created or deleted",
@@ -174,7 +186,7 @@ fn check_steps(seed: u64, steps: &str) {
 #[test]
 fn a_resumed_replica_loads_the_rows_of_its_queued_requests() {
     check_steps(1_145, "7,46-47,50-52,71");
-    // Two of them are walks, of which only one can be suspended.
+    // Two of them are walks, of which only one can stall.
     check_steps(2_838, "4-5,15-17,26-28,30,33-36,38-40");
 }
 

@@ -74,6 +74,8 @@ const CLUSTER_LAYERS: &[&str] = &[
     "snapshot",
     "restore",
     "backup",
+    "snapshot_read",
+    "suspended",
     "paging",
     "local",
     "deliver",

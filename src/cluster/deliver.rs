@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     #[inline]
-    fn deliver_to_replica(&mut self, id: ReplicaId, from: ActorId, message: replica::Message) {
+    pub(super) fn deliver_to_replica(&mut self, id: ReplicaId, from: ActorId, message: replica::Message) {
         if self.backups.is_due(self.runtime.now()) {
             backup::close_second(self);
         }

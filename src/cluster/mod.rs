@@ -30,6 +30,8 @@
 //! | `snapshot` | snapshots of committed state |
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
+//! | `snapshot_read` | read requests on snapshots |
+//! | `suspended` | the reads and messages that are waiting for stored rows |
 //! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
 //! | `local` | the cluster as the local storage of a shard |
 //! | `deliver` | message dispatch; starting and stopping actors |
@@ -53,6 +55,8 @@ mod router;
 mod runtime;
 mod slots;
 mod snapshot;
+mod snapshot_read;
+mod suspended;
 mod topology;
 mod transaction;
 
@@ -141,6 +145,8 @@ pub struct Cluster {
     /// Set by [`Cluster::step_by_message`].
     is_stepped: bool,
     watcher: Option<Box<Watcher>>,
+    /// A clone has none: see [`paging::mark_fork`].
+    suspended: Option<Box<suspended::Suspended>>,
 }
 
 impl Clone for Cluster {
@@ -155,6 +161,7 @@ impl Clone for Cluster {
             faults: copied(&self.faults),
             backups: copied(&self.backups),
             watcher: copied(&self.watcher),
+            suspended: None,
             ..*self
         }
     }
@@ -186,13 +193,14 @@ impl Cluster {
             split_bytes: options.split_bytes.unwrap_or(limits::PARTITION_BYTES_MAX),
             is_stepped: false,
             watcher: None,
+            suspended: None,
         }
     }
 
-    /// A cluster without tables, whose tables will lie on stored runs.
-    pub fn paged(options: ClusterOptions, pager: Rc<Pager>) -> Self {
+    /// A cluster without tables, whose tables will lie on stored runs. `loading_bytes_max` limits the memory of reads in progress.
+    pub fn paged(options: ClusterOptions, pager: Rc<Pager>, loading_bytes_max: usize) -> Self {
         let mut cluster = Cluster::new(options);
-        cluster.runtime.set_pager(pager);
+        cluster.runtime.set_pager(pager, loading_bytes_max);
         cluster
     }
 
@@ -232,7 +240,7 @@ impl Cluster {
 /// Requests and time.
 impl Cluster {
     /// Submits a request at `now`, and delivers every message due by then. The request may be complete on return.
-    pub fn submit(&mut self, now: Time, work: Work) -> Ticket {
+    pub fn submit(&mut self, now: Time, mut work: Work) -> Ticket {
         if self.runtime.next_arrival().is_some() || now > self.runtime.now() {
             self.catch_up(now);
         }
@@ -242,7 +250,12 @@ impl Cluster {
         if let Some(traffic) = self.runtime.traffic() {
             traffic.count_request(now, &work);
         }
-        let ticket = self.router.submit(work, &mut self.runtime);
+        let ticket = self.router.new_ticket();
+        if self.router.admit(ticket, &mut work, &mut self.runtime)
+            && !(self.runtime.is_concurrent() && !self.is_stalled() && suspended::start_read(self, ticket, &work))
+        {
+            self.router.route(ticket, work, &mut self.runtime);
+        }
         self.drain(now);
         ticket
     }
@@ -292,7 +305,7 @@ impl Cluster {
         }
     }
 
-    /// Whether it is waiting for stored rows: see [`paging::resume`].
+    /// Whether it is waiting for stored rows: see [`paging::resume_stalled`].
     #[inline]
     pub fn is_stalled(&self) -> bool {
         self.runtime.is_stalled()

@@ -1,36 +1,77 @@
-//! A cluster on stored rows: delivery that can stall, prefetching, and the cluster's part in a checkpoint.
+//! A cluster on stored rows: delivery that waits for blocks, loading for writes, and the cluster's part in a checkpoint.
 
-use super::Cluster;
-use super::message::{ActorId, ControlMessage, Envelope, Message};
-use super::runtime::stall::Stall;
+use super::message::{ActorId, ControlMessage, Envelope, Message, Step, Ticket};
+use super::runtime::budget::WorkBudget;
+use super::snapshot_read::leader;
 use super::topology::TableOrIndex;
-use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin};
-use crate::request::plan::{Get, Source, Walk, Work, Write};
+use super::{Cluster, suspended};
+use crate::error::Error;
+use crate::job::JobStatus;
+use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
+use crate::request::plan::{ShardRead, Source, Work};
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
-use crate::runs::{Log, Pager, Unread, read_all};
+use crate::runs::{Log, Pager, Reader, Round, Unread};
 use crate::table::{FedIndex, StreamId, TableId};
 use crate::time::Time;
-use crate::value::key::PartitionHash;
 use std::rc::Rc;
+
+/// A stall also loads the blocks of so many later messages: those of a whole batch.
+const PROBED_MESSAGES_MAX: usize = crate::limits::BATCH_GET_KEYS_MAX;
 
 /// The pager of a stored database.
 pub fn pager(cluster: &Cluster) -> Option<&Rc<Pager>> {
     Some(&cluster.runtime.paging.as_ref()?.pager)
 }
 
-/// Marks a copy that no checkpoint will store, so that its backfills do not wait for one.
-pub fn mark_fork(cluster: &mut Cluster) {
-    if let Some(paging) = &mut cluster.runtime.paging {
-        paging.is_stored = false;
-    }
+/// Whether other work continues while some waits for blocks. Otherwise a miss stalls the cluster.
+pub fn is_concurrent(cluster: &Cluster) -> bool {
+    cluster.runtime.is_concurrent()
+}
+
+/// Makes every miss stall the cluster.
+pub fn set_serial(cluster: &mut Cluster) {
+    cluster
+        .runtime
+        .paging
+        .iter_mut()
+        .for_each(|paging| paging.is_serial = true);
+}
+
+/// The memory limit of the writes that are loading.
+pub fn loading_bytes_max(cluster: &Cluster) -> usize {
+    cluster
+        .runtime
+        .paging
+        .as_ref()
+        .map_or(0, |paging| paging.loading_bytes_max)
+}
+
+/// Marks a copy that no checkpoint will store, so that its backfills do not wait for one. It repeats the suspended timers of `origin`.
+pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
+    let Some(paging) = &mut cluster.runtime.paging else {
+        return;
+    };
+    paging.is_stored = false;
+    paging.rounds.take();
+    let timers = suspended_messages(origin).filter(|envelope| envelope.from == envelope.to);
+    cluster.runtime.deliver_first(timers.cloned().collect());
 }
 
 /// Lets an empty cluster hold the stored rows of `origin`, as a fork does. Their segments register misses with that pager.
 pub fn share_pager(cluster: &mut Cluster, origin: &Cluster) {
     if let Some(pager) = pager(origin) {
-        cluster.runtime.set_pager(Rc::clone(pager));
-        mark_fork(cluster);
+        cluster.runtime.set_pager(Rc::clone(pager), loading_bytes_max(origin));
+        cluster
+            .runtime
+            .paging
+            .iter_mut()
+            .for_each(|paging| paging.is_stored = false);
     }
+}
+
+/// Makes such a cluster concurrent if `origin` is. Its indexes must be complete, because that also paces their backfills.
+pub fn share_schedule(cluster: &mut Cluster, origin: &Cluster) {
+    *cluster.runtime.budget() = WorkBudget::new(is_concurrent(origin));
 }
 
 /// Delivers the messages that are due by `until`, unless one of them stalls.
@@ -46,31 +87,89 @@ pub(super) fn drain(cluster: &mut Cluster, until: Time) {
     }
 }
 
-/// Delivers a message, or stalls until its rows are loaded. A replica that is down reads nothing.
+/// Delivers a message, unless it has to wait for blocks.
 pub(super) fn deliver(cluster: &mut Cluster, envelope: Envelope) {
+    let is_sweep = matches!(envelope.from, ActorId::Sweeper(_))
+        && matches!(
+            envelope.message,
+            Message::Control(ControlMessage::Tick)
+                | Message::Replica(replica::Message::ToLeader(ToLeader::WriteMany { .. }))
+        );
+    let is_backfill = matches!(envelope.message, Message::Control(ControlMessage::Step(Step::Build(_))));
+    if !(is_sweep || is_backfill) || !is_concurrent(cluster) {
+        return deliver_or_stall(cluster, envelope);
+    }
+    // Each sweep repeats the deletions that are not done.
+    if is_backfill || !suspended_messages(cluster).any(|own| (own.from, own.to) == (envelope.from, envelope.to)) {
+        deliver_or_suspend(cluster, envelope, Reader::default());
+    }
+}
+
+fn suspended_messages(cluster: &Cluster) -> impl Iterator<Item = &Envelope> {
+    let messages = cluster.suspended.iter().flat_map(|suspended| &suspended.messages);
+    messages.map(|(envelope, _)| envelope)
+}
+
+/// Whether a backfill, a sweep or the whole cluster is waiting for blocks.
+pub fn is_job_loading(cluster: &Cluster) -> bool {
+    cluster.is_stalled() || suspended_messages(cluster).next().is_some()
+}
+
+/// A replica that is down reads nothing.
+fn probe(cluster: &Cluster, envelope: &Envelope) -> Result<(), Unread> {
     if let (ActorId::Replica(id), Message::Replica(message)) = (envelope.to, &envelope.message)
         && let Some(mut replica) = cluster.replicas.get(id).filter(|_| cluster.is_up(id))
     {
         if let Likeness::Mirror(leader) = replica.likeness() {
             replica = cluster.replicas.get(leader).unwrap_or(replica);
         }
-        if replica.probe(message, cluster.runtime.collection_bytes_max).is_err() {
-            return cluster.runtime.stall(envelope.from, envelope.to, envelope.message);
+        replica.probe(message, cluster.runtime.collection_bytes_max)?;
+    }
+    Ok(())
+}
+
+fn deliver_or_stall(cluster: &mut Cluster, envelope: Envelope) {
+    if probe(cluster, &envelope).is_ok() {
+        return cluster.deliver(envelope);
+    }
+    if !is_concurrent(cluster) {
+        for later in cluster.runtime.due_messages().take(PROBED_MESSAGES_MAX) {
+            let _ = probe(cluster, later);
         }
     }
-    cluster.deliver(envelope);
+    cluster.runtime.stall(envelope.from, envelope.to, envelope.message);
+}
+
+fn deliver_or_suspend(cluster: &mut Cluster, envelope: Envelope, mut reader: Reader) {
+    let Some(pager) = pager(cluster).cloned() else { return };
+    reader.attempt(&pager, || deliver_or_stall(cluster, envelope));
+    if let Some(paging) = &mut cluster.runtime.paging
+        && let Some(envelope) = paging.stall.take()
+    {
+        paging.load(&mut reader, 0);
+        cluster
+            .suspended
+            .get_or_insert_default()
+            .messages
+            .push((envelope, reader));
+    }
 }
 
 /// Continues a stalled cluster, as far as the blocks in memory allow.
-pub fn resume(cluster: &mut Cluster) {
+pub fn resume_stalled(cluster: &mut Cluster) {
     let Some(paging) = &mut cluster.runtime.paging else {
         return;
     };
     let until = paging.until;
     match paging.stall.take() {
         None => return,
-        Some(Stall::Message(envelope)) => deliver(cluster, envelope),
-        Some(Stall::Walk(id, walk)) => walk.resume(&mut cluster.runtime.outbox(id)),
+        // It has passed the simulated faults, and was counted.
+        Some(Envelope {
+            from,
+            to: ActorId::Replica(id),
+            message: Message::Replica(walk @ replica::Message::Walk { .. }),
+        }) if cluster.is_up(id) => cluster.deliver_to_replica(id, from, walk),
+        Some(envelope) => deliver(cluster, envelope),
     }
     drain(cluster, until);
     if !cluster.is_stalled() {
@@ -78,38 +177,120 @@ pub fn resume(cluster: &mut Cluster) {
     }
 }
 
-/// Requests the blocks that work is going to read first.
+/// Continues the suspended reads and messages after a round.
+pub fn resume(cluster: &mut Cluster, round: &Round) {
+    suspended::resume_reads(cluster, round, loading_bytes_max(cluster));
+    while !cluster.is_stalled()
+        && let Some(suspended) = &mut cluster.suspended
+        && let Some(at) = suspended.messages.iter().position(|(_, reader)| !reader.is_waiting())
+    {
+        let (envelope, reader) = suspended.messages.swap_remove(at);
+        // TTL may have been disabled meanwhile.
+        if !matches!(envelope.from, ActorId::Sweeper(id) if cluster.consumers.sweepers.get(id).is_none()) {
+            deliver_or_suspend(cluster, envelope, reader);
+        }
+    }
+    drain(cluster, cluster.now());
+}
+
+/// Whether a request is a read that is waiting for blocks on its snapshot.
+pub fn is_suspended(cluster: &Cluster, ticket: Ticket) -> bool {
+    cluster
+        .suspended
+        .as_ref()
+        .is_some_and(|suspended| suspended.has_read(ticket))
+}
+
+/// A ticket for a request that is submitted later. It delivers no message.
+pub fn new_ticket(cluster: &mut Cluster) -> Ticket {
+    cluster.router.new_ticket()
+}
+
+/// Whether there are rounds or misses that the host has not taken.
+pub fn has_rounds(cluster: &Cluster) -> bool {
+    (cluster.runtime.paging.as_ref())
+        .is_some_and(|paging| !paging.rounds.borrow().is_empty() || paging.pager.has_requests())
+}
+
+/// Takes the oldest round that is waiting for the host.
+pub fn next_round(cluster: &Cluster) -> Option<Rc<Round>> {
+    cluster.runtime.paging.as_ref()?.rounds.borrow_mut().pop_front()
+}
+
+/// Runs an attempt of a reader, and begins its next round after a miss.
 ///
 /// # Errors
-/// [`Unread`] unless they are in memory.
-pub fn prefetch(cluster: &Cluster, work: &Work) -> Result<(), Unread> {
-    let leader = |place: TableOrIndex, hash: PartitionHash| -> Option<&Replica> {
-        cluster.most_advanced(cluster.layout().get(place)?.owner(hash)?)
+/// That of `read`.
+pub fn attempt(
+    cluster: &Cluster,
+    reader: &mut Reader,
+    read: &mut dyn FnMut() -> Result<(), Unread>,
+) -> Result<(), Unread> {
+    let Some(paging) = &cluster.runtime.paging else {
+        return read();
     };
-    let row = |table: TableId, key: &crate::table::RowKey| {
-        let leader = leader(TableOrIndex::table(table), key.hash);
-        leader.map_or(Ok(()), |leader| leader.rows().probe(key.bytes.as_bytes()))
-    };
-    let get = |get: &Get| row(get.table.id, &get.key);
-    let write = |write: &Write| row(write.table.id, &write.key);
-    let walk = |walk: &Walk| {
-        let place = match walk.source {
-            Source::Table | Source::Local(_) => TableOrIndex::table(walk.table.id),
-            Source::Global(index) | Source::Vector(index) => TableOrIndex::index(walk.table.id, index),
-        };
-        leader(place, *walk.hashes.start()).map_or(Ok(()), |leader| leader.probe_walk(walk))
-    };
-    match work {
-        Work::Get(own) => get(own),
-        Work::BatchGet(gets) => read_all(gets.iter().map(get)),
-        Work::TransactGet(gets) => read_all(gets.iter().flatten().map(get)),
-        Work::Write(own) => write(own),
-        Work::BatchWrite(writes) => read_all(writes.iter().map(write)),
-        Work::TransactWrite(transaction) => read_all(transaction.actions.iter().flatten().map(write)),
-        Work::Walk(own) => walk(own),
-        Work::Walks(walks) => walks.first().map_or(Ok(()), walk),
-        Work::Shard(_) | Work::Control(_) | Work::Answer => Ok(()),
+    let result = reader.attempt(&paging.pager, read);
+    if result == Err(Unread::Miss) {
+        paging.load(reader, 0);
     }
+    result
+}
+
+/// Loads and pins what a write or a table's description reads. Returns whether each block is in memory or has failed.
+pub fn load(cluster: &Cluster, work: &Work, reader: &mut Reader) -> bool {
+    pager(cluster).iter().for_each(|pager| pager.begin_request());
+    let loaded = attempt(cluster, reader, &mut || {
+        let mut result = Ok(());
+        work.for_each_write(&mut |write| {
+            if let Some((leader, _)) = leader(cluster, TableOrIndex::table(write.table.id), write.key.hash) {
+                result = leader
+                    .probe_write(write, cluster.runtime.collection_bytes_max)
+                    .and(result);
+            }
+        });
+        if let Work::Control(control) = work
+            && let Some(table) = control.table()
+        {
+            let indexes = table.fed_indexes().map(|index| TableOrIndex::index(table.id, index.id));
+            for place in indexes.chain([TableOrIndex::table(table.id)]) {
+                for partition in cluster.layout().get(place).map(|own| own.all()).unwrap_or_default() {
+                    result = (cluster
+                        .most_advanced(partition)
+                        .map_or(Ok(()), Replica::probe_statistics))
+                    .and(result);
+                }
+            }
+        }
+        result
+    });
+    pager(cluster).iter().for_each(|pager| pager.end_request());
+    loaded.is_ok()
+}
+
+/// Fails if the stored row of a write cannot be read.
+///
+/// # Errors
+/// [`Error::Unreadable`]
+pub fn check_readable(cluster: &Cluster, work: &Work) -> Result<(), Error> {
+    let mut result = Ok(());
+    work.for_each_write(&mut |write| {
+        let leader = leader(cluster, TableOrIndex::table(write.table.id), write.key.hash);
+        if leader.is_some_and(|(leader, _)| leader.rows().probe(write.key.bytes.as_bytes()) == Err(Unread::Failed)) {
+            result = Err(Error::unreadable(&write.table.name));
+        }
+    });
+    result
+}
+
+/// The table whose writes a stream read can see.
+pub fn table_of_stream(cluster: &Cluster, read: &ShardRead) -> Option<TableId> {
+    let route = cluster
+        .consumers
+        .shard_chains
+        .get(read.shard_chain)?
+        .subscription()?
+        .route();
+    Some(cluster.layout().find(route.partition)?.0.table)
 }
 
 /// The entries that a derived tree has for the committed `rows` of its table.
@@ -206,6 +387,21 @@ pub fn rebase(cluster: &mut Cluster, rebase: &Rebase) {
         }
     }
     cluster.with_admin(|admin, out| admin.resume_builds(out));
+}
+
+/// The incomplete backfills of stored rows, and the TTL sweeps that are behind.
+pub fn jobs(cluster: &Cluster) -> Vec<JobStatus> {
+    let mut jobs = cluster.admin.backfills(&cluster.runtime);
+    for sweep in (cluster.consumers.sweepers.iter()).filter_map(|sweeper| sweeper.status(cluster.now())) {
+        match jobs
+            .iter_mut()
+            .find(|job| job.kind == sweep.kind && job.table == sweep.table)
+        {
+            Some(job) => (job.done, job.failures) = (job.done + sweep.done, job.failures.max(sweep.failures)),
+            None => jobs.push(sweep),
+        }
+    }
+    jobs
 }
 
 /// Whether a backfill of stored rows is in progress.

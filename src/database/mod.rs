@@ -21,12 +21,16 @@ pub use protocol::{
     RootId, StorageOptions, Violation, Wait,
 };
 
-use crate::cluster::{ImageVersion, paging};
+pub use crate::executor::Freshness;
+
+use crate::cluster::{ImageVersion, Ticket, paging};
 use crate::error::Error;
 use crate::executor::{CallResult, Completed, Request, Response};
 use crate::persistence::{Fallback, Journal, Loss};
 use crate::region::Region;
+use crate::runs::Round;
 use crate::time::Time;
+use std::rc::Rc;
 use writer::Writer;
 
 /// One database. It stays in memory until it is [attached](Database::attach) to a storage.
@@ -49,15 +53,6 @@ pub struct Database {
 
 /// The versions of the region and of its subscriptions.
 type Version = (ImageVersion, u64);
-
-/// How a response relates to the stored state. The default promises nothing.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Freshness {
-    /// Whether it shows only stored data, although other changes are not stored.
-    pub is_stored: bool,
-    /// See [`CallResult::may_be_stale`].
-    pub may_be_stale: bool,
-}
 
 /// The parts of a database that its writer works on.
 struct Contents<'d> {
@@ -130,6 +125,9 @@ impl Database {
                 is_read && fallback.is_read_stored(region, self.revision, request),
             )
         };
+        if let Response::Pending(ticket) = result.response {
+            self.note_suspended(ticket, request);
+        }
         // A fork reads stored rows, but has no writer that would stop it.
         if self.writer.is_none() && self.violation_in_rows().is_some() {
             return CallResult::rejected(Error::InternalServerError);
@@ -138,8 +136,40 @@ impl Database {
         self.response = Freshness {
             is_stored,
             may_be_stale,
+            revision: None,
         };
         result
+    }
+
+    /// A read on a snapshot need not wait for the commits of later writes.
+    #[inline(never)]
+    fn note_suspended(&mut self, ticket: Ticket, request: Request<'_>) {
+        if paging::is_suspended(self.region.cluster(), ticket) {
+            let revision = self.revision();
+            let is_stored = self.is_saved() || self.fallback.is_read_stored(&mut self.region, revision, request);
+            if let Some(freshness) = self.region.executor.pending.freshness(ticket) {
+                (freshness.is_stored, freshness.revision) = (is_stored, Some(revision));
+            }
+        }
+    }
+
+    /// Whether [`Database::next_round`] has anything to do.
+    pub fn needs_blocks(&mut self) -> bool {
+        self.region.needs_blocks() || self.fallback.regions().any(|region| region.needs_blocks())
+    }
+
+    /// See [`Region::next_round`].
+    pub fn next_round(&mut self) -> Option<Rc<Round>> {
+        (self.region.next_round()).or_else(|| self.fallback.regions().find_map(Region::next_round))
+    }
+
+    /// See [`Region::resume`].
+    pub fn resume(&mut self, round: &Rc<Round>) {
+        for region in self.fallback.regions() {
+            region.resume(round);
+            region.run_queued();
+        }
+        self.region.resume(round);
     }
 
     /// The next response to a request that was pending.
@@ -147,10 +177,8 @@ impl Database {
         let own = self.region.executor.pending.completed.pop_front();
         let is_stored = own.is_none() && self.fallback.is_active();
         let completed = own.or_else(|| self.fallback.next_completion())?;
-        self.response = Freshness {
-            is_stored,
-            may_be_stale: false,
-        };
+        self.response = completed.freshness;
+        self.response.is_stored |= is_stored || self.response.revision.is_some_and(|own| self.fallback.is_stored(own));
         Some(completed)
     }
 

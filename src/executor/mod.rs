@@ -19,7 +19,7 @@ pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
 pub use pending::{Override, Pending};
-pub use request::{CallResult, Caller, Completed, OwnedRequest, Request, Response};
+pub use request::{CallResult, Caller, Completed, Freshness, OwnedRequest, Request, Response};
 pub use snapshot_query::{QueryProgress, SnapshotQuery};
 
 use crate::cluster::backup::jobs;
@@ -78,7 +78,7 @@ impl Executor {
     pub fn fork(&self) -> Executor {
         let mut cluster = self.cluster.healed_copy();
         // The host runs transfers and replication for the original only.
-        paging::mark_fork(&mut cluster);
+        paging::mark_fork(&mut cluster, &self.cluster);
         jobs::abort_all(&mut cluster);
         cluster.forget_regions();
         Executor {
@@ -227,6 +227,10 @@ impl Executor {
                         origin: self.origin_of(request).clone(),
                         meter,
                         is_write,
+                        freshness: Freshness {
+                            may_be_stale,
+                            ..Freshness::default()
+                        },
                         is_watched,
                         change: None,
                     });
@@ -243,7 +247,7 @@ impl Executor {
 
     #[inline(never)]
     fn keep_in_flight(&mut self, request: InFlight) {
-        self.pending.in_flight.insert(request.ticket, request);
+        self.pending.in_flight.insert(request.ticket, Box::new(request));
     }
 
     /// Advances the cluster to `now`.
@@ -262,7 +266,12 @@ impl Executor {
 
     #[inline(never)]
     fn complete(&mut self, completion: Completion) {
-        let Some(request) = self.pending.in_flight.remove(&completion.ticket) else {
+        let Some(request) = self
+            .pending
+            .in_flight
+            .remove(&completion.ticket)
+            .map(|request| *request)
+        else {
             return match &mut self.pending.awaited {
                 Some((ticket, outcome)) if *ticket == completion.ticket => *outcome = Some(completion.result),
                 Some(_) | None => self.reports.push_back(completion),
@@ -282,6 +291,7 @@ impl Executor {
             ticket: request.ticket,
             result: result.map_err(|error| with_arns(error, &request.origin)),
             is_write: request.is_write,
+            freshness: request.freshness,
         };
         match request.change {
             None => self.pending.completed.push_back(response),
@@ -324,6 +334,7 @@ impl Executor {
                     ticket,
                     result,
                     is_write,
+                    freshness: Freshness::default(),
                 };
                 self.pending.complete_with(self.now(), response, change);
                 Response::Pending(ticket)

@@ -1,9 +1,9 @@
 //! Tracks pending requests, from their submission until the host takes their responses.
 
-use super::{Completed, RequestMeter};
+use super::{Completed, Freshness, RequestMeter};
 use crate::cluster::Ticket;
 use crate::error::Error;
-use crate::ordered::OrderedMap;
+use crate::ordered::{OrderedMap, OrderedQueue};
 use crate::request::plan::Outcome;
 use crate::request::respond::Reply;
 use crate::table::Origin;
@@ -28,6 +28,7 @@ pub(super) struct InFlight {
     pub origin: Origin,
     pub meter: RequestMeter,
     pub is_write: bool,
+    pub freshness: Freshness,
     pub is_watched: bool,
     pub change: Option<Box<Override>>,
 }
@@ -36,7 +37,7 @@ pub(super) struct InFlight {
 #[derive(Debug, Default)]
 pub struct Pending {
     /// By the cluster's ticket.
-    pub(super) in_flight: OrderedMap<Ticket, InFlight>,
+    pub(super) in_flight: OrderedQueue<Ticket, Box<InFlight>>,
     /// Responses that an [`Override`] delays, by release time.
     delayed: OrderedMap<(Time, Ticket), Completed>,
     /// Responses for the host to take. A feature that issues its own tickets adds their responses here.
@@ -48,7 +49,7 @@ pub struct Pending {
 impl Pending {
     /// The number of requests that are in flight or whose responses are delayed.
     pub fn count(&self) -> usize {
-        self.in_flight.len() + self.delayed.len()
+        self.in_flight.keys().len() + self.delayed.len()
     }
 
     /// The cluster's tickets of the requests in flight.
@@ -58,7 +59,12 @@ impl Pending {
 
     /// Whether the cluster is still executing a request.
     pub fn is_in_flight(&self, ticket: Ticket) -> bool {
-        self.in_flight.contains_key(&ticket)
+        self.in_flight.get(&ticket).is_some()
+    }
+
+    /// The freshness that the response to a request in flight will have.
+    pub fn freshness(&mut self, ticket: Ticket) -> Option<&mut Freshness> {
+        Some(&mut self.in_flight.get_mut(&ticket)?.freshness)
     }
 
     /// Delivers the response to a pending request under another ticket.

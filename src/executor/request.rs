@@ -132,6 +132,17 @@ impl CallResult {
     }
 }
 
+/// How a response relates to the stored state. The default promises nothing.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Freshness {
+    /// Whether it shows only stored data, although other changes are not stored.
+    pub is_stored: bool,
+    /// See [`CallResult::may_be_stale`].
+    pub may_be_stale: bool,
+    /// The revision of its snapshot, if it may show an earlier state than the current one.
+    pub revision: Option<u32>,
+}
+
 /// The response to a request that was pending.
 #[derive(Debug)]
 pub struct Completed {
@@ -141,4 +152,6 @@ pub struct Completed {
     pub result: Result<Vec<u8>, Error>,
     /// As [`CallResult::is_write`].
     pub is_write: bool,
+    /// What a persistent host need not wait for.
+    pub freshness: Freshness,
 }

@@ -8,7 +8,7 @@ use crate::cluster::{Ticket, backup};
 use crate::error::Error;
 use crate::error::backup::BackupFault;
 use crate::error::table::ReplicaFault;
-use crate::executor::{CallResult, Completed, Executor, OwnedRequest, Request, Response};
+use crate::executor::{CallResult, Completed, Executor, Freshness, OwnedRequest, Request, Response};
 use crate::request::plan::{Control, Plan, RestoreSource, Work};
 use crate::request::respond::{Reply, Shown, TableMember};
 use crate::request::{Operation, find_table, string_member};
@@ -123,6 +123,7 @@ fn respond(executor: &mut Executor, ticket: Ticket, result: Result<Vec<u8>, Erro
         ticket,
         result,
         is_write,
+        freshness: Freshness::default(),
     });
 }
 

@@ -15,7 +15,7 @@ use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Respon
 use crate::features::Feature;
 use crate::http::{Edge, Exchange, Now, Routed, is_from_console, is_retry};
 use crate::live::{LiveId, list_streams};
-use crate::ordered::OrderedMap;
+use crate::ordered::OrderedQueue;
 use crate::persistence::{Journal, Preload};
 use crate::region::Region;
 use crate::request::Operation;
@@ -96,7 +96,7 @@ pub struct Engine {
     edge: Edge,
     request_ids: Random,
     /// Exchanges whose operation is pending.
-    exchanges: OrderedMap<Ticket, Exchange>,
+    exchanges: OrderedQueue<Ticket, Box<Exchange>>,
     registers: Box<[u32; REGISTERS]>,
     pub(super) request: Vec<u8>,
     response: Vec<u8>,
@@ -127,7 +127,7 @@ impl Engine {
             request_log: None,
             edge,
             request_ids: Random::new(seed, Purpose::Requests),
-            exchanges: OrderedMap::new(),
+            exchanges: OrderedQueue::default(),
             registers: Box::new([0; REGISTERS]),
             request: Vec::new(),
             response: Vec::new(),
@@ -214,7 +214,7 @@ impl Engine {
         self.is_write = false;
         self.database.response = Freshness {
             is_stored: self.database.fallback.is_active(),
-            may_be_stale: false,
+            ..Freshness::default()
         };
         let log = open_log(self.request_log.as_deref()).filter(|_| !is_from_console(tree));
         let request_ids = &mut self.request_ids;
@@ -257,7 +257,7 @@ impl Engine {
                     Response::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
                     Response::Failed(error) => self.load_response(call.exchange.fail(&error)),
                     Response::Pending(ticket) => {
-                        self.exchanges.insert(ticket, call.exchange);
+                        self.exchanges.insert(ticket, Box::new(call.exchange));
                         self.load(Response::Pending(ticket))
                     }
                 }
@@ -293,6 +293,7 @@ impl Engine {
             ticket,
             result,
             is_write,
+            ..
         }) = self.database.next_completion()
         else {
             return 0;
@@ -478,10 +479,12 @@ impl Engine {
         let is_timed = u32::from(self.database.region.next_deadline().is_some());
         let cluster = self.database.region.cluster();
         let has_transfer = cluster.latest_catalog().waiting_transfer().is_some();
-        let paged = paging::pager(cluster).map_or(0, |pager| {
-            let needs_blocks = cluster.is_stalled() || pager.has_requests() || self.database.fallback.has_pending();
-            u32::from(needs_blocks) | u32::from(Journal::has_backlog(&self.database.region)) << 1
-        });
+        let paged = match paging::pager(cluster) {
+            Some(_) => {
+                u32::from(self.database.needs_blocks()) | u32::from(Journal::has_backlog(&self.database.region)) << 1
+            }
+            None => 0,
+        };
         let mut flags = is_timed | u32::from(has_transfer) << 1 | paged << 2;
         if let Some(shard) = self.database.region.shard.get() {
             flags |= u32::from(shard.needs_host() || !self.database.region.executor.pending.completed.is_empty()) << 4;

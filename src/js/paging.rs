@@ -2,11 +2,10 @@
 
 use super::engine::Engine;
 use super::to_js;
-use crate::cluster::paging;
-use crate::executor::Response;
+use crate::cluster::{Ticket, paging};
+use crate::executor::{Executor, Response};
 use crate::persistence::{Preload, Verification, distinct_segments, stored_parts};
-use crate::region::Region;
-use crate::runs::{Cache, Location, Pager, Read, Sizes, Unread};
+use crate::runs::{Cache, Location, Pager, Read, Round, Scope, Sizes, Unread};
 use js_sys::{Array, Float64Array, Uint8Array};
 use serde::Serialize;
 use std::cell::RefCell;
@@ -85,17 +84,18 @@ extern "C" {
 /// The reads of one round. Freeing it ends the round.
 #[wasm_bindgen]
 pub struct ReadRound {
-    pager: Option<Rc<Pager>>,
-    reads: Vec<Read>,
+    attempt: Option<Scope>,
+    round: Rc<Round>,
 }
 
 #[wasm_bindgen]
 impl ReadRound {
-    pub(super) fn begin(pager: Option<&Rc<Pager>>) -> ReadRound {
-        ReadRound {
-            reads: pager.map(|pager| pager.begin_round()).unwrap_or_default(),
-            pager: pager.cloned(),
-        }
+    fn of(round: Rc<Round>) -> ReadRound {
+        ReadRound { attempt: None, round }
+    }
+
+    pub(super) fn begin(pager: &Rc<Pager>) -> ReadRound {
+        ReadRound::of(Round::begin(pager))
     }
 
     /// The location, offset and length of each read, one after another.
@@ -105,18 +105,17 @@ impl ReadRound {
                 .into_iter()
                 .chain([read.range.start.into(), read.range.len() as f64])
         };
-        self.reads.iter().flat_map(read).collect()
+        self.round.reads.iter().flat_map(read).collect()
     }
 
-    /// Supplies the bytes of a read; none if it has failed. Returns false if any are missing or damaged.
-    pub fn supply(&self, index: usize, bytes: &[u8]) -> bool {
-        (self.pager.as_ref().zip(self.reads.get(index))).is_some_and(|(pager, read)| pager.supply(read, bytes))
+    /// See [`Round::supply`].
+    pub fn supply(&self, index: usize, bytes: &[u8], is_shared: bool) -> bool {
+        (self.round.reads.get(index)).is_some_and(|read| self.round.supply(read, bytes, is_shared))
     }
-}
 
-impl Drop for ReadRound {
-    fn drop(&mut self) {
-        self.pager.iter().for_each(|pager| pager.end_round());
+    /// Begins the next attempt of a job. It lasts until the round is freed.
+    pub fn enter(&mut self) {
+        self.attempt.get_or_insert_with(|| self.round.enter());
     }
 }
 
@@ -134,10 +133,16 @@ struct StorageStats {
 
 #[wasm_bindgen]
 impl Engine {
-    /// Starts a round with the reads that have been requested.
+    /// Starts a round with the misses of a job; `undefined` without stored rows.
     #[wasm_bindgen(js_name = beginRound)]
-    pub fn begin_round(&self) -> ReadRound {
-        ReadRound::begin(paging::pager(self.database.region.cluster()))
+    pub fn begin_round(&self) -> Option<ReadRound> {
+        paging::pager(self.database.region.cluster()).map(ReadRound::begin)
+    }
+
+    /// The next round of a request, a live query, a backfill or a sweep.
+    #[wasm_bindgen(js_name = nextRound)]
+    pub fn next_round(&mut self) -> Option<ReadRound> {
+        self.database.next_round().map(ReadRound::of)
     }
 
     /// Lets requests read from the first part of a segment without a round.
@@ -157,19 +162,39 @@ impl Engine {
         paging::is_building(self.database.region.cluster())
     }
 
-    /// Continues the requests and live queries that were waiting for blocks. Call it within a round.
+    /// Continues the work that has waited for a round of [`Engine::next_round`].
     #[wasm_bindgen(js_name = resumeReads)]
-    pub fn resume_reads(&mut self) {
-        self.database.region.resume();
-        self.database.fallback.resume();
+    pub fn resume_reads(&mut self, round: &ReadRound) {
+        self.database.resume(&round.round);
     }
 
-    /// Returns a status like a request that does nothing. It is pending until the earlier requests have been executed.
-    pub fn barrier(&mut self) -> u32 {
-        let Region { queue, executor, .. } = &mut self.database.region;
-        let response = queue
-            .push_barrier(executor)
-            .map_or(Response::Done(Vec::new()), Response::Pending);
+    /// See [`Region::run_queued`](crate::region::Region::run_queued).
+    #[wasm_bindgen(js_name = runQueued)]
+    pub fn run_queued(&mut self) -> bool {
+        self.database.region.run_queued()
+    }
+
+    /// See [`Region::cancel`](crate::region::Region::cancel).
+    pub fn cancel(&mut self, ticket: u32) -> bool {
+        self.database.region.cancel(Ticket(ticket))
+    }
+
+    /// Whether a request may be partly executed, or executed without a response.
+    #[wasm_bindgen(js_name = isMidWrite)]
+    pub fn is_mid_write(&self) -> bool {
+        let Executor { cluster, pending, .. } = &self.database.region.executor;
+        cluster.is_stalled() || cluster.pending() > 0 || pending.next_release().is_some()
+    }
+
+    /// See [`paging::is_job_loading`].
+    #[wasm_bindgen(js_name = isJobLoading)]
+    pub fn is_job_loading(&self) -> bool {
+        paging::is_job_loading(self.database.region.cluster())
+    }
+
+    /// Returns a status like a request that does nothing. It is pending until the earlier writes have been executed.
+    pub fn marker(&mut self) -> u32 {
+        let response = (self.database.region.push_marker()).map_or(Response::Done(Vec::new()), Response::Pending);
         let status = self.load(response);
         self.finish(status)
     }

@@ -152,7 +152,7 @@ impl ReplayJob {
     /// Starts a round with the reads of [`ReplayJob::preload`].
     #[wasm_bindgen(js_name = beginRound)]
     pub fn begin_round(&self) -> ReadRound {
-        ReadRound::begin(Some(self.replay.pager()))
+        ReadRound::begin(self.replay.pager())
     }
 
     /// The recovered database.

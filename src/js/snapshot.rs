@@ -114,7 +114,7 @@ impl RestoreJob {
         self.inventory.add(location, Some(&segment), false);
         segment.mark_stored(location);
         // The cache evicts only between rounds.
-        drop(ReadRound::begin(Some(&spill.pager)));
+        drop(ReadRound::begin(&spill.pager));
         Some(paging::value_to_store(location, &bytes))
     }
 

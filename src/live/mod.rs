@@ -16,6 +16,7 @@ use crate::executor::{Executor, OwnedRequest, Request, SnapshotQuery};
 use crate::features::Feature;
 use crate::request::plan::{Source, Walk};
 use crate::rows::{ChangedRow, Hashes, Rebase, TableSnapshot};
+use crate::runs::Reader;
 use crate::table::Table;
 use query::LiveQuery;
 use std::collections::VecDeque;
@@ -149,7 +150,11 @@ impl LiveQueries {
     }
 
     /// Takes over the queries of a [`LiveQueries::sibling`]. Their next update is the difference between the two regions.
-    pub fn absorb(&mut self, other: LiveQueries) {
+    pub fn absorb(&mut self, mut other: LiveQueries) {
+        // The host may never take the other region's rounds.
+        for query in other.sources.iter_mut().flat_map(|watched| &mut watched.queries) {
+            query.reader = Reader::default();
+        }
         self.sources.extend(other.sources);
         self.updates.extend(other.updates);
         self.last_id = other.last_id;
@@ -181,7 +186,7 @@ impl LiveQueries {
     pub fn resume(&mut self, executor: &Executor) {
         for WatchedSource { rows, queries, .. } in &mut self.sources {
             queries.retain_mut(|query| {
-                let update = query.resume(rows, executor.memory());
+                let update = query.resume(rows, executor);
                 let has_failed = matches!(update, Some(Err(_)));
                 self.updates.extend(update.map(|update| (query.id, update)));
                 !has_failed
@@ -210,6 +215,7 @@ impl LiveQueries {
             self.sources.iter_mut().for_each(|watched| watched.is_behind = true);
             self.replan(executor);
         }
+        self.detach_running();
         for watched in &mut self.sources {
             watched.is_behind = watched.queries.iter().any(LiveQuery::is_running);
             if watched.is_behind {
@@ -224,7 +230,42 @@ impl LiveQueries {
                     .extend(query.update(&changes).map(|update| (query.id, update)));
             }
         }
+        self.join_current();
         self.resume(executor);
+    }
+
+    /// Gives each query that is waiting for stored rows a source of its own, so that the others can advance.
+    fn detach_running(&mut self) {
+        let mut detached = Vec::new();
+        for watched in &mut self.sources {
+            while watched.queries.len() > 1
+                && let Some(at) = watched.queries.iter().rposition(LiveQuery::is_running)
+            {
+                detached.push(WatchedSource {
+                    table: Rc::clone(&watched.table),
+                    rows: watched.rows.clone(),
+                    queries: vec![watched.queries.remove(at)],
+                    ..*watched
+                });
+            }
+        }
+        self.sources.append(&mut detached);
+    }
+
+    /// Joins the sources that have caught up, so that each change is diffed once.
+    fn join_current(&mut self) {
+        for mut watched in std::mem::take(&mut self.sources) {
+            let is_same = |other: &&mut WatchedSource| {
+                !other.is_behind && (other.table.id, other.source) == (watched.table.id, watched.source)
+            };
+            match (!watched.is_behind)
+                .then(|| self.sources.iter_mut().find(is_same))
+                .flatten()
+            {
+                Some(other) => other.queries.append(&mut watched.queries),
+                None => self.sources.push(watched),
+            }
+        }
     }
 
     /// Plans every query again: its table or index may have been deleted or recreated.

@@ -1,14 +1,14 @@
 //! The result of one live query, maintained incrementally and reported as splices.
 
 use super::LiveId;
+use crate::cluster::paging;
 use crate::error::Error;
-use crate::executor::{HostMemory, MemoryEstimate, OwnedRequest, QueryProgress, SnapshotQuery};
+use crate::executor::{Executor, MemoryEstimate, OwnedRequest, QueryProgress, SnapshotQuery};
 use crate::replica::shown_item;
 use crate::request::respond::LiveChange;
 use crate::rows::{ChangedRow, Row, TableSnapshot};
-use crate::runs::Unread;
+use crate::runs::{Reader, Unread};
 use std::cmp::Ordering;
-use std::rc::Rc;
 
 #[derive(Debug)]
 pub(super) struct LiveQuery {
@@ -19,6 +19,7 @@ pub(super) struct LiveQuery {
     /// The current result, in the query's order; `None` before the first.
     rows: Option<Vec<Row>>,
     run: Option<QueryProgress>,
+    pub reader: Reader,
 }
 
 impl LiveQuery {
@@ -29,6 +30,7 @@ impl LiveQuery {
             run: Some(plan.start()),
             plan,
             rows: None,
+            reader: Reader::default(),
         }
     }
 
@@ -38,17 +40,19 @@ impl LiveQuery {
     }
 
     /// Continues reading `snapshot`. Returns the update once that is done, unless the visible result is unchanged.
-    pub fn resume(&mut self, snapshot: &TableSnapshot, memory: &Rc<dyn HostMemory>) -> Option<Result<Vec<u8>, Error>> {
-        let run = self.run.as_mut()?;
-        let read = self.plan.run(snapshot, run);
+    pub fn resume(&mut self, snapshot: &TableSnapshot, executor: &Executor) -> Option<Result<Vec<u8>, Error>> {
+        let run = self.run.as_mut().filter(|_| !self.reader.is_waiting())?;
+        let read = paging::attempt(&executor.cluster, &mut self.reader, &mut || {
+            self.plan.run(snapshot, run)
+        });
         if self.rows.is_none() {
             let bytes = run.rows.iter().map(|row| row.item().bytes().len()).sum();
-            if let Err(error) = memory.check(MemoryEstimate::Grow(bytes)) {
+            if let Err(error) = executor.memory().check(MemoryEstimate::Grow(bytes)) {
                 return Some(Err(error));
             }
         }
         match read {
-            Ok(()) => {}
+            Ok(()) => self.reader = Reader::default(),
             Err(Unread::Miss) => return None,
             Err(Unread::Failed) => return Some(Err(Error::unreadable(&self.plan.walk.table.name))),
         }

@@ -76,6 +76,11 @@ impl Fallback {
         }
     }
 
+    /// Whether the state of an earlier revision is known to be stored.
+    pub fn is_stored(&self, revision: u32) -> bool {
+        (self.states.front()).is_some_and(|(stored, _)| stored.wrapping_sub(revision).cast_signed() >= 0)
+    }
+
     /// Whether the region at `revision` has unstored changes, but none that a request reads. Its response need not wait for them.
     #[inline]
     pub fn is_read_stored(&self, region: &mut Region, revision: u32, request: Request<'_>) -> bool {
@@ -155,22 +160,13 @@ impl Fallback {
         self.built_view().into_iter().for_each(|view| view.live.rebase(rebase));
     }
 
-    /// Continues the reads that were waiting for stored rows.
-    pub fn resume(&mut self) {
-        self.former.iter_mut().for_each(|view| view.region.resume());
-        self.built_view().into_iter().for_each(Region::resume);
-    }
-
-    /// Whether any read is waiting for stored rows.
-    pub fn has_pending(&self) -> bool {
-        let current = match self.outage.as_deref() {
-            Some(Outage::Failing { view, .. }) => view.as_deref(),
+    /// The read-only regions, which may have reads that are waiting for stored rows.
+    pub fn regions(&mut self) -> impl Iterator<Item = &mut Region> {
+        let current = match self.outage.as_deref_mut() {
+            Some(Outage::Failing { view, .. }) => view.as_deref_mut(),
             Some(Outage::Fenced { .. }) | None => None,
         };
-        self.former
-            .iter()
-            .chain(current)
-            .any(|view| view.region.cluster().is_stalled())
+        self.former.iter_mut().chain(current).map(|view| &mut view.region)
     }
 
     /// The next response to a read that was pending.

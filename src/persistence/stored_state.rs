@@ -152,6 +152,7 @@ impl StoredState {
             let histories = histories.iter().map(|stored| with_records(stored, &present));
             cluster.restore_stream(ChangeStream::clone(stream), histories.collect());
         }
+        paging::share_schedule(cluster, live.cluster());
         region.executor.mark_persisted();
         Ok(region)
     }

@@ -4,12 +4,13 @@
 //! quorum of STRONG global tables, injected faults, execution. An unused feature costs one branch. Once a database has split, its shard
 //! serves all requests instead.
 
-mod queue;
+mod footprints;
 mod restore;
+mod scheduler;
 mod spill;
 
-pub use queue::RequestQueue;
 pub use restore::{ClockStart, Restore};
+pub use scheduler::Scheduler;
 pub use spill::Spill;
 
 use crate::cluster::{
@@ -18,9 +19,7 @@ use crate::cluster::{
 };
 use crate::cluster::{backup, paging};
 use crate::error::Error;
-use crate::executor::{
-    CallResult, Completed, Executor, HostMemory, MemoryEstimate, Request, Response, UnlimitedMemory,
-};
+use crate::executor::{CallResult, Executor, HostMemory, MemoryEstimate, Request, Response, UnlimitedMemory};
 use crate::features::Feature;
 use crate::global::{self, Batch, GlobalTables, Site};
 use crate::lab::explore::{Explorer, Target};
@@ -35,6 +34,10 @@ use crate::store::snapshot::RegionImage;
 use crate::table::{Catalog, Origin};
 use crate::time::{CallersClock, Span, Time};
 use std::rc::Rc;
+
+/// Reads that are loading may take this share of the host's memory, up to the maximum. So may writes.
+const LOADING_SHARE: u64 = 16;
+const LOADING_BYTES_MAX: u64 = 64 << 20;
 
 /// The settings of a region.
 #[derive(Clone, Debug)]
@@ -104,7 +107,7 @@ pub struct Region {
     /// Live queries.
     pub live: LiveQueries,
     /// The requests that are waiting for stored rows.
-    pub queue: RequestQueue,
+    pub scheduler: Scheduler,
     /// Its part in a spread database.
     pub shard: ShardSlot,
 }
@@ -130,7 +133,8 @@ impl Region {
             Some(cache) => {
                 let memory = Rc::clone(&options.memory);
                 let has_room = move |bytes| memory.has_free(MemoryEstimate::Grow(bytes));
-                Cluster::paged(settings, Pager::new(cache, Box::new(has_room)))
+                let loading_bytes = (options.memory.limit_bytes() / LOADING_SHARE).clamp(1, LOADING_BYTES_MAX);
+                Cluster::paged(settings, Pager::new(cache, Box::new(has_room)), loading_bytes as usize)
             }
         };
         cluster.set_heartbeat(options.heartbeat);
@@ -144,7 +148,7 @@ impl Region {
             explorer: None,
             live: LiveQueries::default(),
             global: GlobalTables::default(),
-            queue: RequestQueue::default(),
+            scheduler: Scheduler::default(),
             shard: ShardSlot::default(),
         }
     }
@@ -185,38 +189,6 @@ impl Region {
         self.explorer = Some(explorer);
         self.global.process_reports(&mut self.executor);
         result
-    }
-
-    /// Continues the work that was waiting for stored rows, after the host has loaded them. It may stall again.
-    pub fn resume(&mut self) {
-        paging::resume(&mut self.executor.cluster);
-        self.executor.collect();
-        self.global.process_reports(&mut self.executor);
-        while !self.cluster().is_stalled()
-            && let Some(mut queued) = self.queue.requests.pop_front()
-        {
-            if !std::mem::replace(&mut queued.is_caught_up, true) && !self.catch_up(queued.now) {
-                self.queue.requests.push_front(queued);
-                break;
-            }
-            let call = match &queued.request {
-                Some(request) => self.serve(queued.now, request.as_request()),
-                None => CallResult::rejected(Error::UnknownOperationException),
-            };
-            let (pending, ticket, is_write) = (&mut self.executor.pending, queued.ticket, call.is_write);
-            match call.response.finished() {
-                Ok(result) => pending.completed.push_back(Completed {
-                    ticket,
-                    result,
-                    is_write,
-                }),
-                Err(execution) => pending.redirect(execution, ticket),
-            }
-        }
-        self.queue.prefetch(&self.executor.cluster);
-        let now = self.now();
-        self.shard.run(&mut self.executor, &mut self.live, now);
-        self.live.resume(&self.executor);
     }
 
     /// Advances to `now`. Returns how many responses wait for [`Region::next_completion`].
@@ -352,8 +324,7 @@ impl Region {
     /// InternalServerError.
     pub fn lose_coordinator(&mut self) {
         self.cluster_mut().lose_coordinator();
-        self.executor.collect();
-        self.global.process_reports(&mut self.executor);
+        self.collect();
     }
     /// Changes the network for messages sent from now on.
     ///
@@ -371,19 +342,21 @@ impl Target for Region {
     }
 
     fn run(&mut self, now: Time, request: Request<'_>) -> CallResult {
-        let is_first = !self.cluster().is_stalled();
-        if is_first && self.catch_up(now) {
-            let pager = paging::pager(self.cluster()).cloned();
-            pager.iter().for_each(|pager| pager.begin_request());
-            let result = self.serve(now, request);
-            pager.iter().for_each(|pager| pager.end_request());
-            return result;
+        if let Some(pager) = paging::pager(self.cluster()).cloned() {
+            return self.schedule(&pager, now, request);
         }
-        self.queue.push(&mut self.executor, now, request, is_first)
+        self.catch_up(now);
+        let planned = self.executor.plan(request);
+        self.serve(now, request, planned)
     }
 }
 
 impl Region {
+    fn collect(&mut self) {
+        self.executor.collect();
+        self.global.process_reports(&mut self.executor);
+    }
+
     /// Processes the events that are due before a request. Returns false if that has stalled.
     #[inline]
     fn catch_up(&mut self, now: Time) -> bool {
@@ -394,7 +367,7 @@ impl Region {
         !self.cluster().is_stalled()
     }
 
-    fn serve(&mut self, now: Time, request: Request<'_>) -> CallResult {
+    fn serve(&mut self, now: Time, request: Request<'_>, mut planned: Result<Plan, Error>) -> CallResult {
         let Region {
             executor,
             faults,
@@ -402,7 +375,6 @@ impl Region {
             shard,
             ..
         } = self;
-        let mut planned = executor.plan(request);
         if let Some(shard) = shard.get() {
             planned = shard.admit_unsplit(now, request, planned);
         }

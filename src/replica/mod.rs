@@ -59,7 +59,7 @@ pub use sessions::{Known, Sessions};
 pub use state::{Measure, State};
 pub use timing::{HEARTBEAT, Timing};
 pub use transaction::{Collections, Decision, Foreseen, Prepare, Seen};
-pub use walk::{SuspendedWalk, offer_nearest, shown_item};
+pub use walk::{ahead_bytes, fill_page, offer_nearest, shown_item};
 
 use crate::error::Error;
 use crate::request::plan::{Get, Walk, Walked, Write, Written};

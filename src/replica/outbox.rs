@@ -4,7 +4,6 @@ use super::election::Election;
 use super::id::{ActorId, Ballot, PartitionId, ReplicaId, SequenceNumber};
 use super::message::{Got, Message, Reply};
 use super::timing::Timing;
-use super::walk::SuspendedWalk;
 use crate::limits;
 use crate::time::{Span, Time};
 
@@ -19,8 +18,8 @@ pub trait Outbox {
     /// Asks for a [`ToLeader::Tick`](super::ToLeader::Tick) after the network's retransmission time. On a network that loses nothing nothing ever has
     /// to be sent twice, and no tick comes: false.
     fn tick(&mut self) -> bool;
-    /// Stops the region until the blocks that a walk needs are loaded, and then resumes the walk.
-    fn suspend(&mut self, _walk: SuspendedWalk) {
+    /// Stops the region until the blocks that a message needs are loaded, and then delivers it again.
+    fn stall(&mut self, _from: ActorId, _message: Message) {
         unreachable!("only stored rows can miss");
     }
     /// Notes something worth knowing.

@@ -1,24 +1,23 @@
 //! Loads the stored rows that a message needs, before it is delivered. So its handler never sees a miss.
 
-use super::{Message, Replica, State, ToLeader, walk};
-use crate::request::plan::{Get, Walk, Write};
+use super::{Message, Replica, State, ToLeader};
+use crate::request::plan::{Get, Source, Write};
 use crate::rows::Rows;
 use crate::runs::{Unread, read_all};
-use std::ops::ControlFlow;
 
 impl Replica {
     /// Succeeds unless the message needs blocks that are not in memory. A damaged block is left to the handler, which fails the request.
-    /// Walks are not probed: they are suspended instead.
+    /// Walks are not probed: they stall with their progress instead.
     ///
     /// # Errors
     /// [`Unread::Miss`]
     pub fn probe(&self, message: &Message, collection_bytes_max: u64) -> Result<(), Unread> {
         let state = &self.core.state;
-        let write = |write: &Write| ignoring_damage(state.probe_write(write, collection_bytes_max));
+        let write = |write: &Write| self.probe_write(write, collection_bytes_max);
         let get = |get: &Get| ignoring_damage(state.rows.probe(get.key.bytes.as_bytes()));
         match message {
             Message::Get { get: own, .. } => get(own),
-            Message::Measure { .. } => read_all(state.trees().map(Rows::measure).map(ignoring_damage)),
+            Message::Measure { .. } => self.probe_statistics(),
             Message::ToLeader(message) => match message {
                 ToLeader::Write { write: own, .. } => write(own),
                 ToLeader::WriteMany { writes, .. } => read_all(writes.iter().map(|(_, own)| write(own))),
@@ -48,17 +47,26 @@ impl Replica {
         }
     }
 
-    /// Requests the blocks at the start of a walk.
+    /// As [`Replica::probe`], for a write.
     ///
     /// # Errors
-    /// [`Unread`]
-    pub fn probe_walk(&self, walk: &Walk) -> Result<(), Unread> {
-        let Some(rows) = self.core.state.source(walk.source) else {
-            return Ok(());
-        };
-        let ahead_bytes = walk::ahead_bytes(rows, walk, 0);
-        let scanned = rows.scan(&walk.range, walk.forward, ahead_bytes, |_| ControlFlow::Break(()));
-        scanned.map(drop).map_err(|interrupted| interrupted.cause)
+    /// [`Unread::Miss`]
+    pub fn probe_write(&self, write: &Write, collection_bytes_max: u64) -> Result<(), Unread> {
+        let row = ignoring_damage(self.rows().probe(write.key.bytes.as_bytes()));
+        ignoring_damage(self.core.state.probe_limit(write, collection_bytes_max)).and(row)
+    }
+
+    /// As [`Replica::probe`], for its item count and size.
+    ///
+    /// # Errors
+    /// [`Unread::Miss`]
+    pub fn probe_statistics(&self) -> Result<(), Unread> {
+        read_all(self.core.state.trees().map(Rows::measure).map(ignoring_damage))
+    }
+
+    /// The tree that a walk reads.
+    pub fn source(&self, source: Source) -> Option<&Rows> {
+        self.core.state.source(source)
     }
 }
 
@@ -67,11 +75,6 @@ fn ignoring_damage(read: Result<(), Unread>) -> Result<(), Unread> {
 }
 
 impl State {
-    fn probe_write(&self, write: &Write, collection_bytes_max: u64) -> Result<(), Unread> {
-        let row = self.rows.probe(write.key.bytes.as_bytes());
-        self.probe_limit(write, collection_bytes_max).and(row)
-    }
-
     /// Loads what the size check of the write's item collection needs.
     pub(super) fn probe_limit(&self, write: &Write, collection_bytes_max: u64) -> Result<(), Unread> {
         if self.locals.is_empty() || self.rows.base().is_none() {

@@ -1,113 +1,83 @@
 //! One partition's part of a page of Query or Scan, or of a search.
 
-use super::{ActorId, Ballot, Outbox, Reply, RequestId, Row, State};
+use super::{ActorId, Ballot, Message, Outbox, Reply, RequestId, Row, State};
 use crate::error::Error;
 use crate::features::Feature;
 use crate::limits;
 use crate::request::plan::{Search, Source, Walk, Walked};
-use crate::rows::{Interrupted, READ_AHEAD_BYTES, Rows};
-use crate::runs::Unread;
+use crate::rows::{Interrupted, Rows};
+use crate::runs::{Run, Unread};
 use crate::table::stored_vector;
 use crate::value::Item;
 use crate::value::key::KeyRange;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-/// A walk that is waiting for blocks. It has its own snapshot, so it completes whatever happens to its replica meanwhile.
-#[derive(Clone, Debug)]
-pub struct SuspendedWalk {
-    rows: Rows,
-    rest: KeyRange,
-    to: ActorId,
-    request: RequestId,
-    walk: Rc<Walk>,
-    page: Box<Walked>,
-}
-
-impl SuspendedWalk {
-    /// Continues it. It responds, or is suspended again.
-    pub fn resume(self, out: &mut impl Outbox) {
-        run(
-            &self.rows,
-            Some(&self.rest),
-            self.to,
-            self.request,
-            self.walk,
-            self.page,
-            out,
-        );
-    }
-}
+/// The most that a walk reads ahead in one run.
+const AHEAD_BYTES_MAX: u64 = 2 << 20;
 
 /// Continues `page` over the rows of this partition, and responds with it.
+#[inline(never)]
 pub(super) fn start(
     state: &State,
     to: ActorId,
     request: RequestId,
-    walk: Rc<Walk>,
-    page: Box<Walked>,
-    out: &mut impl Outbox,
-) {
-    match state.source(walk.source) {
-        Some(rows) => run(rows, None, to, request, walk, page, out),
-        None => run(&Rows::default(), None, to, request, walk, page, out),
-    }
-}
-
-/// The bytes to read ahead: those of the rest of the page. A partition's rows are of similar size.
-pub(super) fn ahead_bytes(rows: &Rows, walk: &Walk, scanned: usize) -> usize {
-    let Some(limit) = walk.limit.filter(|_| rows.base().is_some()) else {
-        return READ_AHEAD_BYTES;
-    };
-    let counts = rows.counts();
-    let row_bytes = (counts.bytes / counts.items.max(1)) as usize + 64;
-    limit
-        .saturating_sub(scanned)
-        .saturating_mul(row_bytes)
-        .min(READ_AHEAD_BYTES)
-}
-
-#[inline(never)]
-fn run(
-    rows: &Rows,
-    rest: Option<&KeyRange>,
-    to: ActorId,
-    request: RequestId,
-    walk: Rc<Walk>,
+    mut walk: Rc<Walk>,
     mut page: Box<Walked>,
     out: &mut impl Outbox,
 ) {
-    let ahead_bytes = ahead_bytes(rows, &walk, page.scanned);
-    let scanned = rows.scan(rest.unwrap_or(&walk.range), walk.forward, ahead_bytes, |row| {
-        evaluate(&walk, row, &mut page);
+    let rows = state.source(walk.source);
+    match rows.map_or(Ok(false), |rows| fill_page(rows, &walk.range, &walk, &mut page)) {
+        Ok(ended) => out.reply(to, Reply::Walked { request, page, ended }),
+        Err(Interrupted {
+            cause: Unread::Failed, ..
+        }) => {
+            let error = Error::unreadable(&walk.table.name);
+            out.reply(to, Reply::failed(request, 0, Ballot::NONE, error));
+        }
+        Err(Interrupted {
+            cause: Unread::Miss,
+            rest,
+        }) => {
+            Rc::make_mut(&mut walk).range = rest;
+            out.stall(to, Message::Walk { request, walk, page });
+        }
+    }
+}
+
+/// The bytes to read ahead in the largest run, for the rest of a page. It assumes rows of similar size.
+pub fn ahead_bytes(rows: &Rows, walk: &Walk, page: &Walked) -> usize {
+    let Some((runs, _)) = rows.base().map(|base| base.parts()) else {
+        return 0;
+    };
+    let (sums, sizes) = (runs.sums(), runs.runs().map(Run::bytes));
+    let count = sums.count.max(1).cast_unsigned();
+    let row_bytes = (sums.bytes.max(0).cast_unsigned() / count).max(1) as usize;
+    let rows_left = (walk.page_bytes_max.saturating_sub(page.read_bytes()) / row_bytes)
+        .saturating_add(1)
+        .min(walk.limit.unwrap_or(usize::MAX).saturating_sub(page.scanned)) as u64;
+    // A scan finds its rows in all runs, in proportion to their sizes. A query may find them in one.
+    let stored = match walk.hashes.start() == walk.hashes.end() {
+        true => sizes.sum(),
+        false => sizes.max().unwrap_or(0),
+    };
+    ((stored + stored / 8).saturating_mul(rows_left) / count).min(AHEAD_BYTES_MAX) as usize
+}
+
+/// Adds the rows of `range` to a page. Returns whether that is full.
+///
+/// # Errors
+/// [`Interrupted`], with the keys to continue with.
+#[inline(never)]
+pub fn fill_page(rows: &Rows, range: &KeyRange, walk: &Walk, page: &mut Walked) -> Result<bool, Interrupted> {
+    rows.scan(range, walk.forward, ahead_bytes(rows, walk, page), |row| {
+        evaluate(walk, row, page);
         if page.read_bytes() > walk.page_bytes_max || walk.limit.is_some_and(|limit| page.scanned >= limit) {
             page.last = Some(row.item().clone());
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
-    });
-    match scanned {
-        Ok(ended) => out.reply(to, Reply::Walked { request, page, ended }),
-        Err(Interrupted {
-            cause: Unread::Failed, ..
-        }) => {
-            out.reply(
-                to,
-                Reply::failed(request, 0, Ballot::NONE, Error::unreadable(&walk.table.name)),
-            );
-        }
-        Err(Interrupted {
-            cause: Unread::Miss,
-            rest,
-        }) => out.suspend(SuspendedWalk {
-            rows: rows.clone(),
-            rest,
-            to,
-            request,
-            walk,
-            page,
-        }),
-    }
+    })
 }
 
 impl State {

@@ -144,7 +144,8 @@ impl Build {
         Rc::new(Base::new(&base.pager, Runs::default(), Some(build)))
     }
 
-    pub(super) fn result(&self) -> Option<Runs> {
+    /// Its runs, once it is complete.
+    pub fn result(&self) -> Option<Runs> {
         self.state.borrow().result.clone()
     }
 

@@ -1,7 +1,7 @@
 //! The block cache, with CLOCK eviction. Several databases may share one.
 //!
 //! Segments refer to their blocks weakly, so a block stays readable while the cache, a scan or a pin holds it. Unless memory is scarce,
-//! eviction happens only between rounds of loading, and spares what the last round has read.
+//! eviction happens only when a round of loading begins or ends, and spares what was read since the last eviction.
 
 use super::Segment;
 use super::block::Block;
@@ -61,7 +61,7 @@ impl Cached {
         }
     }
 
-    pub(super) fn used(&self) -> u32 {
+    fn used(&self) -> u32 {
         match self {
             Cached::Head(head) => head.used.get(),
             Cached::Block(block) => block.used.get(),

@@ -6,7 +6,8 @@
 //! | [`Log`] | an append-only run that expires from its start |
 //! | [`Run`], [`Segment`] | a run is a list of segments. A segment is the unit of writing: a head and blocks |
 //! | [`Scan`] | reads several runs in key order |
-//! | [`Pager`], [`Cache`] | the reads that a database is waiting for; the blocks in memory |
+//! | [`Pager`], [`Cache`] | the misses of the running reader; the blocks in memory |
+//! | [`Reader`], [`Round`] | a reader that waits for blocks; its reads |
 //!
 //! Nothing here does I/O. A read that needs a block which is not in memory registers it with the pager and returns [`Unread::Miss`]. The host
 //! loads the block, and the caller retries.
@@ -19,6 +20,7 @@ mod head;
 mod log;
 mod merge;
 mod pager;
+mod round;
 mod run;
 mod scan;
 mod segment;
@@ -31,7 +33,8 @@ pub use cache::{Cache, Sizes};
 pub use entry::{Entry, Sums, Value};
 pub use log::{Log, LogAppend};
 pub use merge::Merge;
-pub use pager::{DirectReader, Pager, PagerStats, Read};
+pub use pager::{DirectReader, Pager, PagerStats};
+pub use round::{Read, Reader, Round, Scope};
 pub use run::{Run, RunWriter};
 pub use scan::{Gap, Scan};
 pub use segment::{Loaded, Location, Segment, SegmentName, SegmentPool};

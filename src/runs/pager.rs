@@ -1,19 +1,16 @@
 //! The interface between reads and the host's storage.
 //!
-//! The host works in rounds: it takes the reads that have been requested, supplies their bytes, retries every reader that had a miss, and
-//! ends the round. A failed read fails the readers that need it in that round. Later readers request it again.
+//! It records the misses of the reader that is running, which a [`Round`](super::Round) then loads.
 //!
-//! What a round loads is pinned for as long as the retried readers use it. So they make progress even if the cache is emptied meanwhile.
-//!
-//! A storage that reads synchronously can also serve a request's first misses directly, which saves the stall and the round.
+//! A storage that reads synchronously can also serve a request's first misses directly, which saves the round.
 
 use super::cache::Cached;
+use super::round::{Attempt, Read};
 use super::{Cache, Location, Segment, Unread};
-use crate::sort;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::ops::Range;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 
 /// The bytes that one request may read directly. Longer reads take rounds, which read ahead, bound the memory and yield to the host.
 const DIRECT_BYTES: usize = 256 * 1024;
@@ -32,27 +29,10 @@ pub struct Pager {
     direct: OnceCell<DirectReader>,
     /// What the current request may still read directly.
     direct_bytes: Cell<usize>,
-    /// The rounds in progress. A fork has its own.
-    rounds: Cell<usize>,
-    requested: RefCell<Vec<Read>>,
-    failed: RefCell<Vec<Read>>,
-    /// The heads and blocks that rounds have loaded, and that waiting readers may still need.
-    pinned: RefCell<Vec<Cached>>,
-    /// The cache's round number when the latest round began. Shrinking and other databases advance that number too.
-    began: Cell<u32>,
+    pub(super) attempt: RefCell<Attempt>,
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
-}
-
-/// A range of a segment to load.
-#[derive(Clone, Debug)]
-pub struct Read {
-    segment: Weak<Segment>,
-    /// Where the segment is stored.
-    pub location: Location,
-    /// The range within it.
-    pub range: Range<u32>,
 }
 
 /// Counters since the database was opened.
@@ -89,11 +69,7 @@ impl Pager {
             violation: Cell::new(None),
             direct: OnceCell::new(),
             direct_bytes: Cell::new(0),
-            rounds: Cell::new(0),
-            requested: RefCell::default(),
-            failed: RefCell::default(),
-            pinned: RefCell::default(),
-            began: Cell::new(0),
+            attempt: RefCell::default(),
             stats: Cell::default(),
             backlog: Cell::new(0),
         })
@@ -138,10 +114,9 @@ impl Pager {
         self.direct.get_or_init(|| reader);
     }
 
-    /// Allows direct reads until [`Pager::end_request`]. The request is a round of its own for the cache, so no other reader may be waiting:
-    /// the blocks that it has so far could be evicted.
+    /// Allows direct reads until [`Pager::end_request`]. The request is a round of its own for the cache.
     pub fn begin_request(&self) {
-        if self.direct.get().is_some() && self.rounds.get() == 0 && !self.has_requests() {
+        if self.direct.get().is_some() {
             self.cache.begin_round();
             self.direct_bytes.set(DIRECT_BYTES);
         }
@@ -160,13 +135,14 @@ impl Pager {
             return;
         };
         let mut bytes = vec![0; range.len()];
-        if read(location, range.start, &mut bytes) && segment.install(range.clone(), &bytes).is_empty() {
+        if read(location, range.start, &mut bytes) && segment.install(range.clone(), &bytes, &mut Vec::new()).is_empty()
+        {
             self.direct_bytes.set(left);
             self.count_read(range);
         }
     }
 
-    fn count_read(&self, range: &Range<u32>) {
+    pub(super) fn count_read(&self, range: &Range<u32>) {
         self.stats.update(|stats| PagerStats {
             misses: stats.misses + 1,
             read_bytes: stats.read_bytes + range.len() as u64,
@@ -178,12 +154,17 @@ impl Pager {
     pub(super) fn request(&self, segment: &Rc<Segment>, range: Range<u32>) -> Unread {
         let has_failed =
             |failed: &Read| failed.segment.as_ptr() == Rc::as_ptr(segment) && failed.range.contains(&range.start);
-        let is_readable = !self.failed.borrow().iter().any(has_failed);
+        let mut attempt = self.attempt.borrow_mut();
+        let is_readable = !attempt.failed.iter().any(has_failed);
         let Some(location) = segment.location().filter(|_| is_readable) else {
             return Unread::Failed;
         };
+        if !attempt.is_pinning {
+            // Blocks cannot be verified without it.
+            attempt.pinned.extend(segment.cached_head().map(Cached::Head));
+        }
         let segment = Rc::downgrade(segment);
-        self.requested.borrow_mut().push(Read {
+        attempt.requested.push(Read {
             segment,
             location,
             range,
@@ -191,61 +172,26 @@ impl Pager {
         Unread::Miss
     }
 
-    /// Whether any read has been requested since the last round began.
+    /// Whether there are misses that no round has taken.
     pub fn has_requests(&self) -> bool {
-        !self.requested.borrow().is_empty()
+        !self.attempt.borrow().requested.is_empty()
     }
 
-    /// Starts a round, and returns its reads. Adjacent requests are combined.
-    pub fn begin_round(&self) -> Vec<Read> {
-        self.cache.begin_round();
-        self.began.set(self.cache.round());
-        self.rounds.update(|rounds| rounds + 1);
-        let mut reads = self.requested.take();
-        sort::by(&mut reads, |a, b| {
-            (a.location.name, a.range.start).cmp(&(b.location.name, b.range.start))
-        });
-        reads.dedup_by(|next, read| {
-            let is_adjacent = next.segment.ptr_eq(&read.segment)
-                && next.location == read.location
-                && next.range.start <= read.range.end;
-            if is_adjacent {
-                read.range.end = read.range.end.max(next.range.end);
-            }
-            is_adjacent
-        });
-        reads.iter().for_each(|read| self.count_read(&read.range));
-        reads
-    }
-
-    /// Supplies the bytes of a read; none if it has failed. Returns false if any of them are missing or damaged.
-    pub fn supply(&self, read: &Read, bytes: &[u8]) -> bool {
-        let segment = read.segment.upgrade();
-        let damaged = segment
-            .map(|segment| segment.install(read.range.clone(), bytes))
-            .unwrap_or_default();
-        let is_intact = damaged.is_empty();
-        let failed = damaged.into_iter().map(|range| Read { range, ..read.clone() });
-        self.failed.borrow_mut().extend(failed);
-        is_intact
-    }
-
-    /// Keeps a head or block in memory until the round ends. A direct read needs no pin, because its reader does not wait.
-    pub(super) fn pin(&self, loaded: Cached) {
-        if self.rounds.get() > 0 {
-            self.pinned.borrow_mut().push(loaded);
+    /// Drops them, because nothing waits for them or their reader will repeat them.
+    pub fn discard_requests(&self) {
+        let mut attempt = self.attempt.borrow_mut();
+        attempt.requested.clear();
+        if !attempt.is_pinning {
+            attempt.pinned.clear();
+            attempt.failed.clear();
         }
     }
 
-    /// Ends a round, after its readers were retried.
-    pub fn end_round(&self) {
-        self.rounds.update(|rounds| rounds.saturating_sub(1));
-        self.failed.take();
-        // A reader that restarts after a miss needs the same blocks again.
-        let (has_requests, began) = (self.has_requests(), self.began.get());
-        let elapsed = self.cache.round().wrapping_sub(began);
-        self.pinned
-            .borrow_mut()
-            .retain(|pinned| has_requests && pinned.used().wrapping_sub(began) <= elapsed);
+    /// Keeps a head or block in memory for the next attempt of the running reader.
+    pub(super) fn pin(&self, used: Cached) {
+        let mut attempt = self.attempt.borrow_mut();
+        if attempt.is_pinning {
+            attempt.pinned.push(used);
+        }
     }
 }

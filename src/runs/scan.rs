@@ -10,6 +10,9 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::rc::Rc;
 
+/// The rows of one partition key may all be in a small run, so each run reads ahead for them in full, up to this size.
+const COLLECTION_AHEAD_BYTES: usize = 256 * 1024;
+
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
 pub struct Scan {
@@ -56,7 +59,8 @@ impl Scan {
     pub(super) fn new(runs: Vec<(Run, KeyRange)>, is_forward: bool, ahead_bytes: usize) -> Scan {
         let largest = runs.iter().map(|(run, _)| run.bytes()).max().unwrap_or(0).max(1);
         let cursors = runs.into_iter().enumerate().map(|(age, (run, range))| Cursor {
-            ahead_bytes: (ahead_bytes as u64 * run.bytes().min(1 << 40) / largest) as usize,
+            ahead_bytes: ((ahead_bytes as u64 * run.bytes().min(1 << 40) / largest) as usize)
+                .max(single_hash(&range).map_or(0, |_| ahead_bytes.min(COLLECTION_AHEAD_BYTES))),
             run,
             age,
             range,
@@ -151,6 +155,12 @@ fn has_room_after(last: &[u8], to: Option<&OrderedBytes>) -> bool {
     to.is_none_or(|to| last < to.as_bytes() && to.as_bytes().strip_prefix(last) != Some(&[0]))
 }
 
+/// The partition hash of a range that lies within one.
+fn single_hash(range: &KeyRange) -> Option<&[u8]> {
+    let hash = range.from.as_bytes().get(..HASH_BYTES)?;
+    range.to.as_ref()?.as_bytes().starts_with(hash).then_some(hash)
+}
+
 impl Cursor {
     fn entry(&self, is_forward: bool) -> Option<Entry<'_>> {
         let (block, unread) = self.blocks.front()?;
@@ -215,9 +225,7 @@ impl Cursor {
 
     /// Whether the range lies within one partition hash, which the segment lacks.
     fn is_filtered(&self, head: &Head) -> bool {
-        let hash = self.range.from.as_bytes().get(..HASH_BYTES);
-        let is_single = |hash: &&[u8]| self.range.to.as_ref().is_some_and(|to| to.as_bytes().starts_with(hash));
-        hash.filter(is_single).is_some_and(|hash| !head.may_have_hash(hash))
+        single_hash(&self.range).is_some_and(|hash| !head.may_have_hash(hash))
     }
 
     /// Moves the keys of the next block from `range` to `blocks`.
@@ -271,28 +279,37 @@ impl Cursor {
         })
     }
 
-    /// Requests the next blocks of the current segment, unless this cursor still holds many.
+    /// Requests the next blocks, unless this cursor still holds many. It stops at a head that is not in memory, and requests that.
     fn read_ahead(&mut self, is_forward: bool) {
-        let held: usize = self.blocks.iter().map(|(block, _)| block.bytes.len()).sum();
-        let Some((_, segment)) = self.segment(is_forward).filter(|_| 2 * held < self.ahead_bytes) else {
+        let held: usize = self.blocks.iter().skip(1).map(|(block, _)| block.bytes.len()).sum();
+        let Some((mut position, _)) = self.segment(is_forward).filter(|_| 2 * held < self.ahead_bytes) else {
             return;
         };
-        let Some(head) = segment.cached_head().filter(|head| !self.is_filtered(head)) else {
-            return;
-        };
+        let next = |at: usize| if is_forward { at + 1 } else { at.wrapping_sub(1) };
+        let is_passed = |last: &[u8]| !is_forward && last < self.range.from.as_bytes();
+        let mut bytes = 0;
         self.requested = 0;
-        let (mut at, mut bytes) = (self.block_position(&head, is_forward), 0);
-        while let Some(block) = head.blocks.get(at).filter(|_| bytes < self.ahead_bytes) {
-            if !is_forward && head.last(block) < self.range.from.as_bytes() {
-                return;
+        while let Some(segment) = self.run.segments().get(position)
+            && !is_passed(segment.last.as_bytes())
+            && let Some(head) = segment.head().ok().filter(|head| !self.is_filtered(head))
+        {
+            let mut at = self.block_position(&head, is_forward);
+            while let Some(block) = head.blocks.get(at) {
+                // The scan may start near the end of its first block.
+                let is_first = self.requested == 0;
+                bytes += block.range.len() / if is_first { 4 } else { 1 };
+                if is_passed(head.last(block)) || is_first && !self.blocks.is_empty() && bytes >= self.ahead_bytes {
+                    return;
+                }
+                segment.prefetch(&head, at);
+                self.requested += 1;
+                if bytes >= self.ahead_bytes || is_forward && !has_room_after(head.last(block), self.range.to.as_ref())
+                {
+                    return;
+                }
+                at = next(at);
             }
-            segment.prefetch(&head, at);
-            self.requested += 1;
-            if is_forward && !has_room_after(head.last(block), self.range.to.as_ref()) {
-                return;
-            }
-            bytes += block.range.len();
-            at = if is_forward { at + 1 } else { at.wrapping_sub(1) };
+            position = next(position);
         }
     }
 }

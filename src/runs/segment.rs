@@ -174,13 +174,17 @@ impl Segment {
     }
 
     pub(super) fn head(self: &Rc<Self>) -> Result<Rc<Head>, Unread> {
-        let Some(head) = self.cached_head() else {
-            let is_small = self.bytes as usize <= self.pager.cache.sizes.segment_bytes / SMALL_SHARE;
-            let range = 0..if is_small { self.bytes } else { self.head_bytes };
-            self.pager.read_directly(self, &range);
-            return self.cached_head().ok_or_else(|| self.pager.request(self, range));
+        let head = match self.cached_head() {
+            Some(head) => head,
+            None => {
+                let is_small = self.bytes as usize <= self.pager.cache.sizes.segment_bytes / SMALL_SHARE;
+                let range = 0..if is_small { self.bytes } else { self.head_bytes };
+                self.pager.read_directly(self, &range);
+                self.cached_head().ok_or_else(|| self.pager.request(self, range))?
+            }
         };
         head.used.set(self.pager.cache.round());
+        self.pager.pin(Cached::Head(Rc::clone(&head)));
         Ok(head)
     }
 
@@ -198,15 +202,16 @@ impl Segment {
             return Err(self.pager.request(self, handle.range.clone()));
         };
         block.used.set(self.pager.cache.round());
+        self.pager.pin(Cached::Block(Rc::clone(&block)));
         Ok(block)
     }
 
     /// Requests a block that a scan is going to need.
     pub(super) fn prefetch(self: &Rc<Self>, head: &Head, at: usize) {
-        if let Some(handle) = head.blocks.get(at)
-            && handle.block.borrow().strong_count() == 0
-        {
-            self.pager.request(self, handle.range.clone());
+        let Some(handle) = head.blocks.get(at) else { return };
+        match handle.block.borrow().upgrade() {
+            Some(block) => self.pager.pin(Cached::Block(block)),
+            None => drop(self.pager.request(self, handle.range.clone())),
         }
     }
 
@@ -240,8 +245,13 @@ impl Segment {
         }))
     }
 
-    /// Verifies and caches the bytes of `range`. Returns the ranges that are missing or damaged.
-    pub(super) fn install(self: &Rc<Self>, range: Range<u32>, bytes: &[u8]) -> Vec<Range<u32>> {
+    /// Verifies, caches and pins the bytes of `range`. Returns the ranges that are missing or damaged.
+    pub(super) fn install(
+        self: &Rc<Self>,
+        range: Range<u32>,
+        bytes: &[u8],
+        pinned: &mut Vec<Cached>,
+    ) -> Vec<Range<u32>> {
         let verified = |part: &Range<u32>, checksum: u32| {
             let part = bytes.get(part.start.checked_sub(range.start)? as usize..(part.end - range.start) as usize)?;
             (crc32c(&[part]) == checksum).then_some(part)
@@ -249,8 +259,6 @@ impl Segment {
         let cache = &self.pager.cache;
         let head = match self.cached_head() {
             Some(head) => head,
-            // It was evicted during the read. The retry requests it again.
-            None if range.start > 0 => return Vec::new(),
             None => {
                 let head = verified(&(0..self.head_bytes), self.head_checksum);
                 let Some(head) = head.and_then(|head| Head::read(head, self.bytes, self.last.as_bytes()).ok()) else {
@@ -259,11 +267,11 @@ impl Segment {
                 let head = Rc::new(head);
                 self.head.replace(Rc::downgrade(&head));
                 cache.insert(self, Cached::Head(Rc::clone(&head)));
-                self.pager.pin(Cached::Head(Rc::clone(&head)));
                 head
             }
         };
         head.used.set(cache.round());
+        pinned.push(Cached::Head(Rc::clone(&head)));
         // A read this long belongs to a merge or to a bulk load, which would otherwise displace the working set.
         let is_bulk = range.len() > cache.sizes.segment_bytes / 4;
         let first = head.blocks.partition_point(|handle| handle.range.start < range.start);
@@ -273,7 +281,11 @@ impl Segment {
             .skip(first)
             .take_while(|handle| handle.range.end <= range.end);
         let mut damaged = Vec::new();
-        for handle in covered.filter(|handle| handle.block.borrow().strong_count() == 0) {
+        for handle in covered {
+            if let Some(block) = handle.block.borrow().upgrade() {
+                pinned.push(Cached::Block(block));
+                continue;
+            }
             let block = verified(&handle.range, handle.checksum);
             let Some(block) = block
                 .and_then(|block| Block::read(block, head.last(handle)).ok())
@@ -283,7 +295,7 @@ impl Segment {
                 continue;
             };
             handle.block.replace(Rc::downgrade(&block));
-            self.pager.pin(Cached::Block(Rc::clone(&block)));
+            pinned.push(Cached::Block(Rc::clone(&block)));
             if !is_bulk || !self.pager.is_resident() && cache.bytes() < cache.capacity() {
                 cache.insert(self, Cached::Block(block));
             }

@@ -46,16 +46,18 @@ impl Store {
     /// Repeats a read until it has no miss.
     fn read<T>(&self, mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, Unread> {
         let mut result = read();
+        let mut round = Round::begin(&self.pager);
         for _ in 0..10_000 {
             if !matches!(result, Err(Unread::Miss)) {
                 return result;
             }
-            for read in self.pager.begin_round() {
+            for read in &round.reads {
                 let range = read.range.start as usize..read.range.end as usize;
-                self.pager.supply(&read, &self.segments[&read.location.name][range]);
+                round.supply(read, &self.segments[&read.location.name][range], false);
             }
+            let _attempt = round.enter();
             result = read();
-            self.pager.end_round();
+            round = Round::begin(&self.pager);
         }
         panic!("a read makes no progress");
     }

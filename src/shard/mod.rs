@@ -56,7 +56,7 @@ pub use verify::INDEX_MISMATCH;
 
 use crate::cluster::{Cluster, ClusterOptions, Ticket, local};
 use crate::error::Error;
-use crate::executor::{CallResult, Completed, Executor, MemoryEstimate, OwnedRequest, Request};
+use crate::executor::{CallResult, Completed, Executor, Freshness, MemoryEstimate, OwnedRequest, Request};
 use crate::features::Feature;
 use crate::live::{LiveQueries, Scope};
 use crate::request::plan::{Plan, Work};
@@ -204,6 +204,7 @@ impl Shard {
             executor.shared_catalog = Some(Rc::clone(&node.definitions().catalog));
         }
         local::set_expiry_filter(&mut executor.cluster, Rc::clone(&node.fence) as _);
+        crate::cluster::paging::set_serial(&mut executor.cluster);
         tracker::track(&node, &executor.cluster);
         outbox::recover(&node)
             .and_then(|()| transaction::recover(&node))
@@ -265,6 +266,7 @@ impl Shard {
                 ticket,
                 result,
                 is_write,
+                freshness: Freshness::default(),
             };
             node.executor().pending.completed.push_back(completed);
         });

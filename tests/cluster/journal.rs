@@ -7,7 +7,7 @@ use snowglobe::cluster::{Network, Target};
 use snowglobe::persistence::{Batch, BatchSequencer, CheckpointOptions, CheckpointStep, Fallback, Journal, Replay};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
-use snowglobe::runs::{Cache, SegmentName, Sizes, Unread};
+use snowglobe::runs::{Cache, Round, SegmentName, Sizes, Unread};
 use snowglobe::store::records::RecordWriter;
 use snowglobe::store::root::{CataloguePlace, Root};
 use snowglobe::store::snapshot::{RegionRecord, Sink, SnapshotReader};
@@ -140,14 +140,16 @@ impl Store {
         }
         let mut preload = replay.preload(false);
         let mut loaded = preload.run();
+        let mut round = Round::begin(replay.pager());
         while loaded == Err(Unread::Miss) {
-            for read in replay.pager().begin_round() {
+            for read in &round.reads {
                 let range = read.range.start as usize..read.range.end as usize;
                 let bytes = self.segments[&read.location.name].get(range);
-                replay.pager().supply(&read, bytes.unwrap_or_default());
+                round.supply(read, bytes.unwrap_or_default(), false);
             }
+            let _attempt = round.enter();
             loaded = preload.run();
-            replay.pager().end_round();
+            round = Round::begin(replay.pager());
         }
         loaded.map_err(|_| Corrupt::Unreadable)?;
         let (region, journal) = replay.finish()?;

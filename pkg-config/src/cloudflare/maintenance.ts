@@ -79,7 +79,7 @@ export class Maintenance {
 
   /** Does a slice of the work, and schedules the rest. */
   async run(session: Session): Promise<void> {
-    const loading = session.whenExecuted();
+    const loading = session.whenJobsLoaded();
     if (loading !== undefined) await loading;
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
     const next = session.use((engine) => engine.nextDeadline());
@@ -95,7 +95,7 @@ export class Maintenance {
     this.#unscheduled(() => session.tick());
     for (let steps = 1; hasMore; steps += 1) {
       const outcome = this.#unscheduled(() => step(session));
-      const loading = session.whenExecuted();
+      const loading = session.whenJobsLoaded();
       if (loading !== undefined) {
         this.#deadline = Math.min(this.#deadline, Date.now() + PAUSE_MS);
         await loading;

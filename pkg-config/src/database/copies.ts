@@ -6,6 +6,7 @@ import { breather } from '../base/host-timers.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
 import { Loader, loaders } from '../engine/loader.js';
+import { Pending } from '../engine/pending.js';
 import { schemaState, setSchemaState } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import type { LocalDatabase } from '../persistence/local-database.js';
@@ -24,13 +25,15 @@ async function storedCopy<Taken extends { free(): void } | undefined>(
 ): Promise<Taken> {
   for (;;) {
     session.check();
-    const earlier = session.whenExecuted();
-    if (earlier !== undefined) await earlier;
-    const state = session.storageState();
-    if (state?.isTaken === true) throw session.unavailable(state.error);
-    const copy = session.use(take);
+    const taken = session.inOrder(() => {
+      const state = session.storageState();
+      if (state?.isTaken === true) throw session.unavailable(state.error);
+      const copy = session.use(take);
+      return { copy, stored: session.whenStored('state') };
+    });
+    const { copy, stored } = taken instanceof Pending ? await taken.promise() : taken;
     try {
-      await session.whenStored('state');
+      await stored;
       return copy;
     } catch {
       if (!session.hasFailed) copy?.free();

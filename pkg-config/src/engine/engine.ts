@@ -61,12 +61,22 @@ export interface Engine {
   /** Loads the registers with the next update of a live query, whose id is the ticket; 0 when there is none. */
   nextLive(): number;
   closeLive(id: number): void;
-  /** Starts a round with the block reads that have been requested. */
-  beginRound(): ReadRound;
-  /** Continues the requests and live queries that were waiting for blocks. Call it within a round. */
-  resumeReads(): void;
-  /** Returns a status like a request. It is pending until the earlier requests have been executed. */
-  barrier(): number;
+  /** Starts a round with the misses of a job; undefined without stored rows. */
+  beginRound(): ReadRound | undefined;
+  /** The next round of a request, a live query, a backfill or a TTL sweep. */
+  nextRound(): ReadRound | undefined;
+  /** Continues the work that has waited for such a round. Call {@link runQueued} next. */
+  resumeReads(round: ReadRound): void;
+  /** Starts the queued requests that are ready. Returns true if it has paused at a marker: take the completions, and call it again. */
+  runQueued(): boolean;
+  /** Fails a write that is still waiting for its blocks or its turn. Returns whether it was; call {@link runQueued} then. */
+  cancel(ticket: number): boolean;
+  /** Whether a backfill, a TTL sweep or the whole region is waiting for blocks. */
+  isJobLoading(): boolean;
+  /** Whether a request may be partly executed. */
+  isMidWrite(): boolean;
+  /** Returns a status like a request. It completes after the earlier writes were executed, and before the later ones are. */
+  marker(): number;
   /** Loads the stored rows of a fork, if they fit in memory. Returns false if it needs blocks. */
   pin(): boolean;
   /** `run` returns the problems once it is done, and undefined if it needs blocks. */

@@ -1,14 +1,16 @@
-// Loads the blocks that an engine's reads have missed. It works in rounds: all reads of a round run concurrently, and then every waiting
-// reader is retried in one turn, while the engine still holds the blocks and knows which reads have failed.
+// Loads the blocks that an engine's readers have missed. Each reader has rounds of its own: the reads of a round run concurrently, and then
+// the reader is retried while the engine holds their blocks and knows which have failed.
 
-import { breather } from '../base/host-timers.js';
+import { breather, hostMicrotask } from '../base/host-timers.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {
   /** The location of a segment, an offset and a length for each read, one after another. */
   reads(): Float64Array;
-  /** Returns false if the bytes are missing or damaged. */
-  supply(index: number, bytes: Uint8Array): boolean;
+  /** Returns false if the bytes are missing or damaged. If the read `isShared`, another round has made the storage call. */
+  supply(index: number, bytes: Uint8Array, isShared: boolean): boolean;
+  /** Begins the next attempt of a job, which lasts until the round is freed. */
+  enter(): void;
   free(): void;
 }
 
@@ -35,25 +37,36 @@ export const loaders = new WeakMap<object, Loader>();
 
 /** Loads blocks for one engine. */
 export class Loader {
-  #waiters: Waiter[] = [];
-  #isRunning = false;
-  #current: ReadRound | undefined;
+  readonly #rounds = new Map<ReadRound, Waiter>();
+  /** The reads in flight, which rounds share. */
+  readonly #reads = new Map<string, Promise<Uint8Array>>();
+  #breathe = breather();
+  #isRetrying = false;
   #stopped: Error | undefined;
   #outage: PromiseRejectedResult | undefined;
-  /** Why a read of the last round has failed, if one has. */
+  /** During a retry: why a read of its round has failed, if one has. */
   failure: unknown;
-  /** The same for the last round with a failed read. A batch responds only after its other reads, which may take more rounds. */
+  /** The same for the last round with a failed read. A write responds only in its turn, which may be rounds later. */
   latestFailure: unknown;
 
   constructor(
-    private readonly engine: { beginRound(): ReadRound },
+    private readonly engine: { beginRound(): ReadRound | undefined },
     readonly source: SegmentSource,
   ) {}
 
-  /** Calls `retry` within the next round, or `fail` if the engine cannot be called. */
-  wait(waiter: Waiter): void {
-    this.#waiters.push(waiter);
-    if (!this.#isRunning) void this.#run();
+  /** Loads what a job has just missed, and calls `retry` as its next attempt; or `fail`, if the engine cannot be called. */
+  wait({ retry, fail }: Waiter): void {
+    try {
+      if (this.#stopped !== undefined) throw this.#stopped;
+      const round = this.engine.beginRound()!;
+      const attempt = (): void => {
+        round.enter();
+        retry();
+      };
+      void this.load(round, { retry: attempt, fail });
+    } catch (error) {
+      hostMicrotask(() => fail(error));
+    }
   }
 
   /** Repeats `attempt` for as long as it returns undefined, which means that it has missed blocks. */
@@ -77,55 +90,66 @@ export class Loader {
     if (this.#outage !== undefined) throw this.#outage.reason;
   }
 
-  /** Makes every further round fail its waiters, because the engine must not be called any more. */
+  /** Fails all rounds, because the engine must not be called any more. They retain the block cache, and their reads may never return. */
   stop(reason: Error): void {
     this.#stopped ??= reason;
+    for (const round of this.#rounds.keys()) this.#fail(round, this.#stopped);
   }
 
-  /** Frees the round in progress, after {@link stop}. It retains the block cache, and its reads may never return. */
-  endRound(): void {
-    this.#current?.free();
-    this.#current = undefined;
-  }
-
-  async #run(): Promise<void> {
-    this.#isRunning = true;
-    const breathe = breather();
-    while (this.#waiters.length > 0) {
-      // The requests of the same turn share a round. A storage that reads synchronously must not block the event loop for a long scan.
-      await breathe(ROUND_BYTES);
-      try {
-        await this.#round();
-      } catch (error) {
-        for (const waiter of this.#waiters.splice(0)) waiter.fail(error);
-      }
-    }
-    this.#isRunning = false;
-  }
-
-  async #round(): Promise<void> {
-    if (this.#stopped !== undefined) throw this.#stopped;
-    const round = this.engine.beginRound();
-    this.#current = round;
+  /** Performs the reads of a round, retries its reader, and frees it. It never rejects. */
+  async load(round: ReadRound, waiter: Waiter): Promise<void> {
+    if (this.#rounds.size === 0 && !this.#isRetrying) this.#breathe = breather();
+    this.#rounds.set(round, waiter);
     try {
+      // A storage that reads synchronously must not block the event loop for a long scan.
+      await this.#breathe(ROUND_BYTES);
+      if (this.#stopped !== undefined) throw this.#stopped;
       const figures = round.reads();
       const reads = Array.from({ length: figures.length / READ_FIGURES }, (_, at) =>
-        figures.subarray(at * READ_FIGURES, (at + 1) * READ_FIGURES),
+        this.#read(figures.subarray(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
       );
-      const results = await Promise.allSettled(reads.map((read) => this.source.read(read)));
+      const results = await Promise.allSettled(reads.map(({ bytes }) => bytes));
       if (this.#stopped !== undefined) throw this.#stopped;
-      this.failure = undefined;
       this.#outage = results.find((result) => result.status === 'rejected');
       results.forEach((result, at) => {
+        const { read, isShared } = reads[at]!;
         const isRead = result.status === 'fulfilled';
-        if (!round.supply(at, isRead ? result.value : NO_BYTES))
-          this.failure ??= isRead ? this.source.damage(reads[at]!) : result.reason;
+        if (!round.supply(at, isRead ? result.value : NO_BYTES, isShared))
+          this.failure ??= isRead ? this.source.damage(read) : result.reason;
       });
       this.latestFailure = this.failure ?? this.latestFailure;
-      for (const waiter of this.#waiters.splice(0)) waiter.retry();
-    } finally {
-      this.#outage = undefined;
-      this.endRound();
+      this.#rounds.delete(round);
+      this.#isRetrying = true;
+      waiter.retry();
+      free(round);
+    } catch (error) {
+      if (this.#isRetrying) this.#rounds.set(round, waiter);
+      this.#fail(round, error);
     }
+    this.failure = this.#outage = undefined;
+    this.#isRetrying = false;
+  }
+
+  #read(read: Float64Array) {
+    const key = read.join();
+    const shared = this.#reads.get(key);
+    const bytes = shared ?? this.source.read(read).finally(() => this.#reads.delete(key));
+    this.#reads.set(key, bytes);
+    return { read, bytes, isShared: shared !== undefined };
+  }
+
+  #fail(round: ReadRound, error: unknown): void {
+    const waiter = this.#rounds.get(round);
+    if (!this.#rounds.delete(round)) return;
+    free(round);
+    hostMicrotask(() => waiter!.fail(error));
+  }
+}
+
+function free(round: ReadRound): void {
+  try {
+    round.free();
+  } catch {
+    // A trap has left it borrowed, and its wasm instance is discarded.
   }
 }

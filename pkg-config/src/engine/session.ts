@@ -28,7 +28,7 @@ import {
 } from './backend.js';
 import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
-import { type Loader, loaders } from './loader.js';
+import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
 import type { Loss, StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
@@ -92,6 +92,7 @@ interface Execution<Result> {
 }
 
 interface Waiter {
+  readonly mayWrite: boolean;
   /** Runs while the registers describe the response. */
   complete(): void;
   fail(error: unknown): void;
@@ -132,8 +133,11 @@ export class Session extends Backend implements EncodedResponse {
   private jobs = 0;
   /** Set if the engine has stored rows. */
   readonly loader: Loader | undefined;
-  /** Whether the engine is waiting for blocks. */
-  isLoading = false;
+  /** While it is set, the engine's rounds wait for a later call. */
+  defersLoads = false;
+  private rounds = 0;
+  /** Resolved when no job is waiting for blocks. */
+  private readonly jobWaiters: (() => void)[] = [];
   private held: Promise<void> | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
@@ -228,7 +232,7 @@ export class Session extends Backend implements EncodedResponse {
     const failure = { name, status, metadata: this.metadata(status), members };
     const error = serviceException(message === undefined ? failure : { ...failure, message });
     const isUnreadable = status === 500 && this.loader !== undefined && this.engine.isUnreadable();
-    const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.failure : undefined;
+    const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.latestFailure : undefined;
     return cause === undefined ? error : withCause(error, cause);
   }
 
@@ -313,8 +317,8 @@ export class Session extends Backend implements EncodedResponse {
     if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
     if (status === Status.Pending) {
       if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
-      if (this.isShard) execution.isForwarded = !this.isRead(execution.operation);
-      return this.whenComplete(() => this.respond(this.status, execution), execution.operation);
+      if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
+      return this.whenComplete(() => this.respond(this.status, execution), execution.isForwarded ?? isWrite);
     }
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
@@ -350,25 +354,21 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
-  private whenComplete<Result>(read: () => Result | Pending<Result>, operation?: number): Pending<Result> {
+  private whenComplete<Result>(read: () => Result | Pending<Result>, mayWrite = true): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
     // The next engine can repeat a read that was waiting for blocks.
     const fail = (error: unknown): void =>
-      pending.reject(
-        error instanceof SupersededError && this.isRead(operation) ? new SupersededError(error.message, false) : error,
-      );
-    this.waiting.set(ticket, { complete: () => pending.adopt(read), fail });
+      pending.reject(error instanceof SupersededError && !mayWrite ? new SupersededError(error.message, false) : error);
+    this.waiting.set(ticket, { mayWrite, complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
-      if (this.waiting.delete(ticket) && this.waiting.size === 0) this.onIdle?.();
+      if (!this.waiting.delete(ticket)) return;
+      // A listener may abort a request within a tick.
+      if (this.isLoading) hostMicrotask(() => this.resume(() => this.engine.cancel(ticket)));
+      if (this.waiting.size === 0) this.onIdle?.();
     };
     this.schedule();
     return pending;
-  }
-
-  /** It goes by the operation, because a request in the engine's queue may not have a plan yet. */
-  private isRead(operation: number | undefined): boolean {
-    return operation !== undefined && this.module.isRead(operation);
   }
 
   /** Puts the item of one line of a bulk operation. Returns its error, or a promise of that. */
@@ -435,6 +435,21 @@ export class Session extends Backend implements EncodedResponse {
 
   get hasWaitingRequests(): boolean {
     return this.waiting.size > 0;
+  }
+
+  get hasWaitingWrites(): boolean {
+    for (const { mayWrite } of this.waiting.values()) if (mayWrite) return true;
+    return false;
+  }
+
+  /** Whether a request may be partly executed. */
+  get isMidWrite(): boolean {
+    return this.useStored(() => this.engine.isMidWrite());
+  }
+
+  /** Whether anything in the engine is waiting for blocks. */
+  get isLoading(): boolean {
+    return this.rounds > 0;
   }
 
   /** The number of requests that wait in the engine, plus the jobs of {@link track}. */
@@ -514,15 +529,22 @@ export class Session extends Backend implements EncodedResponse {
 
   async flush(): Promise<void> {
     this.check();
-    const earlier = this.whenExecuted();
-    if (earlier !== undefined) await earlier;
+    const earlier = this.inOrder(() => {});
+    if (earlier instanceof Pending) await earlier.promise();
     await this.persistence?.save();
   }
 
-  /** Resolves once the requests that are waiting for blocks have been executed; undefined if there are none. */
-  whenExecuted(): Promise<void> | undefined {
-    if (!this.isLoading || this.use((engine) => engine.barrier()) !== Status.Pending) return undefined;
-    return new Promise((resolve, reject) => this.whenComplete(() => {}).listen(resolve, reject));
+  /** Calls `run` after the earlier writes have been executed, and before the later ones are. */
+  inOrder<Result>(run: () => Result): Result | Pending<Result> {
+    return this.loader !== undefined && this.use((engine) => engine.marker()) === Status.Pending
+      ? this.whenComplete(run)
+      : run();
+  }
+
+  /** Resolves once no backfill or TTL sweep is waiting for blocks; undefined if none is. */
+  whenJobsLoaded(): Promise<void> | undefined {
+    if (!this.isLoading || !this.use((engine) => engine.isJobLoading())) return undefined;
+    return new Promise((resolve) => this.jobWaiters.push(resolve));
   }
 
   /** Repeats a call of the engine for as long as it returns undefined because it needs blocks. */
@@ -537,25 +559,45 @@ export class Session extends Backend implements EncodedResponse {
     return result;
   }
 
-  /** Loads the blocks that the engine has requested, if any, and then resumes it. */
+  /** Starts the rounds that the engine has requested, if any. */
   loadBlocks(): void {
-    if (this.isLoading || (this.register(Register.Timed) & Flag.NeedsBlocks) === 0 || this.loader === undefined) return;
-    this.isLoading = true;
-    const fail = (error: unknown): void => {
-      this.isLoading = false;
-      if (isTrap(error)) this.fail(error);
-    };
+    if ((this.register(Register.Timed) & Flag.NeedsBlocks) === 0 || this.loader === undefined || this.defersLoads) return;
+    for (let round = this.engine.nextRound(); round !== undefined; round = this.engine.nextRound()) this.load(round);
+  }
+
+  private load(round: ReadRound): void {
+    this.rounds += 1;
     const retry = (): void => {
-      this.isLoading = false;
-      if (this.hasFailed || this.isSuperseded) return;
-      try {
-        this.engine.resumeReads();
-      } catch (error) {
-        return void this.fail(error);
-      }
-      this.tickInBackground();
+      this.rounds -= 1;
+      this.resume(() => this.engine.resumeReads(round));
+      this.onIdle?.();
     };
-    this.loader.wait({ retry, fail });
+    const fail = (error: unknown): void => {
+      this.rounds -= 1;
+      if (isTrap(error)) this.fail(error);
+      this.onIdle?.();
+    };
+    void this.loader!.load(round, { retry, fail });
+  }
+
+  /** Makes a call that may unblock queued requests, and completes those. */
+  private resume(unblock: () => unknown): void {
+    const isStopped = (): boolean =>
+      this.hasFailed || this.isSuperseded || (this.rejection !== undefined && this.waiting.size === 0);
+    try {
+      let isPaused = !isStopped() && unblock() !== false;
+      while (isPaused && !isStopped()) {
+        isPaused = this.engine.runQueued();
+        if (this.jobWaiters.length > 0 && !this.engine.isJobLoading()) this.wakeJobWaiters();
+        this.tickInBackground();
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  private wakeJobWaiters(): void {
+    for (const wake of this.jobWaiters.splice(0)) wake();
   }
 
   /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
@@ -713,23 +755,23 @@ export class Session extends Backend implements EncodedResponse {
     this.waiting.clear();
     for (const waiter of waiters) waiter.fail(reason);
     for (const resolve of this.tickWaiters.splice(0)) resolve();
+    this.wakeJobWaiters();
     this.wakeSleepers(Number.POSITIVE_INFINITY);
     this.onIdle?.();
   }
 
   async drain(mayWait: boolean): Promise<void> {
-    // Blocks load without the clock, so these requests can complete in any case.
-    const loading = mayWait || this.rejection !== undefined ? undefined : this.whenExecuted();
     this.rejection ??= new DatabaseClosedError();
     this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);
-    if (loading !== undefined) await loading.catch(() => {});
-    if (this.waiting.size > 0 && !mayWait) this.stop(this.rejection);
-    if (this.waiting.size > 0) {
+    this.wakeJobWaiters();
+    // Blocks load without the clock, so the requests that wait for them can complete in any case.
+    while (this.waiting.size > 0 && (mayWait || this.isLoading)) {
       await new Promise<void>((resolve) => {
         this.onIdle = resolve;
       });
     }
+    if (this.waiting.size > 0) this.stop(this.rejection);
     this.clock.cancel();
   }
 

@@ -84,7 +84,7 @@ export interface StoredEngine {
   setDirectSource(source: DirectSource): void;
   /** Whether a backfill of stored rows is in progress. */
   isBackfilling(): boolean;
-  beginRound(): ReadRound;
+  beginRound(): ReadRound | undefined;
   /**
    * Adds the last response to the deduplication cache, in case the sender retries with another owner. It is stored with the request's
    * changes. The sender has received the responses to all of its requests up to `answered`.

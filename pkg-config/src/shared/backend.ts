@@ -251,11 +251,11 @@ export class SharedBackend extends SwitchingBackend {
   #withoutReads<Result>(call: () => Result): Result {
     const { session } = this;
     if (this.#driver === undefined || session === undefined || session.isLoading || session.hasWaitingRequests) return call();
-    session.isLoading = true;
+    session.defersLoads = true;
     try {
       return call();
     } finally {
-      session.isLoading = false;
+      session.defersLoads = false;
     }
   }
 

@@ -83,7 +83,6 @@ export class LoadedEngine {
     this.loader.stop(closed);
     void this.driver?.stop(closed);
     if (this.hasFailed) return;
-    this.loader.endRound();
     this.engine.free();
   }
 }

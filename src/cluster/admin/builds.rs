@@ -6,9 +6,10 @@ use super::{Admin, Output, Step};
 use crate::cluster::message::{ActorId, ControlMessage};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::runtime::budget::UNBUDGETED_ROWS;
+use crate::job::{Backoff, JobKind, JobStatus};
 use crate::rows::{Build, Derivation, Derived};
 use crate::runs::Unread;
-use crate::table::{IndexId, IndexStatus, Table, TableId, TableStatus};
+use crate::table::{FedIndex, IndexId, IndexStatus, Table, TableId, TableStatus};
 use crate::time::Span;
 use std::rc::Rc;
 
@@ -20,12 +21,16 @@ const UNBUDGETED_BACKLOG_BYTES: usize = 16 << 20;
 const RESUME_DELAY: Span = Span::from_ms(1);
 /// The interval at which a backfill checks whether its output has been stored.
 const BACKLOG_DELAY: Span = Span::from_ms(100);
-const RETRY_DELAY: Span = Span::from_ms(5_000);
+/// The first delay after a failure. It grows to about a minute.
+const RETRY_DELAY: Span = Span::from_ms(64);
 
 /// The backfills of one table.
 #[derive(Clone, Debug)]
 pub(super) struct Building {
     unbudgeted_rows: usize,
+    /// The input rows of the first one that this process has read.
+    rows: u64,
+    backoff: Backoff,
     /// The indexes whose propagators are waiting for them.
     pub indexes: Vec<IndexId>,
 }
@@ -49,6 +54,34 @@ fn builds(table: &Rc<Table>, runtime: &Runtime) -> Vec<(Option<Derived>, Rc<Buil
 impl Admin {
     pub(in crate::cluster) fn is_building(&self) -> bool {
         !self.building.is_empty()
+    }
+
+    /// The status of each incomplete backfill, in rows.
+    pub(in crate::cluster) fn backfills(&self, runtime: &Runtime) -> Vec<JobStatus> {
+        let mut jobs = Vec::new();
+        for (id, building) in self.building.iter() {
+            let Some(table) = self.table(*id) else { continue };
+            let mut rows = building.rows;
+            for (tree, build) in builds(table, runtime) {
+                let index = match &tree {
+                    Some(Derived::Local(position)) => table.local_indexes.get(*position).map(|index| &index.name),
+                    Some(Derived::Fed(FedIndex::Global(index))) => Some(&index.name),
+                    Some(Derived::Fed(FedIndex::Vector(index))) => Some(&index.definition.name),
+                    Some(Derived::Expiry(_)) | None => None,
+                };
+                let (written, total) = (build.progress().output.sums().entries, build.source_rows());
+                let total = total.max(0).cast_unsigned();
+                jobs.push(JobStatus {
+                    kind: JobKind::Backfill,
+                    table: table.name.to_string(),
+                    index: index.map(ToString::to_string),
+                    done: std::mem::take(&mut rows).max(written.cast_unsigned()).min(total),
+                    total,
+                    failures: building.backoff.failures,
+                });
+            }
+        }
+        jobs
     }
 
     /// Starts the backfills that a published table needs.
@@ -86,6 +119,8 @@ impl Admin {
         if !builds.is_empty() && !self.building.contains_key(&id) {
             let building = Building {
                 unbudgeted_rows: UNBUDGETED_ROWS,
+                rows: 0,
+                backoff: Backoff::default(),
                 indexes: Vec::new(),
             };
             self.building.insert(id, building);
@@ -151,8 +186,13 @@ impl Admin {
         let message = ControlMessage::Step(step).into();
         match build.advance() {
             Err(Unread::Miss) => out.runtime.stall(ActorId::Admin, ActorId::Admin, message),
-            Err(Unread::Failed) => out.set_timer(RETRY_DELAY, step),
+            Err(Unread::Failed) => {
+                building.backoff.fail(0, RETRY_DELAY.micros());
+                out.set_timer(Span::from_micros(building.backoff.retry_at), step);
+            }
             Ok(()) => {
+                building.backoff = Backoff::default();
+                building.rows = build.result().map_or(building.rows + SLICE_ROWS as u64, |_| 0);
                 let unbudgeted = building.unbudgeted_rows.checked_sub(SLICE_ROWS);
                 building.unbudgeted_rows = unbudgeted.unwrap_or(0);
                 if unbudgeted.is_some() || out.runtime.budget().try_take(SLICE_ROWS) {

@@ -25,7 +25,7 @@ use ttl::Sweeper;
 pub struct Consumers {
     pub propagators: Slots<Propagator>,
     pub shard_chains: Slots<ShardChain>,
-    sweepers: Slots<Sweeper>,
+    pub sweepers: Slots<Sweeper>,
     /// Number of stream records written; wraps.
     pub recorded: u32,
 }

@@ -31,6 +31,9 @@ impl Cluster {
             replica = self.replicas.get(leader)?;
         }
         let Ok(item) = replica.read(get, &mut self.runtime.outbox(id))? else {
+            if self.runtime.is_concurrent() {
+                return None;
+            }
             // Choosing the replica has drawn a random number, so the message goes to the same one.
             let ticket = self.router.submit_get_to(id, Box::new(get.clone()), &mut self.runtime);
             self.drain(self.now());

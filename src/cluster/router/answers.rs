@@ -190,9 +190,7 @@ impl Router {
         match visiting.further.pop().filter(|_| !ended) {
             // The page goes on in the next walk.
             Some(walk) => {
-                if !visiting.walk.is_continuation || page.evaluated_bytes > 0 {
-                    page.ended_bytes.push(page.evaluated_bytes);
-                }
+                page.end_walk(&visiting.walk);
                 visiting.left = (*walk.hashes.start(), *walk.hashes.end());
                 visiting.walk = Rc::new(walk);
                 self.visit(request, page, out);

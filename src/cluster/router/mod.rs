@@ -102,17 +102,27 @@ impl Router {
         self.requests.len()
     }
 
-    /// Takes in a request from outside the cluster. Its completion follows, at once or later.
-    pub fn submit(&mut self, mut work: Work, out: &mut Runtime) -> Ticket {
+    /// The ticket of the next request.
+    #[inline]
+    pub fn new_ticket(&mut self) -> Ticket {
         self.tickets = self.tickets.wrapping_add(1);
-        let ticket = Ticket(self.tickets);
-        self.contributors.begin(ticket, &work);
+        Ticket(self.tickets)
+    }
+
+    /// Counts a request, and applies throttling. Returns false if that has completed it.
+    pub fn admit(&mut self, ticket: Ticket, work: &mut Work, out: &mut Runtime) -> bool {
+        self.contributors.begin(ticket, work);
         if let Some(admission) = &mut self.admission
-            && let Some(result) = admission.admit(ticket, &mut work, out.now())
+            && let Some(result) = admission.admit(ticket, work, out.now())
         {
             self.complete(ticket, result, out);
-            return ticket;
+            return false;
         }
+        true
+    }
+
+    /// Sends an admitted request to its actors. Its completion follows, at once or later.
+    pub fn route(&mut self, ticket: Ticket, work: Work, out: &mut Runtime) {
         match work {
             Work::Get(get) => self.submit_get(ticket, get, out),
             Work::BatchGet(gets) => self.submit_gets(ticket, gets, out),
@@ -144,7 +154,6 @@ impl Router {
             Work::Control(control) => self.submit_control(ticket, control, out),
             Work::Answer => self.complete(ticket, Ok(Outcome::Answered), out),
         }
-        ticket
     }
 
     /// True if a request is answered and nothing else comes of it: no capacity is charged, no key is counted.
@@ -363,7 +372,8 @@ impl Router {
         }
     }
 
-    fn complete(&mut self, ticket: Ticket, mut result: Result<Outcome, Error>, out: &mut Runtime) {
+    /// Completes an admitted request.
+    pub fn complete(&mut self, ticket: Ticket, mut result: Result<Outcome, Error>, out: &mut Runtime) {
         if let Some(admission) = &mut self.admission {
             admission.settle(ticket, &mut result, out);
         }
@@ -374,7 +384,7 @@ impl Router {
 }
 
 /// What a walk goes through.
-fn place_of(walk: &Walk) -> TableOrIndex {
+pub fn place_of(walk: &Walk) -> TableOrIndex {
     match walk.source {
         Source::Table | Source::Local(_) => TableOrIndex::table(walk.table.id),
         Source::Global(index) | Source::Vector(index) => TableOrIndex::index(walk.table.id, index),

@@ -10,6 +10,9 @@ const ROWS_PER_STEP: usize = 2_048;
 /// Rows copied per request.
 const ROWS_PER_REQUEST: usize = 128;
 
+/// Work that is postponed to a step also runs in one of so many other calls, because a host may have no timer.
+const CALLS_PER_SLICE: u8 = 16;
+
 /// Why the cluster was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallKind {
@@ -26,8 +29,10 @@ pub struct WorkBudget {
     is_bounded: bool,
     rows: usize,
     postponed: Vec<Envelope>,
-    /// Work that may stall, which a request should not wait for.
+    /// Work that most requests should not wait for.
     postponed_to_step: Vec<Envelope>,
+    /// The calls since that last ran.
+    calls: u8,
 }
 
 impl WorkBudget {
@@ -37,12 +42,13 @@ impl WorkBudget {
             rows: 0,
             postponed: Vec::new(),
             postponed_to_step: Vec::new(),
+            calls: 0,
         }
     }
 
-    /// Resets the budget, and returns the postponed messages.
+    /// Resets the budget, and returns the postponed messages. Unless the region `is_concurrent`, those for a step could stall a request.
     #[inline]
-    pub fn begin(&mut self, kind: CallKind) -> Vec<Envelope> {
+    pub fn begin(&mut self, kind: CallKind, is_concurrent: bool) -> Vec<Envelope> {
         if !self.is_bounded {
             return Vec::new();
         }
@@ -50,7 +56,9 @@ impl WorkBudget {
             CallKind::Request => ROWS_PER_REQUEST,
             CallKind::Step => ROWS_PER_STEP,
         };
-        if kind == CallKind::Step {
+        self.calls += u8::from(is_concurrent);
+        if kind == CallKind::Step || self.calls == CALLS_PER_SLICE {
+            self.calls = 0;
             self.postponed.append(&mut self.postponed_to_step);
         }
         std::mem::take(&mut self.postponed)

@@ -150,7 +150,7 @@ impl Runtime {
     /// Starts a call: resets the work budget and enqueues postponed work.
     #[inline]
     pub fn begin(&mut self, kind: CallKind) {
-        for envelope in self.budget.begin(kind) {
+        for envelope in self.budget.begin(kind, self.is_concurrent()) {
             self.push_due(envelope);
         }
     }

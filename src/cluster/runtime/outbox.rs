@@ -1,10 +1,9 @@
 //! Connects a replica to the runtime.
 
 use super::Runtime;
-use super::stall::Stall;
 use super::trace::{EventKind, TraceLevel};
 use crate::cluster::message::{ActorId, Message, ReplicaId};
-use crate::replica::{self, Election, Event, Got, Outbox, Reply, SuspendedWalk, Timing, ToLeader};
+use crate::replica::{self, Election, Event, Got, Outbox, Reply, Timing, ToLeader};
 use crate::time::{Span, Time};
 
 /// The runtime as one replica sees it.
@@ -44,8 +43,8 @@ impl Outbox for ReplicaOutbox<'_> {
             None => false,
         }
     }
-    fn suspend(&mut self, walk: SuspendedWalk) {
-        self.runtime.stall_with(Stall::Walk(self.id, walk));
+    fn stall(&mut self, from: ActorId, message: replica::Message) {
+        self.runtime.stall(from, ActorId::Replica(self.id), message.into());
     }
     fn trace(&mut self, event: Event) {
         let actor = ActorId::Replica(self.id);

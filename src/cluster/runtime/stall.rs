@@ -1,14 +1,17 @@
 //! The runtime's state in a stored database. When a message needs blocks that are not in memory, the region *stalls*: it delivers nothing, and
 //! its time stands still, until the host has loaded them. So no lease expires, and the order of messages does not depend on the cache.
+//!
+//! In a [concurrent](Runtime::is_concurrent) region, requests and background jobs load their blocks without that.
 
 use super::{Due, Runtime};
-use crate::cluster::message::{ActorId, Envelope, Message, ReplicaId};
+use crate::cluster::message::{ActorId, Envelope, Message};
 use crate::ordered::OrderedMap;
-use crate::replica::SuspendedWalk;
 use crate::rows::Base;
-use crate::runs::Pager;
+use crate::runs::{Pager, Reader, Round};
 use crate::table::TableId;
 use crate::time::Time;
+use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// Present in a cluster whose tables lie on stored runs.
@@ -19,24 +22,36 @@ pub struct Paging {
     pub bases: OrderedMap<TableId, Rc<Base>>,
     /// False in a fork, which takes no checkpoints.
     pub is_stored: bool,
-    pub stall: Option<Stall>,
+    /// Set in a shard, whose tasks take turns at the cluster.
+    pub is_serial: bool,
+    /// Limits the memory of the reads that are loading, and that of the writes.
+    pub loading_bytes_max: usize,
+    /// The rounds that the host has yet to take.
+    pub rounds: RefCell<VecDeque<Rc<Round>>>,
+    /// The message that a stalled region continues with.
+    pub stall: Option<Envelope>,
     /// The time up to which the stalled call was delivering.
     pub until: Time,
 }
 
-/// The work that a stalled region continues with.
-#[derive(Clone, Debug)]
-pub enum Stall {
-    Message(Envelope),
-    Walk(ReplicaId, SuspendedWalk),
+impl Paging {
+    /// Has the host load the misses of a reader's last attempt.
+    pub fn load(&self, reader: &mut Reader, number: u32) {
+        self.rounds
+            .borrow_mut()
+            .push_back(reader.begin_round(&self.pager, number));
+    }
 }
 
 impl Runtime {
-    pub fn set_pager(&mut self, pager: Rc<Pager>) {
+    pub fn set_pager(&mut self, pager: Rc<Pager>, loading_bytes_max: usize) {
         self.paging = Some(Box::new(Paging {
             pager,
             bases: OrderedMap::new(),
             is_stored: true,
+            is_serial: false,
+            loading_bytes_max,
+            rounds: RefCell::default(),
             stall: None,
             until: Time::default(),
         }));
@@ -47,6 +62,19 @@ impl Runtime {
         self.paging.as_ref()?.bases.get(&table)
     }
 
+    /// Whether other work continues while some waits for blocks. Virtual clocks and simulated networks are for tests, whose events
+    /// must not depend on the cache.
+    #[inline]
+    pub fn is_concurrent(&self) -> bool {
+        let may_miss = |paging: &Paging| !paging.is_serial && !paging.pager.is_resident();
+        self.paging.as_deref().is_some_and(may_miss) && self.is_instant && self.budget.is_bounded()
+    }
+
+    /// The messages that have arrived, in the order of their delivery.
+    pub fn due_messages(&self) -> impl Iterator<Item = &Envelope> {
+        self.due.iter().map(|due| &due.envelope)
+    }
+
     #[inline]
     pub fn is_stalled(&self) -> bool {
         self.paging.as_ref().is_some_and(|paging| paging.stall.is_some())
@@ -54,15 +82,11 @@ impl Runtime {
 
     /// Stalls the region. The message is delivered again, so its handler must not have had any effect that it would repeat.
     pub fn stall(&mut self, from: ActorId, to: ActorId, message: Message) {
-        self.stall_with(Stall::Message(Envelope { from, to, message }));
-    }
-
-    pub(super) fn stall_with(&mut self, stall: Stall) {
         let Some(paging) = &mut self.paging else {
             unreachable!("only stored rows can miss");
         };
         assert!(
-            paging.stall.replace(stall).is_none(),
+            paging.stall.replace(Envelope { from, to, message }).is_none(),
             "a stalled region delivers nothing"
         );
     }

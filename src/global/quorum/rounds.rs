@@ -5,7 +5,7 @@ use super::scope::Scope;
 use super::{Execute, Participant, Quorum, RoundNumber};
 use crate::cluster::Ticket;
 use crate::error::Error;
-use crate::executor::{CallResult, Completed, OwnedRequest, Request, RequestMeter};
+use crate::executor::{CallResult, Completed, Freshness, OwnedRequest, Request, RequestMeter};
 use crate::global::region_name;
 use crate::request::plan::Work;
 use crate::table::TableName;
@@ -276,6 +276,7 @@ impl Participant<'_> {
                         ticket,
                         result,
                         is_write,
+                        freshness: Freshness::default(),
                     }),
                 ),
                 Err(execution) => (Some(execution), None),
@@ -437,6 +438,7 @@ impl Participant<'_> {
                     ticket: entry.ticket,
                     result: Err(error.clone()),
                     is_write,
+                    freshness: Freshness::default(),
                 });
             }
         }

@@ -5,7 +5,7 @@
 
 use super::{Call, Event, Explorer, Target};
 use crate::cluster::{Ticket, set_ttl_lag};
-use crate::executor::{Completed, Executor, OwnedRequest};
+use crate::executor::{Completed, Executor, Freshness, OwnedRequest};
 use crate::time::{Span, Time};
 
 /// The virtual time after which a delay ends.
@@ -114,6 +114,7 @@ impl Explorer {
                 ticket,
                 result,
                 is_write,
+                freshness: Freshness::default(),
             }),
             // Without latency, only a quorum of regions, a cluster fault or a delayed response leaves a request pending.
             Err(execution) => return self.redirects.push((execution, ticket)),

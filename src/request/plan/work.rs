@@ -217,6 +217,40 @@ pub struct Walk {
     pub search: Option<Search>,
 }
 
+impl Work {
+    /// Visits its writes of items.
+    pub fn for_each_write(&self, visit: &mut dyn FnMut(&Write)) {
+        match self {
+            Work::Write(write) => visit(write),
+            Work::BatchWrite(writes) => writes.iter().for_each(visit),
+            Work::TransactWrite(transaction) => transaction.actions.iter().flatten().for_each(visit),
+            Work::Get(_)
+            | Work::BatchGet(_)
+            | Work::TransactGet(_)
+            | Work::Walk(_)
+            | Work::Walks(_)
+            | Work::Shard(_)
+            | Work::Control(_)
+            | Work::Answer => {}
+        }
+    }
+}
+
+impl Control {
+    /// The existing table that it addresses.
+    pub fn table(&self) -> Option<&Rc<Table>> {
+        match self {
+            Control::Of(table, _) => Some(table),
+            Control::Shared(shared) => Some(&shared.table),
+            Control::Create(_)
+            | Control::DeleteBackup(_)
+            | Control::CancelTransfer(_)
+            | Control::Import(_)
+            | Control::Restore(_) => None,
+        }
+    }
+}
+
 impl Walk {
     /// A walk over a single row of a table.
     pub fn of_row(get: Get) -> Self {
@@ -278,6 +312,13 @@ pub struct Walked {
 }
 
 impl Walked {
+    /// Records the end of a walk that another follows in the same page.
+    pub fn end_walk(&mut self, walk: &Walk) {
+        if !walk.is_continuation || self.evaluated_bytes > 0 {
+            self.ended_bytes.push(self.evaluated_bytes);
+        }
+    }
+
     /// What a page has a bound for: the rows evaluated; of a local index that fetches base items, both by whole read units, as the
     /// developer guide counts them.
     pub fn read_bytes(&self) -> usize {

@@ -7,10 +7,8 @@ use crate::error::Error;
 use crate::executor;
 use crate::region::Region;
 use crate::request::{Operation, tree, wire};
-use crate::runs::Pager;
 use crate::time::{Span, Time};
 use serde_json::{Value, json};
-use std::rc::Rc;
 
 pub(in crate::sim) type Response = Result<Value, Error>;
 
@@ -59,25 +57,24 @@ pub(in crate::sim) const REQUEST_TIMEOUT: Span = Span::from_ms(120_000);
 pub(in crate::sim) struct Probe {
     pub region: Region,
     disk: Disk,
-    pager: Option<Rc<Pager>>,
 }
 
 impl Probe {
-    pub fn new(mut region: Region, disk: &Disk, pager: Option<Rc<Pager>>) -> Self {
-        disk.unstall(&mut region, pager.as_ref());
+    pub fn new(mut region: Region, disk: &Disk) -> Self {
+        disk.unstall(&mut region);
         region.cluster_mut().set_network(Network::default());
         let disk = disk.clone();
-        Probe { region, disk, pager }
+        Probe { region, disk }
     }
 
     /// A probe of a copy of this region.
     pub fn sibling(&self, region: Region) -> Probe {
-        Probe::new(region, &self.disk, self.pager.clone())
+        Probe::new(region, &self.disk)
     }
 
     fn step(&mut self, now: Time) {
         self.region.step(now);
-        self.disk.unstall(&mut self.region, self.pager.as_ref());
+        self.disk.unstall(&mut self.region);
     }
 
     pub fn wait(&mut self, span: Span) {
@@ -87,7 +84,7 @@ impl Probe {
     pub fn call(&mut self, operation: Operation, body: &Value) -> Checked<Response> {
         let start = self.region.now();
         let sent = send(&mut self.region, start, operation, body);
-        self.disk.unstall(&mut self.region, self.pager.as_ref());
+        self.disk.unstall(&mut self.region);
         let ticket = match sent {
             Sent::Done(response) => return Ok(response),
             Sent::Pending(ticket) => ticket,

@@ -4,6 +4,7 @@
 //! shrunk by leaving steps out. docs/internals/simulator.md lists the steps and the checks.
 
 mod audit;
+mod call_order;
 pub(super) mod client;
 mod control;
 mod data;
@@ -21,6 +22,7 @@ pub(super) mod streams;
 mod subscriptions;
 mod timeline;
 
+pub use call_order::run_call_order;
 pub use regions::run_regions;
 pub use report::{Coverage, Finding, Scenario, Steps};
 pub use run::run;

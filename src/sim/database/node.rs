@@ -110,7 +110,7 @@ impl Node {
             return None;
         }
         let view = self.database.readable().ok()?.fork();
-        Some(Probe::new(view, &self.storage.disk, self.pager()))
+        Some(Probe::new(view, &self.storage.disk))
     }
 
     pub fn pager(&self) -> Option<Rc<Pager>> {
@@ -129,8 +129,7 @@ impl Node {
 
     /// Loads blocks until the region is no longer stalled. Returns whether it was.
     pub fn unstall(&mut self) -> bool {
-        let pager = self.pager();
-        self.storage.disk.unstall(&mut self.database.region, pager.as_ref())
+        self.storage.disk.unstall(&mut self.database.region)
     }
 
     /// Checks every stored block, and compares the stored indexes with their tables.

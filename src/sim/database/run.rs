@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
+const EVENTS_PER_JUMP: usize = 1_000;
 
 /// Runs a scenario against one region.
 ///
@@ -105,6 +106,8 @@ pub(super) struct Profile {
     cache_bytes: usize,
     /// True if a stall may last while the storage and the clients continue.
     has_slow_loads: bool,
+    /// False if runs are compared across cache sizes. Only a virtual clock promises them the same order of events.
+    may_be_paced: bool,
     /// A checkpoint is requested after one in so many steps, besides those that are drawn as steps.
     checkpoint_interval: u64,
 }
@@ -128,6 +131,7 @@ impl Profile {
             },
             cache_bytes: scenario.cache_bytes.unwrap_or(cache_bytes),
             has_slow_loads: has_slow_loads && scenario.cache_bytes.is_none(),
+            may_be_paced: scenario.cache_bytes.is_none(),
             checkpoint_interval: paging.pick([2, 5, 1_000]),
         }
     }
@@ -143,7 +147,7 @@ impl Profile {
             partitions: dice.pick([1, 1, 2, 3]),
             history_days: dice.one_in(5).then_some(1),
             throttling: dice.one_in(8) && !self.has_large_items,
-            is_paced: dice.one_in(2),
+            is_paced: dice.one_in(2) && self.may_be_paced,
             split_bytes: (dice.one_in(8) && !self.has_large_items).then_some(1_000),
             clock: ClockStart {
                 start: now,
@@ -272,8 +276,10 @@ impl<'s> Run<'s> {
         if !self.profile.has_slow_loads {
             self.load();
         }
-        self.coverage
-            .hit_if(!self.node.database.region.queue.is_empty(), "request during a stall");
+        self.coverage.hit_if(
+            !self.node.database.region.scheduler.is_empty(),
+            "request during a stall",
+        );
         let mut completions: Vec<_> = std::iter::from_fn(|| self.node.database.region.next_completion()).collect();
         completions.sort_by_key(|(ticket, _)| Some(*ticket) != sent);
         for (ticket, result) in completions {
@@ -330,6 +336,18 @@ impl<'s> Run<'s> {
             self.load();
             self.collect()?;
         }
+        // Time passes while a job loads, and a single load must not take a whole jump.
+        for _ in 0..EVENTS_PER_JUMP {
+            let region = &mut self.node.database.region;
+            let Some(next) = region
+                .next_deadline()
+                .filter(|next| moves && *next < time && paging::is_concurrent(region.cluster()))
+            else {
+                break;
+            };
+            region.step(next);
+            self.load();
+        }
         self.timeline.advance_to(time);
         self.node.database.region.step(self.timeline.now());
         if moves {
@@ -342,7 +360,7 @@ impl<'s> Run<'s> {
     /// Lets time pass: event by event while requests are in flight, then in one jump.
     fn pass(&mut self, span: Span) -> Checked {
         let end = self.timeline.now() + span;
-        while (span > Span::ZERO || !self.node.database.region.cluster().is_stalled()) && !self.in_flight.is_empty() {
+        while (span > Span::ZERO || !self.node.database.region.needs_blocks()) && !self.in_flight.is_empty() {
             self.load();
             self.collect()?;
             match self
@@ -364,7 +382,7 @@ impl<'s> Run<'s> {
         let start = self.timeline.now();
         let mut heal_at = Some(start + Span::from_ms(20_000));
         while self.in_flight.len() > in_flight_max {
-            if self.node.database.region.cluster().is_stalled() {
+            if self.node.database.region.needs_blocks() {
                 self.load();
                 self.collect()?;
                 continue;

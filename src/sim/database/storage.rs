@@ -6,7 +6,7 @@ use crate::cluster::paging;
 use crate::database::{JournalSize, Retained, RootId};
 use crate::persistence::{BatchSequencer, Inventory, Journal, Replay};
 use crate::region::{Region, RegionOptions};
-use crate::runs::{Location, Pager, SegmentName, Unread};
+use crate::runs::{Location, Pager, Round, SegmentName, Unread};
 use crate::store::Corrupt;
 use crate::store::root::{CataloguePlace, Root};
 use std::cell::RefCell;
@@ -35,22 +35,38 @@ impl Disk {
         }));
     }
 
-    /// Performs one round of reads, and calls `retry` within it.
-    pub fn round<T>(&self, pager: &Pager, retry: impl FnOnce() -> T) -> T {
-        for read in &pager.begin_round() {
+    /// Performs the reads of a round.
+    pub fn supply(&self, round: &Round) {
+        for read in &round.reads {
             let segments = self.0.borrow();
             let range = read.range.start as usize..read.range.end as usize;
             let bytes = segments.get(&read.location.name).and_then(|bytes| bytes.get(range));
             assert!(
-                pager.supply(read, bytes.unwrap_or_default()),
+                round.supply(read, bytes.unwrap_or_default(), false),
                 "a segment that is read is stored"
             );
         }
-        // As under memory pressure: only the pins keep what the readers need.
-        while pager.cache.capacity() == 0 && pager.cache.shrink() {}
+    }
+
+    /// Loads what a job has missed, and calls `retry` as its next attempt.
+    pub fn round<T>(&self, pager: &Rc<Pager>, retry: impl FnOnce() -> T) -> T {
+        let round = Round::begin(pager);
+        self.supply(&round);
+        squeeze(pager);
+        let attempt = round.enter();
         let result = retry();
-        pager.end_round();
+        attempt.keep_misses();
         result
+    }
+
+    /// Performs a round of a region, and continues the region.
+    pub fn resume(&self, region: &mut Region, round: &Rc<Round>) {
+        self.supply(round);
+        paging::pager(region.cluster())
+            .into_iter()
+            .for_each(|pager| squeeze(pager));
+        region.resume(round);
+        while region.run_queued() {}
     }
 
     /// Repeats a read until it has no miss.
@@ -66,14 +82,21 @@ impl Disk {
         result.map_err(|_| Corrupt::Unreadable)
     }
 
-    /// Loads blocks until a region is no longer stalled. Returns whether it was. `pager` is that of its rows.
-    pub fn unstall(&self, region: &mut Region, pager: Option<&Rc<Pager>>) -> bool {
-        let was_stalled = region.cluster().is_stalled();
-        while let Some(pager) = pager.filter(|_| region.cluster().is_stalled()) {
-            self.round(pager, || region.resume());
+    /// Loads blocks until nothing in a region waits for any. Returns whether anything did. The newest rounds complete first.
+    pub fn unstall(&self, region: &mut Region) -> bool {
+        let mut rounds: Vec<_> = std::iter::from_fn(|| region.next_round()).collect();
+        let was_waiting = !rounds.is_empty();
+        while let Some(round) = rounds.pop() {
+            self.resume(region, &round);
+            rounds.extend(std::iter::from_fn(|| region.next_round()));
         }
-        was_stalled
+        was_waiting
     }
+}
+
+/// As under memory pressure: only the pins keep what the readers need.
+fn squeeze(pager: &Pager) {
+    while pager.cache.capacity() == 0 && pager.cache.shrink() {}
 }
 
 #[derive(Debug, Default)]
@@ -109,8 +132,7 @@ impl Storage {
 
     /// A probe of a region on this storage.
     pub fn probe(&self, region: Region) -> Probe {
-        let pager = paging::pager(region.cluster()).cloned();
-        Probe::new(region, &self.disk, pager)
+        Probe::new(region, &self.disk)
     }
 
     pub fn put_group(&mut self, key: ValueKey, value: &[u8]) {

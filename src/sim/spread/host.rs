@@ -7,7 +7,7 @@ use crate::database::Job;
 use crate::executor::Request;
 use crate::persistence::Journal;
 use crate::region::{ClockStart, Region, RegionOptions};
-use crate::runs::Cache;
+use crate::runs::{Cache, Round};
 use crate::shard::{Input, Outgoing, Routing, Settings, Shard, ShardNumber};
 use crate::sim::database::node::{Node, corrupt};
 use crate::sim::database::report::{Checked, ensure, finding};
@@ -16,6 +16,7 @@ use crate::store::records::{self, Record, RecordWriter};
 use crate::store::value::Encoding;
 use crate::time::{Span, Time};
 use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 
 pub const ROOT: ShardNumber = 0;
 /// A run with more events for each action is in a livelock.
@@ -38,7 +39,7 @@ struct Process {
     /// The step of the last commit batch that was taken, and whether the shard was busy then.
     taken: Option<(usize, bool)>,
     awaits_storage: bool,
-    awaits_blocks: bool,
+    round: Option<Rc<Round>>,
     timer: Option<Time>,
     routing_version: u64,
 }
@@ -326,10 +327,11 @@ impl<'a> Host<'a> {
             Wake::Blocks => {
                 network.log(|| format!("shard {number} reads blocks"));
                 network.coverage.hit("page miss");
-                let (disk, pager) = (node.storage.disk.clone(), node.pager());
+                let disk = node.storage.disk.clone();
                 self.run(number, |region, process, _| {
-                    process.awaits_blocks = false;
-                    pager.iter().for_each(|pager| disk.round(pager, || region.resume()));
+                    if let Some(round) = process.round.take() {
+                        disk.resume(region, &round);
+                    }
                 })
             }
             Wake::Storage => {
@@ -412,12 +414,14 @@ impl<'a> Host<'a> {
             }
         }
 
-        let cluster = node.database.region.cluster();
-        let needs_blocks = cluster.is_stalled() || node.pager().is_some_and(|pager| pager.has_requests());
-        if needs_blocks && !std::mem::replace(&mut process.awaits_blocks, true) {
+        if process.round.is_none()
+            && let Some(round) = node.database.region.next_round()
+        {
+            process.round = Some(round);
             let latency = Span::from_micros(network.latency().micros() / 4);
             network.schedule(latency, wake(Wake::Blocks));
         }
+        let cluster = node.database.region.cluster();
         let deadlines = [
             deadline,
             node.database.region.next_deadline(),

@@ -184,6 +184,14 @@ impl ShardChain {
         0
     }
 
+    /// What a reader sees now, and the name of the table.
+    pub(in crate::cluster) fn snapshot(&mut self, out: &mut Runtime) -> (History, TableName) {
+        if self.history.trim(out.now()) {
+            self.report_shards(out);
+        }
+        (self.history.clone(), self.recording.table.clone())
+    }
+
     fn report_shards(&self, out: &mut Runtime) {
         let shards = StreamMessage::Shards {
             stream: self.recording.stream,

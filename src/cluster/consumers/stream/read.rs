@@ -17,7 +17,11 @@ impl History {
     ///
     /// # Errors
     /// [`Unread`]
-    pub(super) fn serve(&mut self, read: &ShardRead, now: Time) -> Result<Result<ShardTold, Error>, Unread> {
+    pub(in crate::cluster) fn serve(
+        &mut self,
+        read: &ShardRead,
+        now: Time,
+    ) -> Result<Result<ShardTold, Error>, Unread> {
         let Some(shard) = self.shards.iter().find(|shard| shard.id == read.shard).copied() else {
             // The shard expired after the request was planned.
             return Ok(Err(Error::ResourceNotFoundException(Missing::Resource)));

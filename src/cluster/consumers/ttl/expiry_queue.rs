@@ -39,6 +39,10 @@ pub(super) struct ExpiryQueue {
     conversion: Option<Conversion>,
     /// A sweep that is waiting for blocks.
     sweep: Option<Sweep>,
+    /// The first entry that a checkpoint has stored during that sweep, which may have passed its key before it was written.
+    overlooked: Option<OrderedBytes>,
+    /// Whether the last sweep could not read the stored entries.
+    pub is_unreadable: bool,
 }
 
 /// The stored entries that were there at the start, and are yet to be converted.
@@ -91,6 +95,8 @@ impl ExpiryQueue {
             floor: None,
             conversion: None,
             sweep: None,
+            overlooked: None,
+            is_unreadable: false,
         }
     }
 
@@ -166,6 +172,10 @@ impl ExpiryQueue {
         for change in image.overlay(None).filter(|change| owns(&self.hashes, change.row)) {
             own.replace(change.before, change.after.cloned());
         }
+        if self.sweep.is_some() {
+            let added = self.rows.added().first().map(|entry| OrderedBytes::new(entry.key()));
+            self.overlooked = added.into_iter().chain(self.overlooked.take()).min();
+        }
         self.floor = self.first(now);
         self.rows = self.rows.rebased(&own, base);
     }
@@ -176,15 +186,18 @@ impl ExpiryQueue {
     /// [`Unread::Miss`]. Repeating the call continues the sweep. Entries in a damaged block wait for a later sweep.
     pub fn due(&mut self, now: Time) -> Result<Vec<Due>, Unread> {
         let is_backfilling = self.rows.base().is_some_and(|base| base.is_backfilling());
-        let stored = match is_backfilling || self.floor.is_none() {
+        let skips_stored = is_backfilling || self.floor.is_none();
+        let stored = match skips_stored {
             true => Err(Unread::Failed),
             false => self.convert().and_then(|()| self.scan(self.rows.clone(), now)),
         };
+        self.is_unreadable = !skips_stored && matches!(stored, Err(Unread::Failed));
         let due = match stored {
             Err(Unread::Miss) => return Err(Unread::Miss),
             Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now)?.0,
             Ok((due, next)) => {
                 let first = due.first().map(|entry| OrderedBytes::new(entry.key())).or(next);
+                let first = first.into_iter().chain(self.overlooked.take()).min();
                 self.floor = first.zip(self.floor.take()).map(|(first, floor)| first.max(floor));
                 due
             }

@@ -11,7 +11,9 @@ use super::subscription::Subscription;
 use crate::cluster::message::{ActorId, ControlMessage, Message, RequestId, StreamMessage, SweeperId};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::{Route, TableOrIndex};
+use crate::error::Error;
 use crate::features::Feature;
+use crate::job::{Backoff, JobKind, JobStatus};
 use crate::metrics::Metric;
 use crate::replica::{Entry, Feed, Reply, Subscribed, ToLeader};
 use crate::request::plan::{Action, OnFailure, Write};
@@ -23,6 +25,9 @@ use std::rc::Rc;
 
 /// Sweeps run at multiples of this interval.
 pub const SWEEP_STEP: Span = Span::from_ms(5_000);
+
+/// The first delay after a sweep that could not read its rows. It grows to about a minute.
+const RETRY_DELAY: Span = Span::from_ms(64);
 
 /// See [`Runtime::ttl_lag`].
 fn lag(runtime: &Runtime) -> Span {
@@ -45,6 +50,13 @@ pub struct Sweeper {
     /// Deadline of the most recently set timer.
     deadline: Option<Time>,
     sweeps: u32,
+    /// The items deleted since nothing was last due.
+    deleted: u64,
+    backoff: Backoff,
+    /// Whether a read of the last sweep has failed.
+    has_failed: bool,
+    /// Whether it has deleted anything.
+    has_deleted: bool,
 }
 
 impl Sweeper {
@@ -57,6 +69,10 @@ impl Sweeper {
             backfill: None,
             deadline: None,
             sweeps: 0,
+            deleted: 0,
+            backoff: Backoff::default(),
+            has_failed: false,
+            has_deleted: false,
         }
     }
 
@@ -75,6 +91,28 @@ impl Sweeper {
             .then(|| self.queue.earliest(now).map_or(u64::MAX, |expiry| expiry.0))
     }
 
+    fn has_expired(&self, now: Time) -> bool {
+        self.queue.earliest(now).is_some_and(|expiry| expiry.is_due(now))
+    }
+
+    /// Its status, while items may be overdue.
+    pub fn status(&self, now: Time) -> Option<JobStatus> {
+        self.has_expired(now).then(|| JobStatus {
+            kind: JobKind::Ttl,
+            table: self.table.name.to_string(),
+            index: None,
+            done: self.deleted,
+            total: 0,
+            failures: self.backoff.failures,
+        })
+    }
+
+    fn note_failure(&mut self, now: Time) {
+        if !std::mem::replace(&mut self.has_failed, true) {
+            self.backoff.fail(now.micros(), RETRY_DELAY.micros());
+        }
+    }
+
     pub(super) fn rebase(&mut self, rebase: &Rebase, now: Time) {
         self.queue.rebase(rebase, now);
     }
@@ -89,12 +127,26 @@ impl Sweeper {
             Message::Reply(reply) => self.on_reply(reply, out),
             Message::Control(ControlMessage::GoOn) => self.continue_backfill(out),
             Message::Control(ControlMessage::Tick) if self.deadline.is_none_or(|deadline| deadline > out.now()) => {}
+            // A damaged block must not delay the other items, so only sweeps that delete nothing back off.
+            Message::Control(ControlMessage::Tick) if !self.backoff.is_due(out.now().micros()) && !self.has_deleted => {
+                self.deadline = None;
+                self.arm_timer(out);
+            }
             Message::Control(ControlMessage::Tick) => {
                 let cutoff = Time::from_micros(out.now().micros().saturating_sub(lag(out).micros()));
                 let Ok(due) = self.queue.due(cutoff) else {
                     return out.stall(own, own, message);
                 };
                 self.deadline = None;
+                if due.is_empty() && !self.queue.is_unreadable || self.has_deleted && !self.has_failed {
+                    self.backoff = Backoff::default();
+                }
+                (self.has_failed, self.has_deleted) = (false, false);
+                if self.queue.is_unreadable {
+                    self.note_failure(out.now());
+                } else if due.is_empty() {
+                    self.deleted = 0;
+                }
                 self.sweep(due, out);
                 self.arm_timer(out);
             }
@@ -124,14 +176,16 @@ impl Sweeper {
                     .on_feed(ActorId::Sweeper(self.id), &entries, out, &mut deliver);
             }
             // Only the log updates the queue, so the next sweep retries a failed deletion.
-            Reply::Wrote { written, .. }
-                if Feature::Metrics.is_built() && written.before.is_some() && written.after.is_none() =>
-            {
-                let counts = out
-                    .metrics_mut()
-                    .of(&self.table, TableOrIndex::table(self.table.id), now);
-                counts.add(Metric::TimeToLiveDeletedItemCount, 1);
+            Reply::Wrote { written, .. } if written.before.is_some() && written.after.is_none() => {
+                (self.deleted, self.has_deleted) = (self.deleted + 1, true);
+                if Feature::Metrics.is_built() {
+                    let counts = out
+                        .metrics_mut()
+                        .of(&self.table, TableOrIndex::table(self.table.id), now);
+                    counts.add(Metric::TimeToLiveDeletedItemCount, 1);
+                }
             }
+            Reply::Failed { error, .. } if matches!(*error, Error::Unreadable { .. }) => self.note_failure(now),
             Reply::Wrote { .. } | Reply::Failed { .. } | Reply::NotServed(_) => {}
             other => Message::Reply(other).unexpected(),
         }
@@ -165,7 +219,7 @@ impl Sweeper {
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
-        let has_expired = self.queue.earliest(now).is_some_and(|expiry| expiry.is_due(now));
+        let has_expired = self.has_expired(now);
         out.cancel_maintenance_timers(own);
         self.deadline = has_expired.then_some(now);
         if has_expired {

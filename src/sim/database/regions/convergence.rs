@@ -44,7 +44,7 @@ struct Contents {
 /// Reads the replica in a region; `None` if there is none.
 fn read_replica(run: &Run<'_>, region: usize, name: &str) -> Checked<Option<(Contents, usize)>> {
     let region = &run.host.members[region].node.database.region;
-    let mut probe = Probe::new(region.fork(), &Disk::default(), None);
+    let mut probe = Probe::new(region.fork(), &Disk::default());
     let Some(description) = probe.describe(name)? else {
         return Ok(None);
     };

@@ -1,0 +1,108 @@
+//! The work that waits for blocks while the cluster continues: reads on their snapshots, and the messages of backfills and TTL sweeps.
+
+use super::Cluster;
+use super::message::{Envelope, Ticket};
+use super::snapshot_read::SnapshotRead;
+use crate::error::Error;
+use crate::ordered::OrderedQueue;
+use crate::request::plan::{Outcome, Work};
+use crate::runs::{Reader, Round};
+use std::collections::VecDeque;
+
+/// Reads up to this size may use twice the memory limit, so that scans do not exclude gets.
+const SMALL_READ_BYTES: usize = 128 * 1024;
+
+#[derive(Debug, Default)]
+pub(super) struct Suspended {
+    reads: OrderedQueue<Ticket, Box<SuspendedRead>>,
+    /// The memory of the reads that have a round.
+    bytes: usize,
+    /// The reads that wait for memory instead. They hold only their snapshots.
+    deferred: VecDeque<Ticket>,
+    /// At most one for each table's backfill, and two for each sweeper.
+    pub messages: Vec<(Envelope, Reader)>,
+}
+
+#[derive(Debug)]
+struct SuspendedRead {
+    read: SnapshotRead,
+    reader: Reader,
+    /// Its share of [`Suspended::bytes`].
+    bytes: usize,
+}
+
+/// Completes or suspends a read. Returns false if the work has to be routed instead.
+#[inline(never)]
+pub(super) fn start_read(cluster: &mut Cluster, ticket: Ticket, work: &Work) -> bool {
+    let Some(read) = SnapshotRead::of(cluster, work) else {
+        return false;
+    };
+    let read = Box::new(SuspendedRead {
+        read,
+        reader: Reader::default(),
+        bytes: 0,
+    });
+    match attempt(cluster, ticket, read) {
+        // An observer expects its messages.
+        Some(Ok(_)) if !cluster.runtime.allows_fast_path() => return false,
+        Some(result) => cluster.router.complete(ticket, result, &mut cluster.runtime),
+        None => {}
+    }
+    true
+}
+
+/// Returns the result, or suspends the read.
+fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -> Option<Result<Outcome, Error>> {
+    let paging = cluster.runtime.paging.as_ref()?;
+    let suspended = cluster.suspended.get_or_insert_default();
+    let SuspendedRead { read, reader, bytes } = &mut *own;
+    suspended.bytes -= *bytes;
+    if let Some(result) = reader.attempt(&paging.pager, || read.run()) {
+        return Some(result);
+    }
+    let has_progressed = *bytes > 0 && read.page_bytes() > 0;
+    *bytes = reader
+        .bytes()
+        .saturating_add(read.page_bytes())
+        .min(paging.loading_bytes_max)
+        .max(1);
+    let limit = paging.loading_bytes_max << u8::from(*bytes <= SMALL_READ_BYTES);
+    if has_progressed || suspended.bytes < limit {
+        suspended.bytes += *bytes;
+        paging.load(reader, ticket.0);
+    } else {
+        read.rewind();
+        (*reader, *bytes) = (Reader::default(), 0);
+        suspended.deferred.push_back(ticket);
+    }
+    suspended.reads.insert(ticket, own);
+    None
+}
+
+/// Continues the read that has waited for a round, if any, and those for which that frees memory.
+pub(super) fn resume_reads(cluster: &mut Cluster, round: &Round, bytes_max: usize) {
+    let mut first = Some(Ticket(round.reader));
+    while let Some(suspended) = &mut cluster.suspended {
+        let is_ready = |ticket: &Ticket| {
+            (suspended.reads.get(ticket)).is_some_and(|read| read.bytes > 0 && !read.reader.is_waiting())
+        };
+        let has_room = suspended.bytes < bytes_max;
+        let Some(ticket) = (first.take().filter(is_ready)).or_else(|| suspended.deferred.pop_front_if(|_| has_room))
+        else {
+            return;
+        };
+        if let Some(result) = suspended
+            .reads
+            .remove(&ticket)
+            .and_then(|read| attempt(cluster, ticket, read))
+        {
+            cluster.router.complete(ticket, result, &mut cluster.runtime);
+        }
+    }
+}
+
+impl Suspended {
+    pub fn has_read(&self, ticket: Ticket) -> bool {
+        self.reads.get(&ticket).is_some()
+    }
+}

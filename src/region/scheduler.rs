@@ -1,0 +1,359 @@
+//! Orders the requests of a region on stored rows, so that each result is that of execution in call order.
+//!
+//! Writes load their blocks concurrently, and execute in order. A read starts directly after the last earlier write that it overlaps, and
+//! continues on a snapshot. A control operation that changes something is a barrier. docs/internals/scheduler.md has the reasons.
+
+use super::Region;
+use super::footprints::Footprints;
+use crate::cluster::{Cluster, Ticket, paging};
+use crate::error::Error;
+use crate::executor::{CallResult, Completed, Freshness, MemoryEstimate, OwnedRequest, Request};
+use crate::features::Feature;
+use crate::request::Operation;
+use crate::request::plan::{Plan, Work};
+use crate::runs::{Pager, Reader, Round};
+use crate::time::Time;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// The writes that load at a time.
+const LOADING_WRITES_MAX: usize = 1024;
+
+/// The requests that have not started, in the order in which they will.
+#[derive(Debug, Default)]
+pub struct Scheduler {
+    /// The followers of the last write that was executed.
+    released: VecDeque<Queued>,
+    writes: VecDeque<Box<QueuedWrite>>,
+    footprints: Footprints,
+    /// The requests behind a barrier or a stall. They have no plans, because the tables may change first.
+    blocked: VecDeque<Queued>,
+    /// Whether the events before the first of those have been started.
+    is_caught_up: bool,
+    /// Set from the completion of a marker until the host has seen it.
+    is_paused: bool,
+    /// The round of a stalled cluster, or of a shard.
+    stall: Option<Rc<Round>>,
+}
+
+#[derive(Debug)]
+struct Queued {
+    ticket: Ticket,
+    now: Time,
+    /// `None` for a marker, and for a cancelled write.
+    request: Option<OwnedRequest>,
+}
+
+#[derive(Debug)]
+struct QueuedWrite {
+    queued: Queued,
+    /// Only for its keys. The request is planned again when it is executed.
+    work: Work,
+    reader: Reader,
+    is_loaded: bool,
+    /// The reads and markers that start directly after it.
+    followers: VecDeque<Queued>,
+}
+
+impl Scheduler {
+    /// Whether every request has started.
+    pub fn is_empty(&self) -> bool {
+        self.released.is_empty() && self.writes.is_empty() && self.blocked.is_empty()
+    }
+
+    /// Loads for the first writes, within the memory limit. With `repeats`, also for those that were loaded.
+    fn load_writes(&mut self, cluster: &Cluster, repeats: bool) {
+        let mut bytes_left = paging::loading_bytes_max(cluster);
+        for write in self.writes.iter_mut().take(LOADING_WRITES_MAX) {
+            if repeats || !write.is_loaded {
+                write.load(cluster);
+            }
+            bytes_left = bytes_left.saturating_sub(write.reader.bytes());
+            if bytes_left == 0 {
+                return;
+            }
+        }
+    }
+}
+
+impl QueuedWrite {
+    fn load(&mut self, cluster: &Cluster) {
+        self.is_loaded = self.queued.request.is_none()
+            || !self.reader.is_waiting() && paging::load(cluster, &self.work, &mut self.reader);
+    }
+}
+
+impl Region {
+    /// Starts a request, or queues it.
+    #[inline(never)]
+    pub(super) fn schedule(&mut self, pager: &Pager, now: Time, request: Request<'_>) -> CallResult {
+        if !self.is_blocked() {
+            if self.catch_up(now)
+                && let Some(result) = self.admit(pager, now, request, None)
+            {
+                return result;
+            }
+            self.scheduler.is_caught_up = true;
+        }
+        let planned = self.executor.plan(request);
+        let queued = self.queued(now, Some(request), None);
+        // An earlier request may create its table.
+        let may_write = self.is_write(&planned) || planned.is_err() && !request.operation.is_read();
+        let result = CallResult::pending(queued.ticket, may_write);
+        self.scheduler.blocked.push_back(queued);
+        result
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.cluster().is_stalled() || self.scheduler.is_paused || !self.scheduler.blocked.is_empty()
+    }
+
+    fn is_write(&self, planned: &Result<Plan, Error>) -> bool {
+        (planned.as_ref()).is_ok_and(|plan| MemoryEstimate::of(&plan.work, self.cluster()) != MemoryEstimate::Read)
+    }
+
+    fn queued(&mut self, now: Time, request: Option<Request<'_>>, ticket: Option<Ticket>) -> Queued {
+        Queued {
+            ticket: ticket.unwrap_or_else(|| paging::new_ticket(self.cluster_mut())),
+            now,
+            request: request.map(OwnedRequest::new),
+        }
+    }
+
+    /// Starts a request, or queues it behind writes. Returns `None` if it is a barrier that has to wait.
+    fn admit(&mut self, pager: &Pager, now: Time, request: Request<'_>, ticket: Option<Ticket>) -> Option<CallResult> {
+        let planned = self.executor.plan(request);
+        let (is_write, queue_length) = (self.is_write(&planned), self.scheduler.writes.len());
+        let is_control = matches!(
+            &planned,
+            Ok(Plan {
+                work: Work::Control(_),
+                ..
+            })
+        );
+        // Injected faults count requests, so none may overtake another.
+        let is_counted = !is_write && Feature::Simulation.is_built() && self.faults.is_active();
+        let is_barrier = is_write && is_control || is_counted || !paging::is_concurrent(self.cluster());
+        let plan = match planned {
+            _ if is_barrier && queue_length > 0 => return None,
+            Ok(plan) if !is_barrier => plan,
+            planned => return Some(self.serve_stored(pager, now, request, planned)),
+        };
+        // It pins the blocks of a write until that is executed. DescribeTable cannot use a snapshot, so it queues like one if it misses.
+        let mut reader = Reader::default();
+        let must_load = is_write && queue_length > 0
+            || (is_write || is_control) && !paging::load(self.cluster(), &plan.work, &mut reader);
+        let overlap = match &plan.work {
+            _ if queue_length == 0 => None,
+            Work::Shard(read) => paging::table_of_stream(self.cluster(), read)
+                .and_then(|table| self.scheduler.footprints.last_of_table(table)),
+            work => self.scheduler.footprints.last_overlap(work),
+        };
+        if !must_load && overlap.is_none() {
+            return Some(self.serve_stored(pager, now, request, Ok(plan)));
+        }
+        let queued = self.queued(now, Some(request), ticket);
+        let (result, scheduler) = (CallResult::pending(queued.ticket, is_write), &mut self.scheduler);
+        if let Some(write) = overlap
+            .filter(|_| !must_load)
+            .and_then(|at| scheduler.writes.get_mut(at))
+        {
+            write.followers.push_back(queued);
+        } else {
+            scheduler.footprints.push(&plan.work, queue_length);
+            scheduler.writes.push_back(Box::new(QueuedWrite {
+                queued,
+                work: plan.work,
+                reader,
+                is_loaded: false,
+                followers: VecDeque::new(),
+            }));
+            if queue_length < LOADING_WRITES_MAX {
+                scheduler.load_writes(&self.executor.cluster, false);
+            }
+        }
+        Some(result)
+    }
+
+    fn serve_stored(
+        &mut self,
+        pager: &Pager,
+        now: Time,
+        request: Request<'_>,
+        planned: Result<Plan, Error>,
+    ) -> CallResult {
+        pager.begin_request();
+        let result = self.serve(now, request, planned);
+        pager.end_request();
+        result
+    }
+
+    /// A ticket that completes after all earlier writes were executed, and before any later one is; `None` if that is now.
+    pub fn push_marker(&mut self) -> Option<Ticket> {
+        let is_blocked = self.is_blocked();
+        if !is_blocked && self.scheduler.writes.is_empty() {
+            return None;
+        }
+        let marker = self.queued(self.now(), None, None);
+        let ticket = marker.ticket;
+        match self.scheduler.writes.back_mut().filter(|_| !is_blocked) {
+            Some(write) => write.followers.push_back(marker),
+            None => self.scheduler.blocked.push_back(marker),
+        }
+        Some(ticket)
+    }
+
+    /// Fails a write that is still queued for its blocks, so that it delays no other request. Returns whether it was, in which case
+    /// the host calls [`Region::run_queued`].
+    pub fn cancel(&mut self, ticket: Ticket) -> bool {
+        let writes = &mut self.scheduler.writes;
+        let at = writes.partition_point(|write| write.queued.ticket.0.wrapping_sub(ticket.0).cast_signed() < 0);
+        let is_own = |write: &&mut Box<QueuedWrite>| write.queued.ticket == ticket && write.queued.request.is_some();
+        let Some(write) = writes.get_mut(at).filter(is_own) else {
+            return false;
+        };
+        (write.queued.request, write.reader) = (None, Reader::default());
+        self.respond(ticket, CallResult::rejected(Error::InternalServerError));
+        true
+    }
+
+    /// Whether [`Region::next_round`] has anything to do.
+    pub fn needs_blocks(&self) -> bool {
+        paging::has_rounds(self.cluster()) || self.cluster().is_stalled() && self.scheduler.stall.is_none()
+    }
+
+    /// The next round for the host to read, and then to pass to [`Region::resume`]. Any number may be in flight.
+    pub fn next_round(&mut self) -> Option<Rc<Round>> {
+        let cluster = &self.executor.cluster;
+        let pager = paging::pager(cluster)?;
+        let is_waiting = cluster.is_stalled() || self.shard.get().is_some() && pager.has_requests();
+        if is_waiting && self.scheduler.stall.is_none() {
+            return Some(Rc::clone(self.scheduler.stall.insert(Round::begin(pager))));
+        }
+        pager.discard_requests();
+        paging::next_round(cluster)
+    }
+
+    /// Continues the work that has waited for a round. The host calls [`Region::run_queued`] next.
+    pub fn resume(&mut self, round: &Rc<Round>) {
+        round.complete();
+        if self.scheduler.stall.take_if(|own| Rc::ptr_eq(own, round)).is_some() {
+            let mut attempt = round.enter();
+            paging::resume_stalled(&mut self.executor.cluster);
+            self.collect();
+            if self.cluster().is_stalled() {
+                attempt.keep_failures();
+            }
+            if self.scheduler.is_empty() {
+                self.run_shard();
+            }
+            attempt.keep_misses();
+        }
+        paging::resume(&mut self.executor.cluster, round);
+        self.collect();
+        self.live.resume(&self.executor);
+    }
+
+    fn run_shard(&mut self) {
+        let now = self.now();
+        self.shard.run(&mut self.executor, &mut self.live, now);
+    }
+
+    /// Starts the queued requests that are ready. Returns true if it has paused after a marker: the host takes the completions, and
+    /// calls it again.
+    pub fn run_queued(&mut self) -> bool {
+        self.scheduler.is_paused = false;
+        let Some(pager) = paging::pager(self.cluster())
+            .filter(|_| !self.scheduler.is_empty())
+            .cloned()
+        else {
+            return false;
+        };
+        while !self.cluster().is_stalled() && !self.scheduler.is_paused {
+            if let Some(queued) = self.scheduler.released.pop_front() {
+                self.start(&pager, &queued);
+            } else if !self.run_first_write(&pager) && !self.admit_first_blocked(&pager) {
+                break;
+            }
+        }
+        self.scheduler.load_writes(&self.executor.cluster, false);
+        if self.scheduler.is_empty() {
+            self.run_shard();
+        }
+        self.scheduler.is_paused
+    }
+
+    fn run_first_write(&mut self, pager: &Rc<Pager>) -> bool {
+        let (scheduler, cluster) = (&mut self.scheduler, &self.executor.cluster);
+        let was_loaded = scheduler.writes.front().is_some_and(|write| write.is_loaded);
+        let Some(mut write) = scheduler.writes.pop_front_if(|write| {
+            write.load(cluster);
+            write.is_loaded
+        }) else {
+            // A checkpoint has moved its rows, and probably those of the others.
+            if was_loaded {
+                scheduler.load_writes(cluster, true);
+            }
+            return false;
+        };
+        scheduler.footprints.pop(&write.work);
+        scheduler.released = std::mem::take(&mut write.followers);
+        if write.queued.request.is_some() {
+            write.reader.attempt(pager, || self.start(pager, &write.queued));
+        }
+        true
+    }
+
+    fn admit_first_blocked(&mut self, pager: &Pager) -> bool {
+        let Some(queued) = self.scheduler.blocked.pop_front() else {
+            return false;
+        };
+        let Some(request) = &queued.request else {
+            let Scheduler { writes, released, .. } = &mut self.scheduler;
+            (writes.back_mut().map_or(released, |write| &mut write.followers)).push_back(queued);
+            return true;
+        };
+        let is_ready = std::mem::take(&mut self.scheduler.is_caught_up) || self.catch_up(queued.now);
+        let now = queued.now.max(self.now());
+        if is_ready && let Some(result) = self.admit(pager, now, request.as_request(), Some(queued.ticket)) {
+            self.respond(queued.ticket, result);
+            return true;
+        }
+        self.scheduler.blocked.push_front(queued);
+        self.scheduler.is_caught_up = true;
+        false
+    }
+
+    fn start(&mut self, pager: &Pager, queued: &Queued) {
+        self.scheduler.is_paused = queued.request.is_none();
+        let result = match queued.request.as_ref().map(OwnedRequest::as_request) {
+            Some(request) => {
+                let mut planned = self.executor.plan(request);
+                // Otherwise its other items would be written although it fails.
+                if request.operation == Operation::BatchWriteItem {
+                    planned =
+                        planned.and_then(|plan| paging::check_readable(self.cluster(), &plan.work).map(|()| plan));
+                }
+                self.serve_stored(pager, queued.now.max(self.now()), request, planned)
+            }
+            None => CallResult::rejected(Error::UnknownOperationException),
+        };
+        self.respond(queued.ticket, result);
+    }
+
+    fn respond(&mut self, ticket: Ticket, call: CallResult) {
+        let pending = &mut self.executor.pending;
+        match call.response.finished() {
+            Ok(result) => pending.completed.push_back(Completed {
+                ticket,
+                result,
+                is_write: call.is_write,
+                freshness: Freshness {
+                    may_be_stale: call.may_be_stale,
+                    ..Freshness::default()
+                },
+            }),
+            Err(execution) => pending.redirect(execution, ticket),
+        }
+    }
+}
