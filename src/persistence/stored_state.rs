@@ -8,7 +8,7 @@ use crate::executor::{MemoryEstimate, is_eventual_read};
 use crate::region::{Region, RegionOptions};
 use crate::request::plan::{Get, Source, Walk, Work};
 use crate::rows::{Rebase, TableSnapshot};
-use crate::table::{Backup, ChangeStream, History, Recovery, Table, Transfer};
+use crate::table::{Backup, ChangeStream, History, Recovery, Table, TableStatus, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
 
@@ -72,23 +72,23 @@ impl StoredState {
         if is_eventual_read(work) && paging::may_lag(cluster) {
             return false;
         }
-        let versions = |table: &Rc<Table>| {
+        let versions = |table: &Rc<Table>, source| {
             let mut tables = self.tables.iter().filter(|state| state.backup.is_none());
-            let stored = &tables.find(|state| Rc::ptr_eq(&state.table, table))?.rows;
+            let stored = &tables.find(|state| reads_alike(&state.table, table, source))?.rows;
             let rows = cluster.snapshot(table, Source::Table);
             let is_comparable = rows.is_partitioned_like(stored) && Rc::ptr_eq(rows.base()?, stored.base()?);
             (is_comparable && table.global.is_none()).then_some((stored, rows))
         };
         let get = |get: &Get| {
             let key = get.key.bytes.as_bytes();
-            versions(&get.table).is_some_and(|(stored, rows)| {
+            versions(&get.table, Source::Table).is_some_and(|(stored, rows)| {
                 (stored.owner(key).zip(rows.owner(key))).is_some_and(|(stored, rows)| rows.has_same_row(stored, key))
             })
         };
         let walk = |walk: &Walk| {
             // Any row may have an entry in a range of an index.
             let is_read = |key: &[u8]| !matches!(walk.source, Source::Table) || walk.range.contains(key);
-            versions(&walk.table).is_some_and(|(stored, rows)| {
+            versions(&walk.table, walk.source).is_some_and(|(stored, rows)| {
                 !rows
                     .changes_since(stored)
                     .iter()
@@ -166,6 +166,17 @@ impl StoredState {
         let count = entries.chain(records).fold(0, usize::saturating_add);
         count.saturating_mul(ENTRY_BYTES)
     }
+}
+
+/// Whether a read gets the same response under a stored definition as under the current one. Items do not depend on the status of an
+/// index, for example.
+fn reads_alike(stored: &Rc<Table>, table: &Rc<Table>, source: Source) -> bool {
+    Rc::ptr_eq(stored, table)
+        || (stored.id, source) == (table.id, Source::Table)
+            && matches!(stored.status, TableStatus::Active | TableStatus::Updating)
+            && stored.global.is_none()
+            // They decide on access.
+            && (&stored.policy, &stored.tags) == (&table.policy, &table.tags)
 }
 
 impl TableState {
