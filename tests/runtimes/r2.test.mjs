@@ -134,6 +134,26 @@ test('a cancelled request blocks no other', async (t) => {
   });
 });
 
+test('a request that waits for a block delays no other', async () => {
+  for (const worker of ['a', 'b']) {
+    const Key = { id: `beside a miss in ${worker}` };
+    await send(worker, 'db', 'compact');
+    await send(worker, 'doc', 'put', { Item: Key });
+    await send(worker, 'close');
+    await get(worker, Key.id);
+    const held = send(worker, 'hold', 'doc', 'get', READ);
+    while (!(await send(worker, 'isHeld')));
+    await send(worker, 'doc', 'update', { Key, ...INCREMENT });
+    assert.equal((await get(worker, Key.id)).n, 1);
+    await send(worker, 'release');
+    assert.deepEqual((await held).Item, ITEM);
+  }
+});
+
+test('a read times out, and readiness checks detect the recovery', async () => {
+  assert.deepEqual(await send('a', 'timeOut'), ['unreadable', 'TimeoutError', 503, 'saved']);
+});
+
 test('the data key is replaced', async () => {
   await send('a', 'rotate', 1, 2);
   await send('b', 'rotate', 2, 3);

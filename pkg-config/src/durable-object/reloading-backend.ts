@@ -251,6 +251,9 @@ export class ReloadingBackend extends SwitchingBackend {
     this.check();
     const last = this.#queue.at(-1);
     while (last !== undefined && this.#queue.includes(last)) await this.#round;
+    // If the engine is unloaded meanwhile, the writes that were waiting for blocks fail.
+    const earlier = this.session?.whenExecuted()?.catch(() => {});
+    if (earlier !== undefined) await earlier;
     await this.#source.save();
   }
 

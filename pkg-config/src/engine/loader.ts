@@ -54,6 +54,11 @@ export class Loader {
     readonly source: SegmentSource,
   ) {}
 
+  /** The round that has been in flight for the longest time. */
+  get oldestRound(): object | undefined {
+    return this.#rounds.keys().next().value;
+  }
+
   /** Loads what a job has just missed, and calls `retry` as its next attempt; or `fail`, if the engine cannot be called. */
   wait({ retry, fail }: Waiter): void {
     try {

@@ -40,8 +40,8 @@ export type ResponseKind = 'write' | 'read' | 'state';
 export interface SessionPersistence {
   /** Called after anything that may have changed the database. `needsCheckpoint`: a backfill has produced data to store. */
   touch(needsCheckpoint: boolean): void;
-  /** A promise that the response must await, if any. It rejects if the response must not be sent. */
-  whenStored(kind: ResponseKind): Promise<void> | undefined;
+  /** A promise that the response must await, if any. It rejects if the response must not be sent. See {@link Session.lastOrder}. */
+  whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined;
   state(): StorageState;
   /** Checks the storage, so that {@link state} is current. */
   probe?(): Promise<void>;
@@ -92,7 +92,7 @@ interface Execution<Result> {
 }
 
 interface Waiter {
-  readonly mayWrite: boolean;
+  readonly order: number;
   /** Runs while the registers describe the response. */
   complete(): void;
   fail(error: unknown): void;
@@ -133,11 +133,17 @@ export class Session extends Backend implements EncodedResponse {
   private jobs = 0;
   /** Set if the engine has stored rows. */
   readonly loader: Loader | undefined;
-  /** While it is set, the engine's rounds wait for a later call. */
-  defersLoads = false;
+  private defersLoads = false;
   private rounds = 0;
   /** Resolved when no job is waiting for blocks. */
   private readonly jobWaiters: (() => void)[] = [];
+  /** Requests are numbered in the order in which they reach the engine. */
+  lastOrder = 0;
+  /** The latest write that was acknowledged after its commit. */
+  private acknowledgedOrder = 0;
+  /** The responses that wait for the storage, and have not been aborted. */
+  private readonly heldResponses = new Set<object>();
+  private onReleased: (() => void) | undefined;
   private held: Promise<void> | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
@@ -311,14 +317,14 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Turns the response that the registers describe into the request's outcome. */
-  private respond<Result>(status: number, execution: Execution<Result>): Result | Pending<Result> {
+  private respond<Result>(status: number, execution: Execution<Result>, order = ++this.lastOrder): Result | Pending<Result> {
     const { reader, id } = execution;
     const isWrite = this.register(Register.IsWrite) !== 0;
     if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
     if (status === Status.Pending) {
       if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
       if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
-      return this.whenComplete(() => this.respond(this.status, execution), execution.isForwarded ?? isWrite);
+      return this.whenComplete(() => this.respond(this.status, execution, order), execution.isForwarded ?? isWrite, order);
     }
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
@@ -326,7 +332,7 @@ export class Session extends Backend implements EncodedResponse {
     const isCopied = this.persistence !== undefined && this.rejection === undefined;
     if (isCopied && this.length > BUFFER_BYTES_KEPT) this.engine.releaseResponse();
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
-    const stored = reader.skipsStorage ? undefined : this.whenStored(mayHaveWritten ? 'write' : 'read');
+    const stored = reader.skipsStorage ? undefined : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
     if (stored === undefined) {
       if (error !== undefined) throw error;
       return result;
@@ -342,29 +348,50 @@ export class Session extends Backend implements EncodedResponse {
         return reader.unconfirmed(result, failure);
       };
       if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten || isForwarded, giveUp);
-      if (!mayRetry) return giveUp();
+      // A retry would see a write that was called later.
+      if (!mayRetry || order < this.acknowledgedOrder) return giveUp();
       return this.respond(this.runCopy(execution.operation, execution.bytes!), { ...execution, mayRetry: false });
     };
     const pending = new Pending<Result>();
+    const release = (): void => {
+      this.heldResponses.delete(pending);
+      if (this.heldResponses.size === 0) this.onReleased?.();
+    };
+    this.heldResponses.add(pending);
+    pending.onCancel = release;
     stored.then(
-      () => (error === undefined ? pending.resolve(result) : pending.reject(error)),
-      (cause) => pending.adopt(() => unconfirmed(cause)),
+      () => {
+        if (mayHaveWritten) this.acknowledgedOrder = order;
+        if (error === undefined) pending.resolve(result);
+        else pending.reject(error);
+        release();
+      },
+      (cause) => {
+        // An aborted request is not retried.
+        if (this.heldResponses.has(pending)) pending.adopt(() => unconfirmed(cause));
+        release();
+      },
     );
     return pending;
   }
 
   /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
-  private whenComplete<Result>(read: () => Result | Pending<Result>, mayWrite = true): Pending<Result> {
+  private whenComplete<Result>(
+    read: () => Result | Pending<Result>,
+    mayWrite = true,
+    order = ++this.lastOrder,
+  ): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
     // The next engine can repeat a read that was waiting for blocks.
     const fail = (error: unknown): void =>
       pending.reject(error instanceof SupersededError && !mayWrite ? new SupersededError(error.message, false) : error);
-    this.waiting.set(ticket, { mayWrite, complete: () => pending.adopt(read), fail });
+    this.waiting.set(ticket, { order, complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
       if (!this.waiting.delete(ticket)) return;
+      const cancel = () => this.resume(() => this.engine.cancel(ticket));
       // A listener may abort a request within a tick.
-      if (this.isLoading) hostMicrotask(() => this.resume(() => this.engine.cancel(ticket)));
+      if (this.isLoading) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
       if (this.waiting.size === 0) this.onIdle?.();
     };
     this.schedule();
@@ -437,9 +464,10 @@ export class Session extends Backend implements EncodedResponse {
     return this.waiting.size > 0;
   }
 
-  get hasWaitingWrites(): boolean {
-    for (const { mayWrite } of this.waiting.values()) if (mayWrite) return true;
-    return false;
+  /** Whether a request up to this order is still waiting in the engine. */
+  isWaitingThrough(order: number): boolean {
+    const [first] = this.waiting.values();
+    return first !== undefined && first.order <= order;
   }
 
   /** Whether a request may be partly executed. */
@@ -474,11 +502,11 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Resolves once all state that a response can reveal is stored. It rejects if the response must not be sent. */
-  whenStored(kind: ResponseKind): Promise<void> | undefined {
+  whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined {
     if (this.persistence === undefined || this.hasFailed) return undefined;
     let stored: Promise<void> | undefined;
     try {
-      stored = this.persistence.whenStored(kind);
+      stored = this.persistence.whenStored(kind, order);
     } catch (error) {
       return failed(this.fail(error));
     }
@@ -529,9 +557,15 @@ export class Session extends Backend implements EncodedResponse {
 
   async flush(): Promise<void> {
     this.check();
-    const earlier = this.inOrder(() => {});
-    if (earlier instanceof Pending) await earlier.promise();
+    const earlier = this.whenExecuted();
+    if (earlier !== undefined) await earlier;
     await this.persistence?.save();
+  }
+
+  /** Resolves once the earlier writes have been executed; undefined if they have. */
+  whenExecuted(): Promise<void> | undefined {
+    const earlier = this.isOpen && this.inOrder(() => {});
+    return earlier instanceof Pending ? earlier.promise() : undefined;
   }
 
   /** Calls `run` after the earlier writes have been executed, and before the later ones are. */
@@ -557,6 +591,17 @@ export class Session extends Backend implements EncodedResponse {
     const result = job();
     if (this.loader !== undefined) this.held = Promise.allSettled([this.held, result]).then(() => {});
     return result;
+  }
+
+  /** Leaves the rounds that `call` causes to a later call of {@link loadBlocks}. */
+  withoutLoads<Result>(call: () => Result): Result {
+    const { defersLoads } = this;
+    this.defersLoads = true;
+    try {
+      return call();
+    } finally {
+      this.defersLoads = defersLoads;
+    }
   }
 
   /** Starts the rounds that the engine has requested, if any. */
@@ -779,6 +824,7 @@ export class Session extends Backend implements EncodedResponse {
     // After a trap, this only waits until the storage is closed.
     try {
       if (this.held !== undefined) await this.held;
+      if (this.heldResponses.size > 0) await new Promise<void>((resolve) => (this.onReleased = resolve));
       await this.persistence?.close();
     } finally {
       this.loader?.stop(new DatabaseClosedError());

@@ -110,11 +110,6 @@ export class Fencing {
     return this.#checks.run();
   }
 
-  /** Resolves when the checks that were requested so far have ended. */
-  get checked(): Promise<void> {
-    return this.#checks.settled;
-  }
-
   async #check(): Promise<void> {
     if (this.term === undefined) {
       const keys = await this.#keysOfNextWrite();

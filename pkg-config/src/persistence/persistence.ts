@@ -289,7 +289,6 @@ export class Persistence<Engine extends StoredEngine> {
     this.#health.close();
     this.#setTimer();
     await this.#driver.stop(new DatabaseClosedError());
-    await this.#log.fencing.checked;
     this.#log.segments.close();
     await release(this.#storage);
   }

@@ -105,7 +105,9 @@ export class RemoteBackend extends SwitchingBackend {
     const error = this.#unavailable?.() ?? (task.kind === 'control' ? cloneArguments(task) : undefined);
     if (error !== undefined) task.pending.reject(error);
     else {
-      this.#tasks.set(task.number, task);
+      const { number } = task;
+      this.#tasks.set(number, task);
+      task.pending.onCancel = () => this.#tasks.delete(number) && this.#send({ kind: 'unsubscribe', number });
       if (this.#owner !== undefined) this.#transmit(task);
     }
   }

@@ -1,4 +1,5 @@
 // The backend of a tab. It is a remote backend while another tab is the leader, and runs a session of its own while this one is.
+
 import { StorageError } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, SessionPersistence } from '../engine/session.js';
@@ -6,6 +7,7 @@ import type { Loss } from '../engine/stored-format.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
+import type { ReadDeadline } from '../storage/read-deadline.js';
 import { RemoteBackend } from './client.js';
 import { statusOf } from './status.js';
 
@@ -25,7 +27,10 @@ class FencedPersistence implements SessionPersistence {
   /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
   #acknowledgedAt: number | undefined;
 
-  constructor(readonly local: FencedDatabase) {
+  constructor(
+    readonly local: FencedDatabase,
+    private readonly deadline: ReadDeadline,
+  ) {
     local.persistence.onTrap = (cause) => this.onTrap(cause);
     local.persistence.onSettled = () => this.onSettled();
   }
@@ -40,7 +45,8 @@ class FencedPersistence implements SessionPersistence {
     const stored = persistence.whenStored(kind);
     // A write that waits for the storage passes the fence. Any other response comes from memory, which is stale after a failover.
     if (kind === 'write' && stored !== undefined) return stored;
-    const confirmed = ownership.whenConfirmed();
+    const check = ownership.whenConfirmed();
+    const confirmed = check && this.deadline.run('owner', () => check);
     if (kind !== 'write' || persistence.state().isSaved) {
       return stored === undefined || confirmed === undefined ? (stored ?? confirmed) : Promise.all([stored, confirmed]).then();
     }
@@ -106,10 +112,10 @@ export class FailoverBackend extends RemoteBackend {
   }
 
   /** Switches to a local engine, which runs the tasks that the former leader left unanswered. Returns this tab's id as the owner. */
-  lead(local: FencedDatabase): number {
+  lead(local: FencedDatabase, deadline: ReadDeadline): number {
     const { owner, tasks } = this.takeOver();
     this.endReadOutage();
-    this.#persistence = new FencedPersistence(local);
+    this.#persistence = new FencedPersistence(local, deadline);
     const session = this.attach(local.engine, local.module, this.#persistence);
     for (const query of this.liveQueries.values()) this.subscribeOn(session, query);
     for (const task of tasks) this.dispatch(task);

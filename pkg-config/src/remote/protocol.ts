@@ -26,6 +26,7 @@ export type ClientMessage = Readonly<
     | ({ kind: 'request'; operation: string | undefined; bytes: Uint8Array } & RequestId)
     | { kind: 'control'; number: number; name: string; args: readonly unknown[] }
     | { kind: 'subscribe'; number: number; operation: string; bytes: Uint8Array }
+    /** It also aborts the request of that number. Earlier releases ignore that. */
     | { kind: 'unsubscribe'; number: number }
     /** On a port, it is the first message after `welcome`, and registers the client. */
     | { kind: 'observe'; from: number; isObserved: boolean }

@@ -68,6 +68,7 @@ export class DatabaseServer {
   #describeTimer: ReturnType<typeof hostTimeout> | undefined;
   /** The functions that close the client's live queries, by number, and that remove this server's listeners. */
   readonly #cleanups = new Map<number | 'change' | 'storage' | 'view', () => void>();
+  readonly #requests = new Map<number, Pick<Pending<unknown>, 'cancel'>>();
 
   constructor(served: Served, port: Port, options: ServerOptions) {
     this.#served = served;
@@ -174,6 +175,7 @@ export class DatabaseServer {
       case 'subscribe':
         return this.#subscribe(message);
       case 'unsubscribe':
+        this.#requests.get(message.number)?.cancel(new Error('the request was aborted'));
         return this.#cleanUp(message.number);
       case 'observe':
         this.#clients.set(message.from, message.isObserved);
@@ -191,7 +193,13 @@ export class DatabaseServer {
     while (backend.busy) await undefined;
     const id = this.#options.hasFailover ? { client, number, acknowledged, isRetry } : undefined;
     const result = backend.execute({ operation, bytes, id }, { read: copyOf });
-    const value = await (result instanceof Pending ? result.promise() : result);
+    if (result instanceof Pending) this.#requests.set(number, result);
+    let value: Uint8Array;
+    try {
+      value = await (result instanceof Pending ? result.promise() : result);
+    } finally {
+      this.#requests.delete(number);
+    }
     // The status goes first, so that the caller sees the effects of its request.
     this.#sendStatus();
     this.#transport.batch({ kind: 'result', owner: this.#options.owner, number, value });

@@ -23,6 +23,8 @@ const CONTENTION_LOSSES = 16;
 const FAILED_COMMITS_MAX = 3;
 /** The shortest interval at which live queries and subscriptions poll. */
 const POLL_MIN_MS = 50;
+/** After so many interruptions, rounds wait for a task's blocks. Otherwise other writers could restart it forever. */
+const STARVING_LOSSES = 2;
 const POSITION_RETRY_MS = 1_000;
 /** A queued task is dropped if its Worker request has been silent for the default CPU limit. Otherwise a write could apply hours later. */
 const ORPHAN_MS = 30_000;
@@ -31,6 +33,12 @@ const LONG_READS: readonly ControlName[] = ['database.snapshot', 'database.at', 
 interface Interruption {
   doubt?: Doubt | undefined;
 }
+
+/** Makes a task follow the earlier writes that are waiting for blocks. */
+const inOrder =
+  <Result>(run: () => Promise<Result>) =>
+  (session: Session) =>
+    (session.isOpen ? session.inOrder(run) : run()) as Promise<Result>;
 
 export class SharedBackend extends SwitchingBackend {
   /** Called when stream records that were never committed have been discarded. */
@@ -136,7 +144,7 @@ export class SharedBackend extends SwitchingBackend {
       onSettled?.();
     };
     caller.onSettled = undefined;
-    caller.onCancel = () => pending.cancel(undefined);
+    caller.onCancel = () => this.#withoutReads(() => pending.cancel(undefined));
     const onAlive = () => this.#aliveAt.set(submitted, elapsedMs());
     this.#submit(submitted);
     void driver.attend(() => isSettled || this.#rounds.isStopped, onAlive).then(() => caller.adopt(() => pending));
@@ -178,6 +186,7 @@ export class SharedBackend extends SwitchingBackend {
       // Otherwise it was aborted, or is being retried already.
       if (this.#running.get(task) === interruption) this.#interrupted(task, error, interruption.doubt);
     });
+    if ((this.#losses.get(task)?.count ?? 0) > STARVING_LOSSES) this.#rounds.protectStarted();
   }
 
   #interrupted(task: Task, error: SupersededError, doubt: Doubt | undefined): void {
@@ -250,13 +259,7 @@ export class SharedBackend extends SwitchingBackend {
   /** Any Worker request may call the engine synchronously. The blocks that this misses are read by the next working request. */
   #withoutReads<Result>(call: () => Result): Result {
     const { session } = this;
-    if (this.#driver === undefined || session === undefined || session.isLoading || session.hasWaitingRequests) return call();
-    session.defersLoads = true;
-    try {
-      return call();
-    } finally {
-      session.defersLoads = false;
-    }
+    return this.#driver === undefined || session === undefined ? call() : session.withoutLoads(call);
   }
 
   /** Runs a task, also after the database has stopped accepting them. */
@@ -274,8 +277,10 @@ export class SharedBackend extends SwitchingBackend {
     if (!this.#rounds.isStopped) await this.#task(({ persistence }) => persistence!.save()).catch(() => {});
   }
 
-  #refresh(skipsBarrier = false): Promise<void> {
-    return this.#task(() => this.#rounds.confirm(), skipsBarrier);
+  readonly #confirm = (): Promise<void> => this.#rounds.confirm();
+
+  #refresh(): Promise<void> {
+    return this.#task(this.#confirm);
   }
 
   /** @throws StorageError `taken` if the database was deleted. To be called within a task. */
@@ -301,7 +306,7 @@ export class SharedBackend extends SwitchingBackend {
     });
     const refresh = async () => {
       // During an outage, it reads the last known state.
-      await this.#refresh(true).catch((error) => this.#rounds.isDeleted && Promise.reject(error));
+      await this.#task(inOrder(this.#confirm), true).catch((error) => this.#rounds.isDeleted && Promise.reject(error));
       return this.#rounds.store.log.copy();
     };
     const read = (session: Session): unknown => {
@@ -339,7 +344,7 @@ export class SharedBackend extends SwitchingBackend {
     for (const mode of ['compact', 'routine'] as const) {
       for (let isUnfinished = true; isUnfinished; ) {
         this.check();
-        const outcome = await this.#task(() => this.#rounds.checkpoint(mode));
+        const outcome = await this.#task(inOrder(() => this.#rounds.checkpoint(mode)));
         if ('error' in outcome) throw outcome.error;
         ({ isUnfinished } = outcome);
       }
@@ -407,10 +412,15 @@ export class SharedBackend extends SwitchingBackend {
 
   async close(): Promise<void> {
     const driver = this.#driver;
-    await this.#saved();
-    await driver?.attend(() => !driver.isDriving);
+    // The remaining reads are then those of aborted requests and of polls.
+    const isIdle = () =>
+      this.#rounds.isSaved &&
+      [...this.#queue, ...this.#running.keys()].every((task) => task.kind === 'control' && task.run === this.#confirm);
+    if (!isIdle()) await this.#saved();
+    await driver?.attend(() => !driver.isDriving || isIdle());
     const rounds = this.#rounds;
     while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;
+    if (isIdle()) rounds.store.deadline.close();
     await rounds.stop(new DatabaseClosedError());
     this.detach('the database is closed');
     this.#rejectAll(this.rejection);

@@ -2,12 +2,32 @@
 // with it, and a request that waits only for another one is cancelled. So one request at a time does the work of all, and responds only
 // when that work is complete. The others wait on timers of their own, and one of them continues.
 import { deferred } from '../base/deferred.js';
-import { clearHostTimeout, delay, hostTimeout } from '../base/host-timers.js';
+import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
 
 const POLL_MS = 5;
 const HEARTBEAT_MS = 20;
 /** The polls without a heartbeat after which the working request counts as cancelled. All timers share a thread, so a pause counts as one. */
 const MISSED_POLLS_MAX = 200;
+
+const SLOW_LOAD_MS = 50;
+
+/**
+ * A working request that has its own response starts no more tasks, or it might never end. The returned function takes the oldest round of
+ * block reads, and tells whether that is too slow for other tasks to wait for it. Each slow round doubles the limit, so the request still ends.
+ */
+export function slowLoadDetector(): (round: object | undefined) => boolean {
+  let watched: { readonly round: object | undefined; readonly since: number } | undefined;
+  let limitMs = SLOW_LOAD_MS;
+  let isSlow = false;
+  return (round) => {
+    if (watched === undefined || watched.round !== round) {
+      if (isSlow) limitMs *= 2;
+      watched = { round, since: elapsedMs() };
+    }
+    isSlow = round !== undefined && elapsedMs() - watched.since > limitMs;
+    return isSlow;
+  };
+}
 
 export interface SharedWork {
   /** Works until `isDone`, and until nothing that it has started is in progress. */

@@ -1,5 +1,6 @@
 // Runs the tasks of a shared database optimistically. They execute on the current engine, and their responses wait for a round: a commit
 // of the changes, or a check that no other instance has written. If one has, the engine is replaced and the tasks execute again.
+
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { isTrap } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../base/host-timers.js';
@@ -12,6 +13,8 @@ import { type CheckpointMode, type CheckpointOutcome, Committer } from './commit
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { PLACEHOLDER, probeKey } from './keys.js';
 import { portableDeferred } from './portable-promise.js';
+import { slowLoadDetector } from './request-driver.js';
+import { SessionProgress } from './session-progress.js';
 
 /** After a failure, work that no request waits for is retried after this time. */
 const RETRY_MS = 5_000;
@@ -44,6 +47,7 @@ export class Rounds {
   readonly committer: Committer;
   #loaded!: LoadedEngine;
   #persistence!: SessionPersistence;
+  #progress = new SessionProgress();
   /** The responses that wait for the next round, and whether any of them must be current. */
   #next: Deferred | undefined;
   #needsCheck = false;
@@ -69,7 +73,6 @@ export class Rounds {
   #savedAt: number | undefined;
   #working: Promise<void> | undefined;
   #isStopped = false;
-  #isHandedOver = false;
   /** One key for all probes, so that failing deletes leave no more. */
   readonly #probeKey: string;
 
@@ -90,6 +93,11 @@ export class Rounds {
 
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  /** Whether nothing is left to write. */
+  get isSaved(): boolean {
+    return !this.#hasChanges && !this.#inFlight?.through && this.committer.running === undefined;
   }
 
   get isDeleted(): boolean {
@@ -128,6 +136,7 @@ export class Rounds {
     const previous = this.#loaded as LoadedEngine | undefined;
     const hadChanges = previous !== undefined && this.#hasChanges;
     this.#loaded = loaded;
+    this.#progress = new SessionProgress();
     this.#rejection = undefined;
     this.#isInherited = false;
     this.committer.isBackfillDue = false;
@@ -149,7 +158,7 @@ export class Rounds {
         this.committer.isBackfillDue ||= needsCheckpoint;
         if (needsCheckpoint || this.#hasChanges) this.wake();
       },
-      whenStored: (kind) => this.#whenStored(kind),
+      whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
       state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
       save: async () => this.#hold(!this.#hasChanges, false),
@@ -166,13 +175,19 @@ export class Rounds {
     };
   }
 
-  #whenStored(kind: ResponseKind): Promise<void> | undefined {
+  #whenStored(kind: ResponseKind, order: number | undefined): Promise<void> | undefined {
+    const progress = this.#progress;
+    if (order !== undefined) {
+      if (kind === 'write') progress.written = Math.max(progress.written, order);
+      else if (order < progress.committed) return undefined;
+      else if (order < (progress.committing?.order ?? 0)) return progress.committing?.round;
+    }
     const wait = this.#isStopped ? Wait.Check : this.#loaded.engine.awaits(kind, false);
     const isStored = Wait.job(wait) === 0;
     if (kind !== 'state') {
       // Even a stale read must not show a batch that a conversion may still discard.
       const mayBeStale = !Wait.needsCheck(wait) && this.isFresh() && !this.committer.needsConversion(this.#loaded);
-      return this.#hold(isStored, !mayBeStale);
+      return this.#hold(isStored, !mayBeStale, order);
     }
     if (this.#openingQueries === 0) return this.#hold(isStored, false);
     // A check that fails leaves the engine in place, and none of its updates may be skipped.
@@ -198,9 +213,10 @@ export class Rounds {
     await this.#hold(!this.#hasChanges, true);
   }
 
-  #hold(isStored: boolean, mustBeCurrent: boolean): Promise<void> | undefined {
+  #hold(isStored: boolean, mustBeCurrent: boolean, order = Number.POSITIVE_INFINITY): Promise<void> | undefined {
     if (this.#rejection !== undefined) return failed(this.#rejection.error);
-    const isConfirmed = this.tasks.lastStarted <= this.#confirmedThrough && !this.committer.needsConversion(this.#loaded);
+    const isChecked = this.tasks.lastStarted <= this.#confirmedThrough || order <= this.#progress.confirmed;
+    const isConfirmed = isChecked && !this.committer.needsConversion(this.#loaded);
     const needsCheck = mustBeCurrent && !isConfirmed;
     // An outdated engine may have failed to read segments that are deleted.
     if (isStored && !needsCheck && this.#isCurrent) return undefined;
@@ -233,6 +249,21 @@ export class Rounds {
     this.#onChange?.();
   }
 
+  /** Makes the next round wait for the requests that have started, because it may replace their engine. */
+  protectStarted(): void {
+    this.#progress.starving = this.tasks.session.lastOrder;
+  }
+
+  /** Waits for the session. On workerd, another request may have left rounds to load, and cannot resolve a promise of this one. */
+  async #changed(): Promise<void> {
+    if (isWorkerd) {
+      this.tasks.session.loadBlocks();
+      return delay(1);
+    }
+    await new Promise<void>((resolve) => (this.#onChange = resolve));
+    this.#onChange = undefined;
+  }
+
   async #work(): Promise<void> {
     for (;;) {
       // Calls in the same turn share a commit, and so do the next calls of those that a round has answered.
@@ -260,7 +291,7 @@ export class Rounds {
       this.#persistence.onTrap(error);
     } finally {
       this.#isSealed = false;
-      this.#inFlight = undefined;
+      this.#inFlight = this.#progress.committing = undefined;
     }
   }
 
@@ -270,10 +301,14 @@ export class Rounds {
     this.#isSealed = true;
     // Tasks that a lost round has confirmed run alone, or later ones would make them wait for another check.
     if (mayStartTasks && !this.#isStopped) tasks.start(this.#confirmedThrough);
-    // A request that is still executing may be partly in the group, and could not be repeated.
-    while (!this.#isStopped && this.#isCurrent && (tasks.session.hasWaitingRequests || committer.mustWait(loaded))) {
-      await new Promise<void>((resolve) => (this.#onChange = resolve));
-      this.#onChange = undefined;
+    const [{ session }, progress] = [tasks, this.#progress];
+    if (tasks.lastStarted <= this.#confirmedThrough && !this.#isStopped) progress.confirmed = session.lastOrder;
+    while (!this.#isStopped && this.#isCurrent) {
+      // A request that is partly in the group could not be repeated. One that waits for its blocks has changed nothing.
+      const isExecuting = session.hasWaitingRequests && (session.isMidWrite || !session.isLoading);
+      this.#isSealed = isExecuting || committer.mustWait(loaded);
+      if (!this.#isSealed && !session.isWaitingThrough(progress.starving)) break;
+      await this.#changed();
     }
     if (this.#isStopped || this.#rejection !== undefined || !this.#isCurrent) return;
 
@@ -281,6 +316,7 @@ export class Rounds {
     this.#next = undefined;
     this.#needsCheck = false;
     this.#isSealed = false;
+    const [written, lastOrder] = [progress.written, session.lastOrder];
     let isCommit = true;
     try {
       const commit = committer.commit(loaded);
@@ -288,7 +324,10 @@ export class Rounds {
       const check = commit ?? (needsCheck ? this.#check(loaded) : undefined);
       if (check === undefined) return round?.resolve();
       this.#inFlight = { round, through: isCommit ? started : 0 };
+      if (isCommit) progress.committing = round && { order: written, round: round.promise };
       const isConfirmed = await check;
+      if (isConfirmed) progress.confirmed = lastOrder;
+      if (isConfirmed && isCommit) progress.committed = written;
       this.#inFlight.through = 0;
       this.#confirmedThrough = arrived;
       this.#failedAt = Number.NEGATIVE_INFINITY;
@@ -313,6 +352,8 @@ export class Rounds {
 
   async #reload(doubt?: Doubt): Promise<void> {
     this.#loaded.isValid = false;
+    // The reads that a commit has overtaken can only complete on this engine.
+    while (!this.#isStopped && this.tasks.session.isWaitingThrough(this.#progress.committed)) await this.#changed();
     if (this.#isStopped) return;
     let loaded: LoadedEngine;
     try {
@@ -383,8 +424,8 @@ export class Rounds {
   }
 
   #fail(error: unknown, isReported: boolean): void {
-    // The successor does not know of this failure, so it would never report its end.
-    if (this.#isHandedOver) return;
+    // Nothing would report the end of this failure: a successor does not know of it.
+    if (this.#isStopped) return;
     this.#unconfirmedAt = elapsedMs();
     this.#backOff(error);
     if (isTaken(error)) this.#reject(error);
@@ -418,11 +459,13 @@ export class Rounds {
 
   /** Does the work that is left, including what other tasks have started. For a host where nothing runs in the background. */
   async drive(mayStartTasks: () => boolean, isBusy: () => boolean): Promise<void> {
+    const isSlow = slowLoadDetector();
     while (!this.#isStopped) {
-      const { hasWaitingRequests, isLoading, unfinished } = this.tasks.session;
+      if (!this.#isInherited) this.tasks.session.loadBlocks();
+      const { hasWaitingRequests, isLoading, loader, unfinished } = this.tasks.session;
       // Checkpoints, exports and imports take long, so other tasks do not wait for them.
       const hasJob = this.committer.running !== undefined || (unfinished > 0 && !hasWaitingRequests);
-      const step = this.#step(mayStartTasks() || hasJob);
+      const step = this.#step(mayStartTasks() || hasJob || isSlow(loader?.oldestRound));
       const isReading = (isLoading && !this.#isInherited) || this.store.log.isBusy;
       if (step === undefined && !isBusy() && !hasJob && !isReading) return;
       await (step ?? delay(1));
@@ -437,7 +480,6 @@ export class Rounds {
     const { store, engines, tasks, staleMs } = this;
     const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
     this.#loaded.isValid = false;
-    this.#isHandedOver = true;
     this.committer.abandon(error);
     successor.use(this.#loaded, { through: this.#inFlight?.through ?? 0, error });
     successor.#isInherited = true;
@@ -453,6 +495,7 @@ export class Rounds {
   /** Resolves when the work in progress has ended. */
   async stop(reason: Error): Promise<void> {
     this.#isStopped = true;
+    this.store.health.close();
     clearHostTimeout(this.#retry);
     this.#rejectNext(reason);
     this.committer.failRequests(reason);

@@ -26,6 +26,7 @@ import { PortTransport } from '../remote/transport.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
 import { emptiedError, storeName } from '../storage/indexeddb-connection.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
 import { optionMismatch } from './options.js';
@@ -85,6 +86,8 @@ export class Tab {
   /** Whether another tab has taken over while this one was upgrading the database. */
   isUpgradeInterrupted = false;
   readonly #database: string;
+  /** For the leader's ownership checks. */
+  readonly #deadline: ReadDeadline;
   /** The option `version`. */
   readonly #version: number | undefined;
   /** Undefined until this tab has found the database. */
@@ -139,6 +142,7 @@ export class Tab {
     this.#options = options;
     this.#keys = keys;
     this.#database = settings.name;
+    this.#deadline = new ReadDeadline(settings);
     this.#version = settings.version;
     this.#name = storeName(settings.name);
     this.#openLocal = openLocal;
@@ -417,7 +421,7 @@ export class Tab {
     local.ownership.onLost = () => void this.#resign(term);
     // After the persistence's listener, which stores the last changes.
     this.#watchLeaving();
-    this.#owner = this.backend.lead(local);
+    this.#owner = this.backend.lead(local, this.#deadline);
     if (this.#served !== undefined) this.#broadcast.send({ kind: 'here' });
     this.#scheduleHeartbeat();
     this.#finishOpening();

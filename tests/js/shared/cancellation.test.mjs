@@ -186,3 +186,48 @@ simulate('cancelled checkpoints leave no engine in memory', async () => {
   const before = await cancel(5);
   assert.ok((await cancel(20)) - before < 4e6);
 });
+
+/** Makes the next block read take ten seconds. */
+function delayNextBlock({ options: { storage } }) {
+  storage.getRange = async (...given) => {
+    delete storage.getRange;
+    await new Promise((resolve) => setTimeout(resolve, 10_000));
+    return storage.getRange(...given);
+  };
+}
+
+simulate('a request that has started the slow read of another keeps serving later ones', async () => {
+  const worker = await coldWorker();
+  const { send, get, increment, db } = worker;
+  await send(() => increment(2));
+  delayNextBlock(worker);
+  const slow = Promise.all([send(() => get(2)), send(() => get(1))]);
+  await host.sleep(20);
+  assert.equal(await Promise.race([slow, send(() => increment(2)).then(() => 'served')]), 'served');
+  assert.deepEqual((await slow)[1], ITEM);
+  await send(() => db.close());
+});
+
+simulate('close() does not wait for the read of an aborted request', async () => {
+  const worker = await coldWorker();
+  const [controller, start] = [new AbortController(), host.elapsed];
+  delayNextBlock(worker);
+  await worker.send(async () => {
+    setTimeout(() => controller.abort(), 20);
+    await assert.rejects(worker.doc.get({ Key: { id: 1 } }, { abortSignal: controller.signal }), { name: 'AbortError' });
+    await worker.db.close();
+  });
+  assert.ok(host.elapsed - start < 100);
+});
+
+simulate('requests alone drive a TTL sweep that needs blocks', async () => {
+  const template = { ...ID_TABLE, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } };
+  const { send, db, doc, other } = await coldWorker({ template, staleMs: Number.POSITIVE_INFINITY });
+  await send(() => doc.put({ Item: { id: 2, ttl: Math.floor(Date.now() / 1000) + 10 } }).then(() => db.compact()));
+  for (let n = 0; n < 3; n += 1) {
+    await host.sleep(20_000);
+    await send(() => db.listTables());
+  }
+  assert.equal(await other.send(() => other.get(2)), undefined);
+  await Promise.all([send(() => db.close()), other.send(() => other.db.close())]);
+});

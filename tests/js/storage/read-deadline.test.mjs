@@ -110,3 +110,32 @@ simulate('readTimeoutMs is validated, and Infinity disables the deadline', async
   assert.deepEqual(await get(1), itemOf(1));
   await db.close();
 });
+
+const ABORTED = [
+  ...Object.keys(DEPLOYMENTS).flatMap((deployment) => ['get', 'delete'].map((method) => [deployment, method, hangBlocks])),
+  ['fenced', 'get', hangListings],
+  ['shared', 'get', hangListings],
+];
+
+for (const [deployment, method, hang] of ABORTED) {
+  simulate(`${deployment}: close() does not wait for an aborted ${method} (${hang.name})`, async () => {
+    const { db, doc, hooks, states } = await openCold(deployment);
+    const controller = new AbortController();
+    hooks.before = hang;
+    const request = doc[method]({ Key: { id: 1 }, ...(method === 'get' && CONSISTENT) }, { abortSignal: controller.signal });
+    setTimeout(() => controller.abort(), 100);
+    await assert.rejects(request, { name: 'AbortError' });
+    assert.ok((await durationOf(() => db.close())) < 100);
+    await host.sleep(60_000);
+    assert.deepEqual(states, []);
+  });
+}
+
+for (const deployment of ['fenced', 'shared']) {
+  simulate(`${deployment}: close() waits for the reads of a request that is not aborted`, async () => {
+    const { db, hooks, get } = await openCold(deployment);
+    hooks.before = () => host.sleep(1_000);
+    const [item] = await Promise.all([get(1, CONSISTENT), db.close()]);
+    assert.deepEqual(item, itemOf(1));
+  });
+}

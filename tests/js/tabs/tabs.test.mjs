@@ -394,3 +394,25 @@ test('a tab of a later release makes the leader resign, and the former leader te
   await assert.rejects(browser.until(pages[0].add('n')), { name: 'ServiceUnavailable', message: /Reload this page/ });
   await assert.rejects(browser.until(open(browser.tab('new'))), { name: 'StorageError', reason: 'newer' });
 });
+
+test('a read that hangs in the leader delays no other request, and all tabs learn of its timeout and of the recovery', async (t) => {
+  const { browser, pages } = await openAll(1, 3, { cacheBytes: 0, readTimeoutMs: 5_000 });
+  const [leader, follower] = pages;
+  const states = pages.map(({ db }) => {
+    const seen = [];
+    db.on('storage', ({ state }) => seen.push(state));
+    return seen;
+  });
+  await browser.until(leader.add('stored'));
+  await browser.until(leader.tab.run(() => leader.db.compact()));
+  await browser.until(leader.add('recent'));
+  t.mock.method(leader.db.backend.local.storage, 'get', () => new Promise(() => {}), { times: 1 });
+  const hung = follower.tab.run(() =>
+    follower.doc.get({ TableName: 'Counters', Key: { id: 'stored' } }).catch((error) => error),
+  );
+  assert.equal(await browser.until(Promise.race([hung, follower.add('recent')])), 2);
+  assert.match((await browser.until(hung)).cause.message, /timed out/);
+  leader.tab.kill();
+  assert.equal(await browser.until(pages[2].add('stored')), 2);
+  assert.deepEqual(states.map(String), ['unreadable', 'unreadable,saved', 'unreadable,saved']);
+});

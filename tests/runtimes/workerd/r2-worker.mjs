@@ -1,5 +1,5 @@
 // A plain Worker that keeps its database in a global variable and in R2. A request's body names a command and its arguments.
-import { R2Storage, Snowglobe } from 'snowglobe';
+import { MemoryStorage, R2Storage, Snowglobe } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 
 const template = {
@@ -13,6 +13,8 @@ let db;
 let storage;
 /** Called when a storage call begins. */
 let onCall;
+/** Whether a storage call is waiting for `release`. */
+let isHeld = false;
 
 /** All requests share the adapter. */
 function open(env) {
@@ -25,6 +27,7 @@ function open(env) {
     storage,
     template,
     cacheBytes: 200_000,
+    readTimeoutMs: 600_000,
     ...(env.KEY && { name: 'secret', encryptionKey: Uint8Array.from(env.KEY) }),
   });
 }
@@ -61,6 +64,36 @@ const commands = {
       controller.abort();
     };
     return db.documentClient().get({ TableName: 'Things', ...input }, { abortSignal: controller.signal });
+  },
+  /** Holds the first storage call of a command. */
+  hold(env, command, ...given) {
+    onCall = async () => {
+      onCall = undefined;
+      for (isHeld = true; isHeld; ) await scheduler.wait(5);
+    };
+    return commands[command](env, ...given);
+  },
+  isHeld: () => isHeld,
+  release() {
+    isHeld = false;
+  },
+  /** Returns the cause of a read that never settles, and the storage events until the database is ready again. */
+  async timeOut() {
+    const memory = new MemoryStorage();
+    const other = await Snowglobe.open({ storage: memory, template, cacheBytes: 0, readTimeoutMs: 20 });
+    const [doc, seen] = [other.documentClient({ params: { TableName: 'Things' } }), []];
+    const status = async () => (await other.fetch('http://worker/ready')).status;
+    other.on('storage', ({ state }) => seen.push(state));
+    await doc.put({ Item: { id: 'a' } });
+    await other.compact();
+    const { get, getRange } = memory;
+    memory.get = memory.getRange = () => new Promise(() => {});
+    await doc.get({ Key: { id: 'a' } }).catch(({ cause }) => seen.push(cause.cause.name));
+    seen.push(await status());
+    Object.assign(memory, { get, getRange });
+    while ((await status()) !== 200) await scheduler.wait(100);
+    await other.close();
+    return seen;
   },
   async rotate(_, ...keys) {
     const [encryptionKey, next] = keys.map((byte) => new Uint8Array(32).fill(byte));

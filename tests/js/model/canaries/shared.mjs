@@ -33,7 +33,7 @@ export default {
   },
   'a batch has no part of a request in flight': {
     file: 'shared/rounds.js',
-    find: 'tasks.session.hasWaitingRequests ||',
+    find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
     seed: 4,
