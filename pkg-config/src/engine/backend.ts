@@ -4,7 +4,13 @@
 //   ├─ Session            an engine in this thread: synchronous and zero-copy
 //   └─ SwitchingBackend   outlives its sessions: another thread's database, a tab, a Durable Object
 import type { Clock } from '../base/clock.js';
-import { type DynamoDBServiceException, EngineFailedError, type ErrorMetadata, serviceException } from '../base/errors.js';
+import {
+  DatabaseClosedError,
+  type DynamoDBServiceException,
+  EngineFailedError,
+  type ErrorMetadata,
+  serviceException,
+} from '../base/errors.js';
 import { responseMetadata } from '../base/metadata.js';
 import type { MemoryWindow } from '../codec/memory.js';
 import type { ClusterDescription } from '../types/cluster.js';
@@ -198,7 +204,9 @@ export abstract class Backend {
 
   /** @throws the reason if no more requests are accepted */
   check(): void {
-    if (this.rejection !== undefined) throw this.rejection;
+    if (this.rejection === undefined) return;
+    // The stack of a new error shows the call that came too late.
+    throw this.rejection instanceof DatabaseClosedError ? new DatabaseClosedError() : this.rejection;
   }
 
   /** @throws ServiceUnavailable if the owner of a remote database is gone */

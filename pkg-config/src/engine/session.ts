@@ -103,6 +103,9 @@ const EXCHANGE = -1;
 /** The engine rejects it with UnknownOperationException. */
 const UNKNOWN = Number.MAX_SAFE_INTEGER;
 
+/** Marks a closed session. A stack trace for each would take a third of the time to fork and close. */
+const CLOSED = new DatabaseClosedError();
+
 /** State shared by the sessions of one wasm instance. */
 const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
 
@@ -806,7 +809,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   async drain(mayWait: boolean): Promise<void> {
-    this.rejection ??= new DatabaseClosedError();
+    this.rejection ??= CLOSED;
     this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);
     this.wakeJobWaiters();
@@ -816,7 +819,7 @@ export class Session extends Backend implements EncodedResponse {
         this.onIdle = resolve;
       });
     }
-    if (this.waiting.size > 0) this.stop(this.rejection);
+    if (this.waiting.size > 0) this.stop(new DatabaseClosedError());
     this.clock.cancel();
   }
 
