@@ -48,6 +48,11 @@ const FEATURES_BY_CAPABILITY = {
   freshReads: { freshReads: 1 },
 };
 
+/**
+ * `callOrder` replaces the workload by that of order/. Simulated latency would reorder its requests, and global tables make a database resident.
+ */
+const CALL_ORDER = { latency: false, regions: false, observers: false };
+
 const CAPABILITIES = Object.keys(FEATURES_BY_CAPABILITY);
 
 /** What the package's table allows a deployment, without what its simulation leaves `untested`. `onStream` and `freshReads` are opt-in. */
@@ -64,13 +69,15 @@ function rejectUnknown(kind, names, known) {
 }
 
 /** `forced` switches features on or off, by name. The others stay as the seed draws them. */
-export function configOf({ next, pick }, { capabilities, features, optInFeatures }, forced) {
+export function configOf({ next, pick }, { capabilities, features, optInFeatures }, { callOrder, readFaults, ...selected }) {
+  const forced = { ...selected, ...(callOrder && CALL_ORDER) };
   rejectUnknown('capability', capabilities, CAPABILITIES);
   const shares = Object.assign({}, FEATURES, ...capabilities.map((name) => FEATURES_BY_CAPABILITY[name]), features);
-  rejectUnknown('feature', Object.keys(forced), [...Object.keys(shares), ...optInFeatures]);
+  rejectUnknown('feature', Object.keys(selected), [...Object.keys(shares), ...optInFeatures]);
   const enabled = Object.keys(shares).filter((name) => next() < Number(forced[name] ?? shares[name]));
   enabled.push(...optInFeatures.filter((name) => forced[name]));
   const has = Object.fromEntries(enabled.map((name) => [name, true]));
+  Object.assign(has, { callOrder, readFaults });
   const count = pick([2, 3, 3]);
   const divisor = pick([16, 64, 200]);
   const regions = REGIONS.slice(0, has.regions ? count : 1);

@@ -17,6 +17,10 @@ const OUTCOMES = {
 export class Deployment {
   /** The number of seeds that CI runs. */
   static seeds = 20;
+  /** The same for the call order workload. It is 0 if the deployment does not promise call order. */
+  static callOrderSeeds = 2;
+  /** The situations that those seeds must reach, by the names given to `world.count()`. */
+  static coverage = ['overtaking requests'];
   /** What it supports beyond tables, items, transactions, GSIs, TTL and the Streams API. config.mjs lists the names. */
   static capabilities = [];
   /** The share of seeds that have a feature, as `world.has.NAME`. Adds to the features in config.mjs, or overrides them. */
@@ -26,7 +30,7 @@ export class Deployment {
 
   /** Loads the wasm module, and whatever else a seed needs. That is real I/O, which virtual time would not wait for. */
   static async load() {
-    await load('entries/node.js');
+    Deployment.entry = await load('entries/node.js');
     const { engineModule } = await load('engine/engine.js');
     await engineModule();
   }
@@ -38,6 +42,9 @@ export class Deployment {
    * second instance competes for ownership: all still get requests, any of which may fail, and the next audit reopens the database.
    */
   isConcurrent = false;
+  hasPartiql = true;
+  /** The calls that may see later writes, so that a burst has to await them. */
+  awaitedCalls = [];
   /** Adds to the steps in steps.mjs, or replaces them. A step that can make requests fail calls `world.disturb()`. */
   steps = {};
   /**
@@ -62,6 +69,11 @@ export class Deployment {
    */
   send(_instance, call, _request) {
     return call();
+  }
+
+  /** Calls `use` with the `Database` that serves an instance. It runs inside `send()`. */
+  withDatabase(instance, use) {
+    return use(instance.db(this.world.config.regions[0]));
   }
 
   flush(db, _instance) {

@@ -1,6 +1,5 @@
 // What the deployments on a custom storage adapter have in common: processes that open the simulated disk.
 
-import { load } from '../support/compiled.mjs';
 import { capabilitiesOf } from './config.mjs';
 import { Deployment } from './deployment.mjs';
 import { Disk } from './disk.mjs';
@@ -15,22 +14,18 @@ export class DiskDeployment extends Deployment {
   static capabilities = capabilitiesOf('directory');
   static features = { steadyWrites: 0.05, shortOpenings: 0.05, interruptions: 0.4, manyInterruptions: 0.1 };
 
-  static async load() {
-    await Deployment.load();
-    DiskDeployment.entry = await load('entries/node.js');
-  }
-
   #connections = new Map();
 
   constructor(world, { hasLock }) {
     super(world);
     const { has, config, random } = world;
-    const isLarge = has.checkpoints || has.manyItems || has.steadyWrites || has.shortOpenings;
+    const isLarge = has.checkpoints || has.manyItems || has.steadyWrites || has.shortOpenings || has.callOrder;
     Object.assign(config, {
       hasLock,
       hasAppend: world.chance(0.6),
       maxValueBytes: random.pick([undefined, 60_000, isLarge ? 127_000 : random.pick([300, 2_000])]),
       storageMs: random.pick([0, 0, 1, 8]),
+      supportsGetRange: has.callOrder && world.chance(0.7),
     });
     // History keeps every replaced item, so storage grows with what is written.
     has.history &&= !has.steadyWrites && !has.shortOpenings;
@@ -44,8 +39,15 @@ export class DiskDeployment extends Deployment {
     const { Snowglobe } = this.constructor.entry;
     const connection = this.disk.connect(instance.name);
     this.#connections.set(instance, connection);
-    const all = { ...options, storage: connection.adapter };
+    const all = { ...options, storage: this.adapterOf(connection) };
     return this.world.has.regions ? Snowglobe.openRegions(regions, all) : Snowglobe.open({ ...all, region });
+  }
+
+  /** Without `getRange`, concurrent requests mostly share the read of one part. */
+  adapterOf({ adapter }) {
+    if (!this.world.config.supportsGetRange) return adapter;
+    const getRange = async (key, offset, length) => (await adapter.get(key))?.subarray(offset, offset + length);
+    return { ...adapter, supportsGetRange: true, getRange };
   }
 
   crash(instance) {

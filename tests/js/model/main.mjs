@@ -4,16 +4,17 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
-import { runSeed } from './run.mjs';
+import { countOvertaking, runSeed } from './run.mjs';
 
 /** So many seeds are searched if a canary's own seed passes. */
 const SEARCHED_SEEDS = 300;
-/** So many seeds run twice, to check that they are deterministic. */
+/** So many seeds of a longer list run twice, to check that they are deterministic. */
 const REPEATED_SEEDS = 2;
 
 const [name] = process.argv.slice(2);
 const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD } = process.env;
 const selection = { with: MODEL_WITH?.split(','), without: MODEL_WITHOUT?.split(',') };
+const isDefaultRun = [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
 
 // The test has been killed.
 process.on('disconnect', () => process.exit(1));
@@ -23,11 +24,13 @@ const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
 for (const canary of Object.values(canaries)) {
   for (const list of ['with', 'without']) canary[list] = [...(common?.[list] ?? []), ...(canary[list] ?? [])];
+  canary.without.push('readFaults');
 }
 const patchErrors = installPatches(canaries, MODEL_BUILD);
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
 await host.until(Deployment.load());
 for (const module of imports) await module;
+await host.until(countOvertaking(Deployment.entry));
 
 function run(seed, { with: on = [], without: off = [] } = selection, canary = undefined) {
   const forced = Object.fromEntries([...off, ...on].map((feature) => [feature, on.includes(feature)]));
@@ -64,21 +67,40 @@ async function traceSeed(seed, canary) {
   if (failure) fail(`seed ${seed}: ${failure.message}`);
 }
 
-async function checkSeeds() {
-  const all = [...seeds(Deployment.seeds), ...((MODEL_SEEDS === undefined && Deployment.regressionSeeds) || [])];
+/** Returns the sum of the seeds' coverage. */
+async function checkSeeds(all, features, title) {
+  const start = process.cpuUsage();
   const traces = new Map();
+  const total = {};
   for (const seed of all) {
-    const { failure, trace } = await run(seed);
-    if (failure) failSeed(seed, failure.message);
-    else if (traces.size < REPEATED_SEEDS) traces.set(seed, trace);
+    const { failure, trace, coverage } = await run(seed, features);
+    if (failure) failSeed(seed, failure.message, features);
+    else if (traces.size < REPEATED_SEEDS && all.length > REPEATED_SEEDS) traces.set(seed, trace);
+    for (const [situation, count] of Object.entries(coverage)) total[situation] = (total[situation] ?? 0) + count;
   }
   for (const [seed, first] of traces) {
-    const { trace } = await run(seed);
+    const { trace } = await run(seed, features);
     const at = first.findIndex((line, index) => line !== trace[index]);
-    if (at >= 0) failSeed(seed, `a second run differs in line ${at}:\n  ${first[at]}\n  ${trace[at]}`);
+    if (at >= 0) failSeed(seed, `a second run differs in line ${at}:\n  ${first[at]}\n  ${trace[at]}`, features);
   }
-  const { user, system } = process.cpuUsage();
-  console.log(`${name}: ${all.length} seeds in ${((user + system) / 1e6).toFixed(1)} CPU seconds`);
+  const { user, system } = process.cpuUsage(start);
+  const counts = Object.keys(total)
+    .sort()
+    .map((situation) => `; ${situation}: ${total[situation]}`);
+  console.log(`${name}: ${all.length} ${title} in ${((user + system) / 1e6).toFixed(1)} CPU seconds${counts.join('')}`);
+  return total;
+}
+
+async function checkWorkloads() {
+  if (!selection.with?.includes('callOrder')) {
+    const regressions = (MODEL_SEEDS === undefined && Deployment.regressionSeeds) || [];
+    await checkSeeds([...seeds(Deployment.seeds), ...regressions], selection, 'seeds');
+  }
+  if (selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
+  const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
+  const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');
+  const missed = Deployment.coverage.filter((situation) => !(situation in coverage));
+  if (isDefaultRun && missed.length > 0) fail(`the call order seeds have no ${missed.join(', no ')}`);
 }
 
 const controls = new Map();
@@ -110,7 +132,6 @@ if (MODEL_SEED !== undefined) await traceSeed(Number(MODEL_SEED), MODEL_CANARY &
 else {
   // Stack traces are slow to capture, and are printed only for a single seed.
   Error.stackTraceLimit = 1;
-  if (MODEL_CANARY === undefined) await checkSeeds();
-  const isDefaultRun = [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
+  if (MODEL_CANARY === undefined) await checkWorkloads();
   if (MODEL_CANARY !== undefined || isDefaultRun) for (const rule of rules) await checkCanary(rule);
 }

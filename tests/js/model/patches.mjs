@@ -12,8 +12,13 @@ import { readFileSync } from 'node:fs';
 import { createRequire, register } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
-/** What the patched code reads: the active canary, and the factor by which the limits of the journal are divided. */
-export const switches = { canary: undefined, journalDivisor: 1 };
+/** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the read faults. */
+export const switches = {
+  canary: undefined,
+  journalDivisor: 1,
+  readFaults: undefined,
+  read: (key, start) => switches.readFaults?.read(key, start) ?? start(),
+};
 globalThis.modelSwitches = switches;
 
 /** The package's dynamic imports, which patch-hooks.mjs starts early. Each may add more. */
@@ -25,6 +30,15 @@ globalThis.modelBuiltin = async (name) => createRequire(import.meta.url)(name);
 const JOURNAL_LIMITS = [
   { file: 'persistence/persistence.js', find: 'rootBatch:', replace: 'journalDivisor: modelSwitches.journalDivisor, $&' },
   { file: 'shared/engines.js', find: 'rootBatch:', replace: 'journalDivisor: Math.min(modelSwitches.journalDivisor, 32), $&' },
+];
+
+const READ_FAULTS = [
+  { file: 'storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start)' },
+  {
+    file: 'persistence/segments.js',
+    find: 'offset, target) => {',
+    replace: '$& if (modelSwitches.readFaults?.failsDirectRead()) return false;',
+  },
 ];
 
 const patternOf = (text) => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\s+/g, '\\s+'), 'g');
@@ -43,7 +57,7 @@ export function installPatches(canaries, checkout) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const limit of JOURNAL_LIMITS) apply(limit);
+  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS]) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {
     try {

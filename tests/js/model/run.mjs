@@ -4,6 +4,7 @@ import { Administrator } from './administrator.mjs';
 import { audit } from './audit.mjs';
 import { host } from './host.mjs';
 import { observe } from './observers.mjs';
+import { CallOrder } from './order/workload.mjs';
 import { switches } from './patches.mjs';
 import { tick } from './register.mjs';
 import { Restores } from './restores.mjs';
@@ -16,15 +17,34 @@ const STEP_COUNT = 40;
 /** A request that takes longer than this hangs. */
 const TIMEOUT_MS = 10 * 60_000;
 
-/** Returns `{ failure, config, trace }`. `failure` is undefined if all checks held. */
+/** The world of the seed that is running. */
+let current;
+
+/**
+ * Counts the requests that an engine completes before an earlier one although it simulates no latency. A region that stalls as a whole never
+ * does that. The order of the responses would not show it, because they also wait for commits and ownership checks.
+ */
+export async function countOvertaking({ Snowglobe }) {
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const prototype = Object.getPrototypeOf(db.session);
+  const { complete } = prototype;
+  prototype.complete = function () {
+    if (current.has.callOrder && [...this.waiting.keys()].indexOf(this.ticket) > 0) current.count('overtaking requests');
+    complete.call(this);
+  };
+  await db.close();
+}
+
+/** Returns `{ failure, config, trace, coverage }`. `failure` is undefined if all checks held. */
 export async function runSeed(Deployment, seed, { forced, canary }) {
   host.reset(seed);
   const world = new World(Deployment, seed, forced);
+  current = world;
   host.use(world.deployment.scheduler);
-  Object.assign(switches, { canary, journalDivisor: world.config.journalDivisor });
+  Object.assign(switches, { canary, readFaults: undefined, journalDivisor: world.config.journalDivisor });
   const restore = intercept(world);
   let isDone = false;
-  play(world)
+  (world.has.callOrder ? new CallOrder(world).play() : play(world))
     .catch((error) => world.report(error.message, error))
     .finally(() => {
       isDone = true;
@@ -33,14 +53,14 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
   await host
     .run(() => isDone || world.failure !== undefined)
     .catch((error) => world.report(`a timer threw: ${error.message}`, error));
-  const { failure, config } = world;
+  const { failure, config, coverage } = world;
   const trace = world.trace.slice(0, failure?.traced);
   // Lets the databases close, so that their memory is free for the next seed.
   world.stop();
   await host.until(host.sleep(10_000)).catch(() => {});
   await world.deployment.stop();
   restore();
-  return { failure, config, trace };
+  return { failure, config, trace, coverage };
 }
 
 async function play(world) {

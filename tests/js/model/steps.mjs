@@ -2,6 +2,8 @@
 
 import { audit } from './audit.mjs';
 import { host } from './host.mjs';
+import { switches } from './patches.mjs';
+import { ReadFaults } from './read-faults.mjs';
 import { tick } from './register.mjs';
 import { Client } from './requests.mjs';
 import { addReplica, toggle } from './schema.mjs';
@@ -10,6 +12,8 @@ export const MB = 1024 * 1024;
 /** `Blobs` has so many items of this size. */
 export const BLOBS = 40;
 export const BLOB_BYTES = 50_000;
+/** The default of `readTimeoutMs`. */
+const READ_TIMEOUT_MS = 30_000;
 
 const range = (count, first = 0) => Array.from({ length: count }, (_, at) => first + at);
 const busyTables = (world) => world.tables.filter(({ name }) => name !== 'Blobs');
@@ -114,6 +118,25 @@ async function manyItems(world, instance) {
   }
 }
 
+/** For a while, reads of segments are slow, fail or never settle. A compaction first moves the rows to segments. */
+async function faultyReads(world, instance) {
+  if (world.hasReadFaults) return;
+  const { pick } = world.random;
+  STEPS.compact.run(world, instance);
+  await host.sleep(pick([0, 1_000]));
+  const faults = new ReadFaults(world, { delayMs: pick([20, 1_000]), failures: pick([0, 0.5]), hangs: pick([0, 0.3, 0.8]) });
+  world.disturb();
+  world.hasReadFaults = true;
+  switches.readFaults = faults;
+  world.spawn(async () => {
+    await host.sleep(pick([500, 8_000]));
+    switches.readFaults = undefined;
+    await host.sleep(faults.hung > 0 ? READ_TIMEOUT_MS : 1_000);
+    world.hasReadFaults = false;
+  });
+  traffic(world);
+}
+
 /** A random partition of a table that has traffic. */
 function partitionOf(world, instance) {
   const db = world.random.pick([...instance.databases.values()]);
@@ -169,6 +192,7 @@ export const STEPS = {
       end();
     },
   },
+  faultyReads: { weight: 8, needs: 'readFaults', run: faultyReads },
   anotherInstance: { weight: 4, run: (world) => world.instances.length < world.deployment.maxInstances && world.open() },
   changeKey: {
     weight: 3,

@@ -42,8 +42,14 @@ export class World {
   isDisturbed = false;
   /** All instances crash when so many more storage calls have begun. */
   callsUntilCrash = Number.POSITIVE_INFINITY;
+  /** Whether reads are failing, or may still time out. */
+  hasReadFaults = false;
   isStopped = false;
   trace = [];
+  /** How often the run has reached each situation that it is meant to test. */
+  coverage = {};
+  /** Overrides the options that `open()` draws. */
+  options = {};
   #opened = 0;
   #labels = 0;
   #tasks = new Set();
@@ -55,7 +61,8 @@ export class World {
   constructor(Deployment, seed, forced) {
     this.seed = seed;
     this.random = generator(Math.imul(seed + 1, 0x9e3779b1));
-    this.config = configOf(this.random, Deployment, forced);
+    // Not drawn, so that the canaries can run without it on the same seeds.
+    this.config = configOf(this.random, Deployment, { readFaults: seed % 3 === 1, ...forced });
     this.has = this.config.has;
     this.can = Object.fromEntries(Deployment.capabilities.map((name) => [name, true]));
     this.ledger = new Ledger(this);
@@ -98,6 +105,10 @@ export class World {
 
   check(holds, message) {
     if (!holds) this.fail(message);
+  }
+
+  count(situation) {
+    this.coverage[situation] = (this.coverage[situation] ?? 0) + 1;
   }
 
   chance(share) {
@@ -183,10 +194,11 @@ export class World {
       name: 'db',
       seed: this.seed,
       durability: has.relaxed ? 'relaxed' : 'strict',
-      ...(has.smallCache && { cacheBytes: random.pick([0, 30_000]) }),
+      ...((has.smallCache || has.readFaults) && { cacheBytes: random.pick([0, 30_000]) }),
       ...(latencyMs && { cluster: { network: { latencyMs } } }),
       ...(this.history && { history: this.history }),
       ...this.upgrades?.options(),
+      ...this.options,
     };
     for (const encryptionKey of this.keys) {
       const instance = new Instance(this, ++this.#opened);
@@ -199,7 +211,7 @@ export class World {
       if (isContested || regions.length < this.config.regions.length) {
         for (const one of this.instances) one.isDisturbed = one.needsReopening = true;
       }
-      instance.isDisturbed ||= this.#outages.size > 0 || (isConcurrent && this.isDisturbed);
+      instance.isDisturbed ||= this.#outages.size > 0 || this.hasReadFaults || (isConcurrent && this.isDisturbed);
       const { isDone, error } = await instance.open(regions, { ...options, ...(encryptionKey && { encryptionKey }) });
       if (isDone) {
         this.keys = [encryptionKey];

@@ -5,6 +5,7 @@ const DRIVER = 'persistence/driver.js';
 const LOG = 'persistence/owner-log.js';
 const JOURNAL = 'persistence/journal.js';
 const PERSISTENCE = 'persistence/persistence.js';
+const SESSION = 'engine/session.js';
 
 export const common = {
   with: ['interruptions', 'manyInterruptions', 'restores', 'crashes', 'outages', 'shortJournal', 'compactions'],
@@ -95,6 +96,36 @@ export default {
     file: LOG,
     find: '?.first ?? 0) <= batch',
     replace: '$& + (CANARY ? 1 : 0)',
+    seed: 0,
+  },
+  'call order: a copy has all earlier writes': {
+    with: ['callOrder'],
+    file: 'database/copies.js',
+    find: 'session.inOrder(',
+    replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
+    seed: 0,
+  },
+  'call order: flush() waits for writes that are loading': {
+    with: ['callOrder', 'relaxed'],
+    file: SESSION,
+    find: 'await earlier.promise();',
+    replace: 'if (!CANARY) $&',
+    seed: 0,
+  },
+  'call order: a read that has missed sees no later write': {
+    with: ['callOrder'],
+    file: SESSION,
+    find: 'const { reader, id } = execution;',
+    replace: `$& if (CANARY && execution.bytes && execution.mayRetry && this.isOpen && !this.register(Register.IsWrite))
+      return this.respond(this.runCopy(execution.operation, execution.bytes), { ...execution, mayRetry: false });`,
+    seed: 0,
+  },
+  'call order: a write that has failed for a read is not executed': {
+    with: ['callOrder'],
+    file: SESSION,
+    find: 'const result = (error ?? reader.read(this));',
+    replace: `$& if (CANARY && error?.name === 'InternalServerError' && execution.bytes)
+      queueMicrotask(() => this.isOpen && this.runCopy(execution.operation, execution.bytes));`,
     seed: 0,
   },
 };

@@ -4,6 +4,7 @@ import * as core from 'snowglobe/core';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
+import { switches } from '../patches.mjs';
 
 export default class Core extends DiskDeployment {
   static seeds = 10;
@@ -16,7 +17,15 @@ export default class Core extends DiskDeployment {
     for (let round = 0; round < 2; round += 1) await (await core.Snowglobe.open(options)).close();
   }
 
+  hasPartiql = false;
+
   constructor(world) {
     super(world, { hasLock: world.chance(0.5) });
+  }
+
+  /** The bundle is not patched, so its read faults are in the adapter. */
+  adapterOf({ adapter }) {
+    const get = (key) => switches.read(key, () => adapter.get(key));
+    return super.adapterOf({ adapter: { ...adapter, get } });
   }
 }

@@ -22,6 +22,11 @@ export default class DurableObject extends ObjectDeployment {
     rollBack: { weight: 4, needs: 'rollbacks', run: (world, instance) => this.#rollBack(world, instance) },
   };
 
+  /** The network reorders the requests of a connection, so call order holds only for `this.db`. */
+  withDatabase(_instance, use) {
+    return this.root.callUntilReset(({ instance }) => use(instance.db));
+  }
+
   /** Writes in a `ctx.storage.transaction()` that fails. Nothing may ever show that write. */
   #rollBack(world, instance) {
     if (!this.root.isIdle) return;
@@ -38,6 +43,8 @@ export default class DurableObject extends ObjectDeployment {
     super.check(object);
     // The stream handler retries a failed read on a short timer.
     if (host.elapsed - this.faults.storageFaultMs <= 250) return;
+    // Injected delays of reads and aborts use the object's timers.
+    if (this.world.has.callOrder || this.world.hasReadFaults) return;
     if (object.isIdle && object.timers > 0) this.world.report('an idle object has a timer, and cannot hibernate');
   }
 }

@@ -3,7 +3,9 @@
 import { DiskDeployment } from '../disk-deployment.mjs';
 
 export default class Locked extends DiskDeployment {
-  static seeds = 70;
+  static seeds = 64;
+  static callOrderSeeds = 6;
+  static coverage = [...super.coverage, 'failed writes', 'timeouts', 'dropped writes', 'crashes that lost writes'];
 
   constructor(world) {
     super(world, { hasLock: true });

@@ -13,6 +13,7 @@ export default class Spread extends ObjectDeployment {
   static seeds = 10;
   /** They lose stream records if a table is ACTIVE before all shards have its change. */
   static regressionSeeds = [18, 29];
+  static callOrderSeeds = 0;
   static features = {
     ...super.features,
     unreachableShards: 0.7,

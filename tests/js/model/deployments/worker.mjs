@@ -11,6 +11,9 @@ export default class Worker extends SharedDeployment {
   static capabilities = capabilitiesOf('worker', { untested: ['regions', 'cluster', 'upgrades', 'clockChanges'] });
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
 
+  /** docs/scaling.md has this limit. */
+  awaitedCalls = ['fork', 'snapshot'];
+
   constructor(world) {
     // Waiting requests poll, which makes long stalls expensive.
     super(world, { services: ['r2', 'r2', 's3'], stallMs: 2_000 });

@@ -26,6 +26,8 @@ export class StreamHandler {
 
   async handle(event, instance) {
     const world = this.#world;
+    // The call order workload has other keys, and reads its stream itself.
+    if (world.has.callOrder) return;
     await sideEffect(world, instance);
     if (world.has.writingHandler) await this.#write(instance);
     world.detail(`onStream() in ${instance.object.id}: ${event.Records.length} records`);

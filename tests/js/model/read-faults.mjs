@@ -1,0 +1,52 @@
+// Makes the reads of segments complete in random order, fail, or never settle. patches.mjs puts it between the read deadline and any adapter.
+
+import { DiskError } from './disk.mjs';
+
+/** Far more than the calls of a burst need. */
+const READS_MAX = 10_000;
+const SEGMENT_KEY = /\/segment\/\w+-\w+-/;
+
+/** On a timer of the tab, request or object that calls it. */
+export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+export class ReadFaults {
+  /** The numbers of reads that were made to fail, and to hang. */
+  failed = 0;
+  hung = 0;
+  #world;
+  #plan;
+  #reads = 0;
+
+  /** `plan` has the longest delay `delayMs`, and the shares `failures` and `hangs`. */
+  constructor(world, plan) {
+    this.#world = world;
+    this.#plan = plan;
+  }
+
+  /** Whether a synchronous read fails, which makes the package repeat it asynchronously. */
+  failsDirectRead() {
+    return this.#world.chance(0.7);
+  }
+
+  read(key, start) {
+    return SEGMENT_KEY.test(key) ? this.#read(key, start) : start();
+  }
+
+  async #read(key, start) {
+    const world = this.#world;
+    const { delayMs, failures, hangs } = this.#plan;
+    if (++this.#reads > READS_MAX) world.report('a call reads without end');
+    if (world.chance(hangs)) {
+      this.hung += 1;
+      world.count('hung reads');
+      world.detail(`a read of ${key} never settles`);
+      return new Promise(() => {});
+    }
+    // The delay comes first, so that a segment that is deleted too early is missing.
+    await pause(world.random.next() ** 3 * delayMs);
+    if (!world.chance(failures)) return start();
+    this.failed += 1;
+    world.detail(`a read of ${key} fails`);
+    throw new DiskError('the read failed');
+  }
+}
