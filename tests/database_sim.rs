@@ -104,6 +104,7 @@ fn one_region_matches_the_model() {
         "backup restored after a restart",
         "checkpoint beside a commit",
         "checkpoint during a backfill",
+        "checkpoint during a merge",
         "checkpoint during a stall",
         "checkpoint during writes",
         "child shards after a restart",
@@ -111,8 +112,10 @@ fn one_region_matches_the_model() {
         "commit by checkpoint",
         "commit that waits for a checkpoint",
         "crash during a checkpoint",
+        "crash during a merge",
         "expiry in a stream",
         "failed checkpoint",
+        "failed read of a merge",
         "failed storage write",
         "import",
         "read during a storage outage",
@@ -197,7 +200,12 @@ fn a_stream_loses_no_record_while_the_clock_catches_up_with_its_shard() {
 
 #[test]
 fn every_mutation_of_the_commit_path_fails_a_seed() {
-    for (canary, pinned) in [(Canary::BatchWithStoredRows, 1), (Canary::RewriteWithoutNumber, 0)] {
+    for (canary, pinned) in [
+        (Canary::BatchWithStoredRows, 1),
+        (Canary::RewriteWithoutNumber, 0),
+        (Canary::CollectMergeOutput, 2),
+        (Canary::MergeAfterCatalog, 2),
+    ] {
         put_in(Some(canary));
         // A change of the workload changes what a seed does, so a search follows.
         let found = (pinned..300).find_map(|seed| Some((seed, attempt(run, &scenario(seed)).err()?.0)));

@@ -5,7 +5,7 @@ use libfuzzer_sys::fuzz_target;
 use snowglobe::checksum::crc32c;
 use snowglobe::fields::{Decoder, Encoder};
 use snowglobe::rows::{Base, TableSnapshot};
-use snowglobe::runs::{Cache, Location, Log, Merge, Pager, Runs, SegmentPool, Sizes, Sums, Unread};
+use snowglobe::runs::{Cache, Location, Log, Merge, Pager, Runs, SegmentPool, Sizes, Slice, Sums, Unread};
 use snowglobe::value::key::{KeyRange, PartitionHash};
 use std::ops::ControlFlow;
 
@@ -86,7 +86,11 @@ fuzz_target!(|data: &[u8]| {
         });
     }
     if let Some(tier) = runs.plan_merge(true, 1) {
-        let mut merge = Merge::new(&runs, tier, &pager, true);
-        load(&pager, &segment, || merge.run(&mut runs));
+        let mut merge = Merge::new(&runs, tier, &pager, true).unwrap();
+        load(&pager, &segment, || {
+            while !merge.run(&mut Slice::default())? {}
+            merge.apply(&mut runs, tier);
+            Ok(())
+        });
     }
 });

@@ -57,7 +57,7 @@ export type {
 export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
 export { NumberValue, type NumberValueInput } from './codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
-export type { StorageProblem, StorageStats } from './database/maintenance.js';
+export type { StorageJob, StorageProblem, StorageStats } from './database/maintenance.js';
 export { Regions } from './database/regions.js';
 export {
   type ConnectedSnowglobe,

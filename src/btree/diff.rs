@@ -42,6 +42,14 @@ impl<R> Clone for Next<'_, R> {
 impl<R> Copy for Next<'_, R> {}
 
 impl<'t, R: Row> Next<'t, R> {
+    fn is(self, other: Self) -> bool {
+        match (self, other) {
+            (Next::Row(own), Next::Row(other)) => own.is_identical(other),
+            (Next::Node(own), Next::Node(other)) => own.is(other),
+            _ => false,
+        }
+    }
+
     fn key(self) -> &'t [u8] {
         match self {
             Next::Row(row) => row.key(),
@@ -103,6 +111,12 @@ impl<'t, R: Row> Iterator for Diff<'t, R> {
                 (None, None) => return None,
                 (Some(_), None) => Ordering::Less,
                 (None, Some(_)) => Ordering::Greater,
+                // Most neighbours of a change are shared, and reading their keys would miss the CPU cache.
+                (Some(before), Some(after)) if before.is(after) => {
+                    self.before.pass();
+                    self.after.pass();
+                    continue;
+                }
                 (Some(before), Some(after)) => before.key().cmp(after.key()),
             };
             match (order, before, after) {
@@ -133,14 +147,10 @@ impl<'t, R: Row> Iterator for Diff<'t, R> {
                     }
                 }
                 (Ordering::Equal, Some(Next::Node(before)), Some(Next::Node(after))) => {
-                    match (before.is(after), before.height().cmp(&after.height())) {
-                        (true, _) => {
-                            self.before.pass();
-                            self.after.pass();
-                        }
-                        (false, Ordering::Greater) => self.before.open(),
-                        (false, Ordering::Less) => self.after.open(),
-                        (false, Ordering::Equal) => {
+                    match before.height().cmp(&after.height()) {
+                        Ordering::Greater => self.before.open(),
+                        Ordering::Less => self.after.open(),
+                        Ordering::Equal => {
                             self.before.open();
                             self.after.open();
                         }

@@ -108,4 +108,9 @@ pub trait Row: Clone {
     /// Whether two rows with the same key are the same row. Asked by [`Tree::diff`] and [`Tree::same_as`] only; compare
     /// pointers first, contents after.
     fn same(&self, other: &Self) -> bool;
+
+    /// Whether both are handles on one row, so that [`Tree::diff`] need not read it. False is always correct.
+    fn is_identical(&self, _other: &Self) -> bool {
+        false
+    }
 }

@@ -1,32 +1,24 @@
 //! Takes checkpoints, and deletes what they supersede.
 //!
-//! It works in turns between commits, one action at a time. A turn is proportional to the bytes committed since the last one, so that
-//! checkpoints keep up with any write load. In a shared store, a turn is the whole checkpoint, and runs beside the commits.
+//! It has one action in flight, beside that of a commit and that of a merge. Commits wait for it only if the next checkpoint is due.
 
 use super::Contents;
+use super::buffer::Buffer;
+use super::merger::Merger;
 use super::outbox::{Outbox, ensure};
 use super::protocol::{
-    Action, Event, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
+    Action, Event, Failure, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
 };
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal, Loss, Mode};
+use crate::region::Region;
+use crate::replica::{Canary, is_in};
 use crate::runs::{Location, SegmentName};
 use crate::store::{Corrupt, value};
 
-/// A longer journal gets a checkpoint. That bounds the time to open the database.
-const JOURNAL_BYTES: u64 = 512 * 1024;
-const JOURNAL_VALUES: u64 = 256;
-/// A shared log is replayed after every write of another instance.
-const SHARED_JOURNAL_VALUES: u64 = 128;
-/// Each checkpoint rewrites the catalog, so a large one raises the limits until the journal is this many times as long.
-const JOURNAL_PER_CATALOG: u64 = 2;
 /// At this multiple of the limit, checkpoints have evidently failed to keep up, and writes wait for one.
 const OVERDUE_FACTOR: u64 = 2;
-/// The bytes of checkpoint work for each byte of journal: about the write amplification.
-const WORK_PER_BYTE: u64 = 16;
-/// The least work that an action counts as.
-const STEP_BYTES: u64 = 64 * 1024;
-/// A turn that lasts until no work is left.
-const UNLIMITED: u64 = u64::MAX;
+/// Once this share of the limit is committed during a checkpoint, another one is likely to follow.
+const BUSY_SHARE: u64 = 4;
 /// The generations of one epoch.
 const ROOTS_PER_EPOCH: u64 = 1 << 20;
 
@@ -47,10 +39,18 @@ struct Running {
     purpose: Purpose,
     /// The journal that it replaces.
     replaced: JournalSize,
+    /// The length of its last batch.
+    batch_bytes: u64,
+    /// True from the end of its flush until it is sealed: see [`Maintenance::defers_root`].
+    awaits_merges: bool,
+    /// Whether it has left merges to a later checkpoint.
+    is_unfinished: bool,
     /// Set once everything else is stored.
     root: Option<(RootId, Vec<u8>)>,
     /// How often the write of the root has failed.
     failures: u64,
+    /// A root that has failed is retried only when the journal has grown by its limit again, or on request.
+    is_paused: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,8 +84,8 @@ enum Occasion {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     ListLeftovers,
-    Load,
-    WriteSegment,
+    /// A load, a yield or the write of a segment.
+    Flush,
     CommitRoot,
     ListGarbage,
     DeleteGarbage,
@@ -96,10 +96,13 @@ pub(super) struct Maintenance {
     /// The last batch of the latest checkpoint that was started.
     pub checkpointed: u64,
     pub losses: Vec<Loss>,
+    pub merger: Merger,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
-    journal: JournalSize,
+    buffer: Buffer,
+    /// Whether a batch of this owner has taken it past its limit.
+    is_grown: bool,
     current: Option<RootId>,
     /// The retained root before it. `Some(None)` stands for the journal alone, before the first one.
     spare: Option<Option<RootId>>,
@@ -115,21 +118,22 @@ pub(super) struct Maintenance {
     must_migrate: bool,
     /// Whether earlier owners crashed before they completed a checkpoint.
     is_overdue: bool,
-    step: Option<Step>,
-    /// The work for the next turn, in bytes.
-    debt: u64,
-    /// What is left of the current one.
-    turn: u64,
+    is_closing: bool,
+    /// Set once no write can succeed any more.
+    is_halted: bool,
+    step: Option<(Id, Step)>,
 }
 
 impl Maintenance {
-    pub fn new(options: StorageOptions, journal: &Journal) -> Self {
+    pub fn new(options: StorageOptions, region: &Region, journal: &Journal) -> Self {
         let mut maintenance = Maintenance {
             checkpointed: 0,
             losses: Vec::new(),
             options,
             epoch: options.epoch.unwrap_or_default(),
-            journal: options.journal,
+            merger: Merger::default(),
+            buffer: Buffer::new(&options, region, journal),
+            is_grown: false,
             current: options.root,
             spare: None,
             running: None,
@@ -142,10 +146,10 @@ impl Maintenance {
             must_migrate: options.layout == Layout::Pages,
             is_overdue: false,
             step: None,
-            debt: 0,
-            turn: 0,
+            is_closing: false,
+            is_halted: false,
         };
-        maintenance.is_overdue = !maintenance.is_shared() && maintenance.exceeds(OVERDUE_FACTOR, journal);
+        maintenance.is_overdue = !maintenance.is_shared() && maintenance.buffer.exceeds(OVERDUE_FACTOR);
         maintenance
     }
 
@@ -153,34 +157,15 @@ impl Maintenance {
         self.options.ownership == Ownership::Shared
     }
 
-    /// How many times a journal of this size fills the limit.
-    fn load(&self, bytes: u64, values: u64, journal: &Journal) -> u64 {
-        let values_max = if self.is_shared() {
-            SHARED_JOURNAL_VALUES
-        } else {
-            JOURNAL_VALUES
-        };
-        let limit = JOURNAL_BYTES.max(JOURNAL_PER_CATALOG * journal.catalogue_bytes as u64);
-        bytes.max(values * (JOURNAL_BYTES / values_max)) * self.options.journal_divisor / limit
-    }
-
-    fn exceeds(&self, factor: u64, journal: &Journal) -> bool {
-        let JournalSize { bytes, values } = self.journal;
-        self.load(bytes.saturating_sub(1), values.saturating_sub(1), journal) >= factor
-    }
-
     /// Whether the journal after the current root is much too long.
-    pub fn is_far_behind(&self, journal: &Journal) -> bool {
+    pub fn is_far_behind(&self) -> bool {
         let replaced = self
             .running
             .as_ref()
             .map(|running| running.replaced)
             .unwrap_or_default();
-        self.load(
-            self.journal.bytes + replaced.bytes,
-            self.journal.values + replaced.values,
-            journal,
-        ) >= OVERDUE_FACTOR
+        let JournalSize { bytes, values } = self.buffer.size;
+        self.buffer.load(bytes + replaced.bytes, values + replaced.values) >= OVERDUE_FACTOR
     }
 
     fn root_failures(&self) -> u64 {
@@ -199,17 +184,35 @@ impl Maintenance {
 
     /// Whether a checkpoint waits for the next commit to start it.
     pub fn is_requested(&self) -> bool {
-        self.is_checkpoint_requested || self.is_compaction_due()
+        let is_last = self.is_closing && (self.is_grown || self.merger.has_uninstalled());
+        let is_needed = self.is_checkpoint_requested || self.is_compaction_due() || self.merger.needs_root() || is_last;
+        is_needed && self.can_start()
+    }
+
+    fn can_start(&self) -> bool {
+        self.running.is_none() && self.step.is_none()
     }
 
     pub fn request_checkpoint(&mut self) {
-        self.is_checkpoint_requested |= self.running.is_none() || self.root_failures() > 0;
+        self.is_checkpoint_requested |= self.running.is_none();
+        self.retry_root();
+    }
+
+    pub fn request_trim(&mut self) {
+        self.is_checkpoint_requested |= self.is_grown || self.has_ended_merges();
+    }
+
+    /// Whether merges have ended after the last checkpoint was sealed.
+    fn has_ended_merges(&self) -> bool {
+        self.merger.has_uninstalled() && !self.merger.has_debt && !self.awaits_merges()
+    }
+
+    pub fn close(&mut self) {
+        self.is_closing = true;
     }
 
     pub fn request_compaction(&mut self, out: &mut Outbox) -> Id {
-        if self.root_failures() > 0 {
-            self.debt = UNLIMITED;
-        }
+        self.retry_root();
         self.compaction
             .get_or_insert_with(|| (out.new_id(), Compaction::Requested))
             .0
@@ -222,14 +225,14 @@ impl Maintenance {
     }
 
     pub fn note_batch(&mut self, bytes: usize) {
-        self.journal.bytes += bytes as u64;
-        self.journal.values += 1;
+        self.buffer.add_batch(bytes as u64);
+        self.merger.note_batch(bytes as u64);
     }
 
     /// Corrects [`Maintenance::note_batch`] for a batch that got no value of its own.
     pub fn note_append(&mut self) {
-        self.journal.bytes = self.journal.bytes.saturating_sub(value::HEADER_BYTES as u64);
-        self.journal.values = self.journal.values.saturating_sub(1);
+        self.buffer.size.bytes = self.buffer.size.bytes.saturating_sub(value::HEADER_BYTES as u64);
+        self.buffer.size.values = self.buffer.size.values.saturating_sub(1);
     }
 
     /// Lets the host delete the claims of earlier epochs, which every ownership check would list.
@@ -244,156 +247,228 @@ impl Maintenance {
         contents: &mut Contents<'_>,
         batch: u64,
         bytes: Option<usize>,
+        out: &mut Outbox,
     ) -> Result<(), Violation> {
         if bytes.is_none() && !self.is_requested() {
             return Ok(());
         }
-        let (is_requested, added) = (
-            std::mem::take(&mut self.is_checkpoint_requested),
-            bytes.unwrap_or(0) as u64,
-        );
+        let added = bytes.unwrap_or(0) as u64;
         let is_long = if self.is_shared() {
             // Only the instance that crosses a multiple of the limit starts one. If it crashes, the one that crosses the next does.
-            let JournalSize { bytes, values } = self.journal;
-            self.load(bytes, values, contents.journal)
-                > self.load(bytes - added, values.saturating_sub(1), contents.journal)
+            let JournalSize { bytes, values } = self.buffer.size;
+            self.buffer.load(bytes, values) > self.buffer.load(bytes - added, values.saturating_sub(1))
         } else {
-            self.exceeds(1 + self.root_failures(), contents.journal)
+            self.buffer.is_full() || self.is_overdue
         };
-        if self.is_compaction_due() {
+        if !self.can_start() {
+            self.is_checkpoint_requested |= is_long && !self.is_shared();
+            if self.buffer.exceeds(1 + self.root_failures()) {
+                self.retry_root();
+            }
+        } else if self.is_compaction_due() {
             self.move_compaction(Compaction::Requested, Compaction::Writing);
-            self.start(contents, batch, Mode::Compact, Purpose::Replace)?;
-        } else if self.running.is_none() && (is_requested || is_long || self.must_migrate) {
+            self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
+        } else if self.is_requested() || is_long || self.must_migrate {
             let migrates = self.options.layout == Layout::Pages && self.current == self.options.root;
             let purpose = if migrates || self.is_shared() {
                 Purpose::Replace
             } else {
                 Purpose::Routine
             };
-            self.start(contents, batch, Mode::Routine, purpose)?;
-        } else if is_long || is_requested && self.root_failures() > 0 {
-            // Backpressure: the next checkpoint is due, so writes wait for this one.
-            self.debt = UNLIMITED;
+            self.start(contents, batch, added, Mode::Routine, purpose)?;
         }
-        self.debt = self.debt.saturating_add(added * WORK_PER_BYTE);
+        if !self.is_grown && self.buffer.exceeds(1) && !self.buffer.is_full() {
+            self.is_grown = true;
+            out.emit(Event::TrimDue);
+        }
         Ok(())
     }
 
     /// Starts a checkpoint that commits `batch`, in place of a running one.
     pub fn start_commit(&mut self, contents: &mut Contents<'_>, batch: u64, mode: Mode) -> Result<(), Violation> {
-        self.may_have_orphans |= self.running.take().is_some();
+        self.abandon();
         self.move_compaction(Compaction::Writing, Compaction::Requested);
-        self.start(contents, batch, mode, Purpose::Commit)?;
-        (self.turn, self.is_overdue, self.is_checkpoint_requested) = (UNLIMITED, false, false);
+        self.start(contents, batch, 0, mode, Purpose::Commit)?;
+        self.is_overdue = false;
         Ok(())
+    }
+
+    /// Drops the running checkpoint, and with it the merges that it has taken over.
+    fn abandon(&mut self) {
+        if self.running.take().is_some() {
+            self.may_have_orphans = true;
+            self.merger.cancel();
+        }
+    }
+
+    fn checkpoint_options(&self, mode: Mode) -> CheckpointOptions {
+        CheckpointOptions {
+            epoch: self.epoch,
+            part_bytes: self.options.part_bytes,
+            is_encrypted: self.options.is_encrypted,
+            mode,
+        }
     }
 
     fn start(
         &mut self,
         contents: &mut Contents<'_>,
         batch: u64,
+        batch_bytes: u64,
         mode: Mode,
         purpose: Purpose,
     ) -> Result<(), Violation> {
         ensure(self.step.is_none(), "checkpoints do not overlap")?;
-        let StorageOptions {
-            part_bytes,
-            is_encrypted,
-            ..
-        } = self.options;
-        let options = CheckpointOptions {
-            epoch: self.epoch,
-            part_bytes,
-            is_encrypted,
-            mode,
-        };
+        let options = self.checkpoint_options(mode);
         let checkpoint = contents.journal.begin_checkpoint(contents.region, options);
         self.running = Some(Running {
             checkpoint: checkpoint.map_err(unencodable)?,
             purpose,
-            replaced: std::mem::take(&mut self.journal),
+            replaced: std::mem::take(&mut self.buffer.size),
+            batch_bytes,
+            awaits_merges: false,
+            is_unfinished: false,
             root: None,
             failures: 0,
+            is_paused: false,
         });
         (self.checkpointed, self.must_migrate) = (batch, false);
+        (self.is_checkpoint_requested, self.is_grown) = (false, false);
         // Other instances leave new ones at any time.
         self.has_listed_leftovers &= !self.is_shared();
         Ok(())
     }
 
-    fn has_work(&self) -> bool {
-        self.running.is_some() || !matches!(self.cleanup, Cleanup::Idle)
+    /// Whether a checkpoint or a cleanup is in progress.
+    pub fn has_work(&self) -> bool {
+        let is_running = self.running.as_ref().is_some_and(|running| !running.is_paused);
+        self.step.is_some() || !self.is_halted && (is_running || !matches!(self.cleanup, Cleanup::Idle))
     }
 
-    pub fn has_turn(&self) -> bool {
-        self.step.is_some() || self.turn > 0
+    /// The action in flight, apart from that of a merge.
+    pub fn action(&self) -> Option<Id> {
+        self.step.map(|(id, _)| id)
+    }
+
+    /// Whether the host should wait before it closes the storage.
+    pub fn is_busy(&self) -> bool {
+        self.has_work() || self.merger.writing().is_some() || self.merger.is_active() && !self.is_closing
     }
 
     /// After [`Maintenance::start_commit`]: whether the commit is incomplete. A single owner's includes the deletion of earlier data,
     /// which recovery or an earlier release could open in its place.
     pub fn is_committing(&self) -> bool {
-        self.has_turn() && (self.running.is_some() || !self.is_shared())
+        self.has_work() && (self.running.is_some() || !self.is_shared())
     }
 
-    /// Whether a commit that starts no checkpoint may run beside the action in flight.
-    pub fn may_overlap(&self, journal: &Journal) -> bool {
-        // Loaded blocks are pinned only within their round, so the step after a load cannot wait for a commit.
-        let is_waiting = !matches!(self.step, None | Some(Step::Load));
-        is_waiting && !self.is_overdue && !self.must_migrate && !self.is_requested() && !self.exceeds(1, journal)
+    /// Whether the next commit has to wait. In a shared store, the host decides that by [`Maintenance::is_far_behind`].
+    pub fn throttles(&self) -> bool {
+        let is_full = self.buffer.is_full() || self.buffer.is_overrun;
+        !self.is_shared() && (is_full && self.has_work() || self.merger.throttles() && !self.is_closing)
     }
 
-    pub fn begin_turn(&mut self) {
-        let debt = if self.is_shared() {
-            UNLIMITED
-        } else {
-            std::mem::take(&mut self.debt)
-        };
-        // A root that has failed is retried only when the journal has grown by its limit again, or on request.
-        if self.has_work() && (self.root_failures() == 0 || debt == UNLIMITED) {
-            self.turn = debt.max(1);
-        }
+    pub fn halt(&mut self) {
+        self.is_halted = true;
     }
 
-    pub fn end_turn(&mut self) {
-        self.turn = 0;
-    }
-
-    /// Begins to complete the checkpoint if it is overdue. Returns whether it has.
+    /// Whether the first commit has to wait for an overdue checkpoint.
     pub fn catch_up(&mut self) -> bool {
-        let is_needed = std::mem::take(&mut self.is_overdue) && self.has_work();
-        self.finish_if(is_needed)
+        self.running.is_some() && std::mem::take(&mut self.is_overdue)
     }
 
     /// Begins to retry a root that has failed. Returns whether there is one.
     pub fn retry_root(&mut self) -> bool {
-        self.finish_if(self.root_failures() > 0)
+        self.running.iter_mut().for_each(|running| running.is_paused = false);
+        self.root_failures() > 0
     }
 
-    /// Begins to delete the segments of an abandoned checkpoint.
+    /// Begins to delete the segments of an abandoned checkpoint, and the output of merges that no root has.
     pub fn reclaim(&mut self) {
-        if self.finish_if(self.running.is_none() && !self.is_shared()) {
+        self.merger.cancel();
+        if self.running.is_none() && !self.has_work() && !self.is_shared() {
             (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Full);
         }
     }
 
-    fn finish_if(&mut self, condition: bool) -> bool {
-        if condition {
-            self.turn = UNLIMITED;
-        }
-        condition
+    fn awaits_merges(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| running.awaits_merges)
     }
 
-    /// Sends the next action of the turn. Deletions come first: under steady writes there is always another checkpoint to write.
-    pub fn step(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(), Violation> {
-        if self.step.is_some() || self.turn == 0 {
-            return Ok(());
+    fn is_compacting(&self) -> bool {
+        (self.running.as_ref()).is_some_and(|running| running.checkpoint.options.mode == Mode::Compact)
+    }
+
+    /// Whether the merges end with the running checkpoint. In a shared store, only its draft lets others find their segments.
+    fn ends_merges(&self) -> bool {
+        self.is_shared() || self.is_closing || self.is_compacting()
+    }
+
+    /// A root waits for merges unless another one is likely to follow. Otherwise a short-lived process would never install any.
+    fn defers_root(&self) -> bool {
+        let JournalSize { bytes, values } = self.buffer.size;
+        let is_quiet = self.buffer.load(BUSY_SHARE * bytes, BUSY_SHARE * values) == 0;
+        if self.merger.is_stalled() {
+            return is_quiet && self.is_compacting() && !self.is_closing;
         }
+        self.merger.is_active() && (is_quiet || self.ends_merges())
+    }
+
+    fn seal(&mut self) {
+        let ends_merges = self.ends_merges();
+        let Some(running) = &mut self.running else { return };
+        running.checkpoint.seal();
+        (running.awaits_merges, running.is_unfinished) = (false, self.merger.note_install());
+        if ends_merges || running.checkpoint.options.mode == Mode::Salvage {
+            self.merger.cancel();
+        }
+    }
+
+    /// Sends at most one action, because the host takes the pager's requests with each load.
+    pub fn step(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(), Violation> {
+        while out.is_empty() && !self.is_halted {
+            if self.merger.has_debt && (!self.is_closing || self.awaits_merges()) {
+                self.step_merger(contents, out)?;
+            }
+            if !out.is_empty() || self.step.is_some() || !self.has_work() || self.awaits_merges() && self.defers_root()
+            {
+                break;
+            }
+            if self.awaits_merges() {
+                self.seal();
+            } else if let Some((step, action)) = self.next_action(contents, out)? {
+                self.step = Some((out.send(action)?, step));
+            }
+        }
+        Ok(())
+    }
+
+    fn step_merger(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(), Violation> {
+        let has_catalogue = self
+            .running
+            .as_ref()
+            .is_some_and(|running| running.checkpoint.has_catalogue());
+        // Until the root is stored, the next owner would not find the segment. Until the cleanup ends, it would raise the peak of space.
+        let may_write = !has_catalogue && matches!(self.cleanup, Cleanup::Idle) || is_in(Canary::MergeAfterCatalog);
+        let options = may_write.then(|| self.checkpoint_options(Mode::Routine));
+        self.merger.step(&mut contents.journal.inventory, options, out)?;
+        if self.options.has_timers && self.has_ended_merges() {
+            out.emit(Event::TrimDue);
+        }
+        Ok(())
+    }
+
+    /// `None` at the end of a flush. Deletions come first: under steady writes there is always another checkpoint to write.
+    fn next_action(
+        &mut self,
+        contents: &mut Contents<'_>,
+        out: &mut Outbox,
+    ) -> Result<Option<(Step, Action)>, Violation> {
         let commits = self
             .running
             .as_ref()
             .is_some_and(|running| running.purpose == Purpose::Commit);
         let seeks_orphans = self.may_have_orphans && !self.is_shared();
-        let (step, action) = match &mut self.cleanup {
+        Ok(Some(match &mut self.cleanup {
             Cleanup::Delete(segments, _) => {
                 let segments = std::mem::take(segments);
                 (Step::DeleteGarbage, Action::DeleteGarbage { segments })
@@ -402,41 +477,46 @@ impl Maintenance {
                 let checkpoint = contents.journal.inventory.next_checkpoint();
                 (Step::ListLeftovers, Action::ListLeftovers { checkpoint, commits })
             }
-            Cleanup::Idle if !seeks_orphans => self.write(contents, out)?,
+            Cleanup::Idle if !seeks_orphans => return self.write(contents, out),
             Cleanup::Idle | Cleanup::List => {
                 self.may_have_orphans = false;
                 // Without a root, a snapshot of format 2 would look like an orphan.
                 let retained = (!commits || self.current.is_some()).then(|| self.retained());
                 (Step::ListGarbage, Action::ListGarbage { retained })
             }
-        };
-        // The listing after a root has its ownership check, so both belong to one turn.
-        if !matches!(step, Step::Load | Step::CommitRoot) {
-            let bytes = if let Action::WriteSegment { value, .. } = &action {
-                value.len()
-            } else {
-                0
-            };
-            self.turn = self.turn.saturating_sub(STEP_BYTES.max(bytes as u64));
-        }
-        self.step = Some(step);
-        out.send(action).map(drop)
+        }))
     }
 
-    fn write(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(Step, Action), Violation> {
+    fn write(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<Option<(Step, Action)>, Violation> {
         let first = if self.is_shared() {
             1
         } else {
             self.epoch * ROOTS_PER_EPOCH
         };
-        let running = self.running.as_mut().ok_or(Violation("a turn has work"))?;
+        let running = self.running.as_mut().ok_or(Violation("a step has work"))?;
         let (inventory, commits) = (&mut contents.journal.inventory, running.purpose == Purpose::Commit);
         let (RootId { generation, batch }, value) = match (running.checkpoint.step(inventory), &running.root) {
             (Ok(CheckpointStep::Write(location, value)), _) => {
-                return Ok((Step::WriteSegment, Action::WriteSegment { location, value }));
+                return Ok(Some((Step::Flush, Action::WriteSegment { location, value })));
             }
-            (Ok(CheckpointStep::Load), _) => return Ok((Step::Load, Action::Load)),
-            (Err(Corrupt::Unreadable), _) => return Ok((Step::Load, Action::ReportUnreadable)),
+            (Ok(CheckpointStep::Load), _) => return Ok(Some((Step::Flush, Action::Load { patience_ms: None }))),
+            (Ok(CheckpointStep::Yield), _) => return Ok(Some((Step::Flush, Action::Yield))),
+            (Ok(CheckpointStep::Flushed(trees)), _) => {
+                let is_forced = running.checkpoint.options.mode == Mode::Compact;
+                (self.merger).add_flush(
+                    trees,
+                    is_forced,
+                    inventory.listed_bytes(),
+                    self.buffer.capacity,
+                    running.batch_bytes,
+                );
+                running.awaits_merges = true;
+                if commits {
+                    self.seal();
+                }
+                return Ok(None);
+            }
+            (Err(Corrupt::Unreadable), _) => return Ok(Some((Step::Flush, Action::ReportUnreadable))),
             (Err(cause), _) => return Err(unencodable(cause)),
             (Ok(CheckpointStep::Commit), Some(root)) => root.clone(),
             (Ok(CheckpointStep::Commit), None) => {
@@ -449,7 +529,7 @@ impl Maintenance {
                 running.root.insert((root, value.map_err(unencodable)?)).clone()
             }
         };
-        Ok((
+        Ok(Some((
             Step::CommitRoot,
             Action::CommitRoot {
                 generation,
@@ -457,7 +537,7 @@ impl Maintenance {
                 commits,
                 value,
             },
-        ))
+        )))
     }
 
     /// Before this owner's first root, only the one that it has opened is retained.
@@ -477,8 +557,8 @@ impl Maintenance {
         out: &mut Outbox,
     ) -> Result<(), Violation> {
         let inventory = &mut contents.journal.inventory;
-        match (self.step.take(), outcome) {
-            (Some(Step::Load | Step::WriteSegment), _) | (Some(Step::DeleteGarbage), Outcome::Partial) => {}
+        match (self.step.take().map(|(_, step)| step), outcome) {
+            (Some(Step::Flush), _) | (Some(Step::DeleteGarbage), Outcome::Partial) => {}
             (Some(Step::ListLeftovers), Outcome::Leftovers(leftovers)) => {
                 // Without a lock, an earlier owner may still store a root that lists them.
                 let may_be_listed = self.options.ownership == Ownership::Fenced;
@@ -502,9 +582,6 @@ impl Maintenance {
             }
             (Some(Step::ListLeftovers) | None, _) => return Err(Violation("an outcome fits its action")),
         }
-        if !self.has_work() {
-            self.end_turn();
-        }
         Ok(())
     }
 
@@ -513,15 +590,18 @@ impl Maintenance {
         let Some(Running {
             mut checkpoint,
             purpose,
+            is_unfinished,
             root: Some((root, _)),
             ..
         }) = self.running.take()
         else {
             return Err(Violation("an outcome fits its action"));
         };
-        let (keeps_previous, is_unfinished) = (purpose == Purpose::Routine, checkpoint.is_unfinished());
+        let (keeps_previous, is_unfinished) =
+            (purpose == Purpose::Routine, is_unfinished || checkpoint.is_unfinished());
         self.losses = std::mem::take(&mut checkpoint.losses);
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
+        self.buffer.resize(contents.region, contents.journal);
         self.spare = Some(self.current.replace(root)).filter(|_| keeps_previous);
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
         (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root { is_unfinished });
@@ -531,7 +611,8 @@ impl Maintenance {
     fn delete_segments(&mut self, journal: &Journal) {
         // Until this owner has a root, a late one of an earlier owner may become current, and may list that owner's segments.
         let deletes_all = self.options.ownership != Ownership::Fenced || self.current != self.options.root;
-        let garbage = journal.inventory.garbage();
+        let writing = self.merger.writing().filter(|_| !is_in(Canary::CollectMergeOutput));
+        let garbage = journal.inventory.garbage().filter(|garbage| Some(*garbage) != writing);
         let segments: Vec<Location> = garbage
             .filter(|garbage| deletes_all || garbage.name.epoch == self.epoch)
             .collect();
@@ -548,6 +629,17 @@ impl Maintenance {
         }
     }
 
+    /// Takes the failure of a merge's action. Returns whether the checkpoint that waits for the merge fails with it.
+    pub fn fail_merge(&mut self, action: Id, failure: Failure) -> bool {
+        self.merger.complete(action, false);
+        let is_full = failure == Failure::Full;
+        let fails_checkpoint = self.awaits_merges() && (is_full || self.is_shared() || self.is_compacting());
+        if is_full && !fails_checkpoint {
+            self.reclaim();
+        }
+        fails_checkpoint
+    }
+
     /// Takes the failure of the action in flight. Returns whether that belonged to [`Maintenance::reclaim`].
     pub fn fail(&mut self, out: &mut Outbox) -> bool {
         let retries_root = !self.is_shared();
@@ -557,10 +649,13 @@ impl Maintenance {
             .filter(|running| running.root.is_some() && retries_root)
         {
             // It may be stored, so its segments cannot be deleted, and further checkpoints would pile up.
-            Some(running) => running.failures += 1,
-            None => (self.running, self.may_have_orphans) = (None, true),
+            Some(running) => (running.failures, running.is_paused) = (running.failures + 1, true),
+            None => {
+                self.abandon();
+                self.may_have_orphans = true;
+            }
         }
-        (self.step, self.turn, self.cleanup) = (None, 0, Cleanup::Idle);
+        (self.step, self.cleanup) = (None, Cleanup::Idle);
         self.reject_compaction(out);
         std::mem::replace(&mut self.occasion, Occasion::Preparation) == Occasion::Full
     }

@@ -8,10 +8,14 @@
 //! |---|---|
 //! | `protocol` | jobs, actions, outcomes and events |
 //! | `writer` | commits, retries and outages |
-//! | `maintenance` | checkpoints and garbage collection, and their pace |
+//! | `maintenance` | checkpoints and garbage collection |
+//! | `buffer` | the limits of the journal |
+//! | `merger` | merges, and the throttling of writers |
 //! | `outbox` | the invariants of all actions |
 
+mod buffer;
 mod maintenance;
+mod merger;
 mod outbox;
 mod protocol;
 mod writer;
@@ -26,6 +30,7 @@ pub use crate::executor::Freshness;
 use crate::cluster::{ImageVersion, Ticket, paging};
 use crate::error::Error;
 use crate::executor::{CallResult, Completed, Request, Response};
+use crate::job::JobStatus;
 use crate::persistence::{Fallback, Journal, Loss};
 use crate::region::Region;
 use crate::runs::Round;
@@ -82,13 +87,16 @@ impl Database {
         if options.ownership != Ownership::Locked || options.has_newer_root {
             self.journal.expect_checkpoint();
         }
+        if options.ownership == Ownership::Fenced {
+            self.journal.inventory.retain_merge_output();
+        }
         self.region.executor.mark_persisted();
         let revision = self.revision();
         // Relaxed writes are acknowledged before they are stored, so hiding them would break read-your-writes.
         if options.is_strict {
             self.fallback = Fallback::new(&self.region, revision);
         }
-        self.writer = Some(Box::new(Writer::new(options, &self.journal, revision)));
+        self.writer = Some(Box::new(Writer::new(options, &self.region, &self.journal, revision)));
     }
 
     fn current_version(&self) -> Version {
@@ -209,7 +217,7 @@ impl Database {
         self.write(|writer, contents| writer.request(contents, job))
     }
 
-    /// Begins the next commit if one is due and may begin, or else the next turn of maintenance. Returns false if nothing is in progress
+    /// Begins the next commit if one is due and may begin. Returns false if nothing that is worth waiting for is in progress
     /// then. `may_checkpoint` is false while the database that this one has replaced is writing a checkpoint.
     ///
     /// # Errors
@@ -249,13 +257,22 @@ impl Database {
 
     /// In a shared store: whether the next commit has to wait for a running checkpoint, which may be that of a replaced database.
     pub fn has_backpressure(&self) -> bool {
-        let is_behind = |writer: &Writer| writer.maintenance.is_far_behind(&self.journal);
+        let is_behind = |writer: &Writer| writer.maintenance.is_far_behind();
         self.journal.needs_checkpoint(&self.region) || self.writer.as_deref().is_some_and(is_behind)
     }
 
     /// The number of the last batch that was taken.
     pub fn last_batch(&self) -> u64 {
         self.writer.as_ref().map_or(0, |writer| writer.last_batch())
+    }
+
+    /// The incomplete background jobs.
+    pub fn jobs(&self) -> Vec<JobStatus> {
+        let mut jobs = paging::jobs(self.region.cluster());
+        if let Some(writer) = &self.writer {
+            writer.maintenance.merger.jobs(&mut jobs);
+        }
+        jobs
     }
 
     /// The data that the last checkpoint could not salvage.

@@ -32,6 +32,7 @@ pub(super) struct Outbox {
     stored: u64,
     /// The stored segments, in order.
     segments: Vec<SegmentName>,
+    last_written: Option<SegmentName>,
     /// The roots that may be stored, each with its segments in order.
     roots: Vec<(RootId, Vec<SegmentName>)>,
     /// The generation of the last root that is.
@@ -48,6 +49,7 @@ impl Outbox {
             sent: options.batch,
             stored: options.batch,
             segments: inventory.names().collect(),
+            last_written: None,
             roots: options.root.map(|root| (root, listed())).into_iter().collect(),
             current: options.root.map(|root| root.generation),
         }
@@ -70,10 +72,15 @@ impl Outbox {
         self.queue.push_back(Output::Event(event));
     }
 
-    /// Announces a root with the segments that it lists, before it is sent for the first time.
+    /// Announces a root with the segments that it lists, the catalog last, before it is sent for the first time.
     pub fn add_root(&mut self, root: RootId, commits: bool, mut listed: Vec<SegmentName>) -> Result<(), Violation> {
         let are_stored = listed.iter().all(|name| self.segments.binary_search(name).is_ok());
         ensure(are_stored, "a root lists only stored segments")?;
+        // The next owner finds a segment in the catalog, or under the number of a later checkpoint.
+        ensure(
+            listed.last() == self.last_written.as_ref(),
+            "no segment is written between a catalog and its root",
+        )?;
         if commits {
             ensure(root.batch > self.sent, "a root that commits has a new batch number")?;
             self.sent = root.batch;
@@ -109,6 +116,7 @@ impl Outbox {
             Action::WriteSegment { location, .. } => {
                 let is_new = self.segments.binary_search(&location.name).is_err();
                 ensure(is_new, "a segment is never overwritten")?;
+                self.last_written = Some(location.name);
                 return Ok(Effect::Segment(location.name));
             }
             &Action::CommitRoot { generation, batch, .. } => {
@@ -135,6 +143,9 @@ impl Outbox {
                 for garbage in segments {
                     let is_listed = (self.roots.iter()).any(|(_, listed)| listed.binary_search(&garbage.name).is_ok());
                     ensure(!is_listed, "garbage is in no retained root")?;
+                    let writes =
+                        |(_, effect): &(Id, Effect)| matches!(effect, Effect::Segment(name) if *name == garbage.name);
+                    ensure(!self.in_flight.iter().any(writes), "garbage is not being written")?;
                     if let Ok(at) = self.segments.binary_search(&garbage.name) {
                         self.segments.remove(at);
                     }
@@ -145,7 +156,8 @@ impl Outbox {
             }
             Action::Claim
             | Action::ListLeftovers { .. }
-            | Action::Load
+            | Action::Load { .. }
+            | Action::Yield
             | Action::ReportUnreadable
             | Action::ListGarbage { retained: None } => {}
         }

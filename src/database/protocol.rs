@@ -57,6 +57,8 @@ pub struct StorageOptions {
     pub is_strict: bool,
     /// Whether the host encrypts values.
     pub is_encrypted: bool,
+    /// Whether the host has timers and can yield to its event loop: see [`Event::TrimDue`] and [`Wait::yields`].
+    pub has_timers: bool,
     /// See [`Location::part_bytes`].
     pub part_bytes: u32,
     /// The layout of the stored data.
@@ -84,6 +86,10 @@ pub enum Job {
     Rewrite(Mode),
     /// Starts a checkpoint with the next commit, unless one is running. Nothing can wait for it.
     Checkpoint,
+    /// Takes a checkpoint if the journal exceeds its limit, or merges have ended since the last one. Nothing can wait for it.
+    Trim,
+    /// The same, and ends the merges with that checkpoint.
+    Close,
     /// Takes a checkpoint that merges runs and retains no earlier one. Writes continue during it, and also if it fails.
     Compact,
     /// Stores all changes in one action that waits for no other, because the page runs no further task. Nothing can wait for it.
@@ -115,8 +121,11 @@ pub enum Action {
     Unload { batches: Batches },
     /// List the segments of interrupted attempts at this checkpoint or later ones: [`Outcome::Leftovers`].
     ListLeftovers { checkpoint: u64, commits: bool },
-    /// Load the blocks that the pager has requested. Complete it, and poll, within the round.
-    Load,
+    /// Load the blocks that the pager has requested. Complete it, and poll, within the round. If it takes longer than
+    /// `patience_ms`, report [`Outcome::Slow`] meanwhile.
+    Load { patience_ms: Option<u64> },
+    /// Let the event loop run, if the host can.
+    Yield,
     /// Fail with the reason why a block could not be loaded.
     ReportUnreadable,
     /// Store a segment or a catalog.
@@ -150,6 +159,8 @@ pub enum Outcome {
     Done,
     /// The batch is stored at the end of an existing value.
     Appended,
+    /// The load is still in flight, and another outcome may follow. Nothing waits for it any more.
+    Slow,
     /// More garbage is left.
     Partial,
     /// Nothing was deleted, because a reader in another process may need it.
@@ -195,6 +206,8 @@ pub enum Event {
     Checkpointed { job: Option<Id>, is_unfinished: bool },
     /// A checkpoint that commits nothing has failed. Nothing is lost, but the journal grows.
     CheckpointFailed,
+    /// The host is to request [`Job::Trim`] within a second.
+    TrimDue,
 }
 
 /// The result of a poll.
@@ -222,6 +235,8 @@ pub enum ResponseKind {
 pub struct Wait {
     /// The commit of what it shows.
     pub job: Option<Id>,
+    /// A turn of the event loop.
+    pub yields: bool,
     /// An ownership check.
     pub needs_check: bool,
 }

@@ -10,10 +10,12 @@ use super::protocol::{
 };
 use super::{Contents, Freshness};
 use crate::persistence::{Journal, Mode};
+use crate::region::Region;
 use crate::replica::{Canary, is_in};
 use crate::store::group;
 
-/// So many reads may overtake one commit. A loop of reads never yields to the event loop, so without a limit the commit would starve.
+/// A loop of reads never yields to the event loop, and would starve a commit. So after this many have overtaken it, one yields. If the
+/// host cannot yield, it waits for the commit.
 const OVERTAKING_READS_MAX: u32 = 256;
 /// The epoch in the checksums of a shared log's batches. Its slots order them, so no epoch has to.
 const SHARED_EPOCH: u64 = 1;
@@ -63,10 +65,13 @@ pub(super) struct Writer {
     out: Outbox,
     ownership: Ownership,
     is_strict: bool,
+    has_timers: bool,
     epoch: Option<u64>,
     health: Health,
     taken: Position,
     stored: Position,
+    /// The last batch that was recovered.
+    opened_batch: u64,
     /// Whether this epoch has a batch.
     has_batch: bool,
     commit: Option<Commit>,
@@ -81,7 +86,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub fn new(options: StorageOptions, journal: &Journal, revision: u32) -> Self {
+    pub fn new(options: StorageOptions, region: &Region, journal: &Journal, revision: u32) -> Self {
         let opened = Position {
             batch: options.batch,
             revision,
@@ -91,14 +96,16 @@ impl Writer {
             options.ownership == Ownership::Shared,
         );
         Writer {
-            maintenance: Maintenance::new(options, journal),
+            maintenance: Maintenance::new(options, region, journal),
             out: Outbox::new(&options, &journal.inventory),
             ownership: options.ownership,
             is_strict: options.is_strict,
+            has_timers: options.has_timers,
             epoch: options.epoch,
             health: Health::Working,
             taken: opened,
             stored: opened,
+            opened_batch: options.batch,
             has_batch: false,
             commit: None,
             next: None,
@@ -177,6 +184,7 @@ impl Writer {
             };
             return is_valid.then_some(Wait {
                 job: None,
+                yields: false,
                 needs_check: must_be_current,
             });
         }
@@ -184,8 +192,12 @@ impl Writer {
         let overtakes = !is_saved
             && kind == ResponseKind::Read
             && response.is_stored
-            && self.overtaking_reads < OVERTAKING_READS_MAX;
+            && (self.has_timers || self.overtaking_reads < OVERTAKING_READS_MAX);
         self.overtaking_reads += u32::from(overtakes);
+        let yields = self.overtaking_reads > OVERTAKING_READS_MAX;
+        if yields {
+            self.overtaking_reads = 0;
+        }
         // A page that unloads can store a batch, but no checkpoint.
         let waits = !is_saved && !overtakes && (self.is_strict || is_behind || self.lacks_root());
         let job = waits.then(|| self.commit_of(contents));
@@ -194,6 +206,7 @@ impl Writer {
             && (waits && job == self.next || !self.is_strict && !is_saved && kind == ResponseKind::Write);
         Some(Wait {
             job,
+            yields,
             needs_check: must_be_current && !is_checked,
         })
     }
@@ -210,6 +223,8 @@ impl Writer {
             // A process that has only read must not take the database over for it.
             Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),
+            Job::Trim => self.maintenance.request_trim(),
+            Job::Close => self.maintenance.close(),
             Job::Unload => self.unload(contents)?,
         }
         Ok(None)
@@ -234,49 +249,35 @@ impl Writer {
         if self.commit.is_some() {
             return true;
         }
-        let (is_working, has_turn) = (self.health == Health::Working, self.maintenance.has_turn());
-        let is_due = if is_working {
-            self.is_due(contents)
+        let is_due = if self.health == Health::Working {
+            self.is_due(contents) && !self.maintenance.throttles()
         } else {
             self.next.is_some()
         };
-        if is_due && (!has_turn || self.may_overlap(contents)) {
+        if is_due {
             self.commit = Some(Commit {
                 job: self.next_commit(),
                 stage: Stage::Ready,
-                may_checkpoint: may_checkpoint && !has_turn,
+                may_checkpoint,
             });
             self.next = None;
-        } else if !has_turn && (is_working || is_in(Canary::CheckpointDuringOutage)) {
-            // Not during an outage: the checkpoint may include the batch that has failed.
-            self.maintenance.begin_turn();
         }
-        self.commit.is_some() || self.maintenance.has_turn()
+        is_due || self.maintenance.is_busy()
     }
 
-    /// Whether a commit may begin while maintenance waits for the storage.
-    fn may_overlap(&self, contents: &Contents<'_>) -> bool {
-        let is_plain = self.health == Health::Working && self.unloads.is_empty() && !self.needs_rewrite(contents);
-        match self.ownership {
-            Ownership::Locked => {
-                is_plain && (self.is_strict || self.next.is_some()) && self.maintenance.may_overlap(contents.journal)
-            }
-            Ownership::Fenced => false,
-            Ownership::Shared => is_plain,
-        }
+    /// A checkpoint waits until its last batch is stored. So does the deletion of earlier claims for the first batch of an epoch.
+    fn may_maintain(&self) -> bool {
+        let is_established = self.ownership != Ownership::Fenced || self.stored.batch > self.opened_batch;
+        is_established && self.stored.batch >= self.maintenance.checkpointed
+            || matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting))
+            || self.health == Health::Failing && is_in(Canary::CheckpointDuringOutage)
     }
 
     pub fn poll(&mut self, contents: &mut Contents<'_>) -> Result<Option<Output>, Violation> {
         if self.out.is_empty() {
             self.continue_commit(contents)?;
         }
-        let may_maintain = match self.stage() {
-            None | Some(Stage::RetryingRoot | Stage::Rewriting | Stage::CatchingUp) => true,
-            Some(Stage::Ready | Stage::Claiming(_) | Stage::Retrying(..) | Stage::Writing(..)) => {
-                self.ownership == Ownership::Shared
-            }
-        };
-        if self.out.is_empty() && may_maintain {
+        if self.may_maintain() {
             self.maintenance.step(contents, &mut self.out)?;
         }
         Ok(self.out.pop())
@@ -286,13 +287,15 @@ impl Writer {
         let Some(commit) = self.commit else { return Ok(()) };
         match commit.stage {
             Stage::Claiming(_) | Stage::Retrying(..) | Stage::Writing(..) => {}
-            Stage::RetryingRoot | Stage::CatchingUp if self.maintenance.has_turn() => {}
+            Stage::RetryingRoot | Stage::CatchingUp if self.maintenance.has_work() => {}
             Stage::Rewriting if self.maintenance.is_committing() => {}
             Stage::Ready | Stage::RetryingRoot | Stage::Rewriting if matches!(self.health, Health::Lost(_)) => {
                 self.reject_commit()
             }
             // The page has come back from an unload. Nothing may follow on batches that can still fail.
             Stage::Ready if !self.unloads.is_empty() => {}
+            // Its checkpoint replaces the running one, between two actions.
+            Stage::Ready if self.maintenance.action().is_some() && self.needs_rewrite(contents) => {}
             Stage::Ready | Stage::RetryingRoot => {
                 let stage = self.first_stage(contents, commit)?;
                 self.set_stage(stage);
@@ -343,7 +346,8 @@ impl Writer {
         let bytes = value.as_ref().map(Vec::len);
         let batches = value.is_some().then(|| self.batches(value));
         if commit.may_checkpoint {
-            self.maintenance.start_if_due(contents, self.taken.batch, bytes)?;
+            self.maintenance
+                .start_if_due(contents, self.taken.batch, bytes, &mut self.out)?;
         }
         let job = Some(commit.job);
         Ok(Stage::Writing(
@@ -415,20 +419,32 @@ impl Writer {
     }
 
     pub fn complete(&mut self, contents: &mut Contents<'_>, id: Id, outcome: Outcome) -> Result<(), Violation> {
+        if matches!(outcome, Outcome::Slow) {
+            self.maintenance.merger.note_slow_load(id);
+            return Ok(());
+        }
         self.out.complete(id, !matches!(outcome, Outcome::Failed(..)))?;
         let unload = self.unloads.iter().position(|(other, _)| *other == id);
         let unload = unload.map(|at| self.unloads.remove(at).1);
         let own_stage = self.stage().filter(
             |stage| matches!(stage, Stage::Claiming(own) | Stage::Retrying(own, _) | Stage::Writing(own, _) if *own == id),
         );
+        let is_merge = self.maintenance.action() != Some(id);
         match (outcome, own_stage, unload) {
             (Outcome::Failed(failure, reason), _, Some(_)) => self.fail(contents, failure, reason),
             (Outcome::Failed(failure, reason), Some(_), None) => {
                 self.fail(contents, failure, reason);
                 self.reject_commit();
             }
-            (Outcome::Failed(failure, reason), None, None) => self.fail_maintenance(contents, failure, reason),
+            (Outcome::Failed(failure, reason), None, None) => {
+                if !is_merge || self.maintenance.fail_merge(id, failure) {
+                    self.fail_maintenance(contents, failure, reason);
+                } else if failure.is_final() {
+                    self.fail(contents, failure, reason);
+                }
+            }
             (_, _, Some(end)) => self.mark_stored(contents, end),
+            (_, None, None) if is_merge => self.maintenance.merger.complete(id, true),
             (outcome, None, None) => self.maintenance.complete(contents, outcome, &mut self.out)?,
             (Outcome::Claimed(epoch), Some(Stage::Claiming(_)), None) => {
                 self.epoch = Some(epoch);
@@ -464,10 +480,6 @@ impl Writer {
         (self.health, self.overtaking_reads) = (Health::Working, 0);
         if let Some(commit) = self.commit.take() {
             self.out.emit(Event::Committed { job: commit.job });
-            // Otherwise steady writes would starve it.
-            if commit.may_checkpoint {
-                self.maintenance.begin_turn();
-            }
         }
     }
 
@@ -514,7 +526,7 @@ impl Writer {
             };
             self.out.emit(Event::Outage { is_final });
             if is_final {
-                self.maintenance.end_turn();
+                self.maintenance.halt();
             }
         }
         self.maintenance.reject_compaction(&mut self.out);

@@ -31,6 +31,8 @@ pub enum JobKind {
     Rewrite = "rewrite",
     Salvage = "salvage",
     Checkpoint = "checkpoint",
+    Trim = "trim",
+    Close = "close",
     Compact = "compact",
     Unload = "unload",
 }
@@ -39,6 +41,7 @@ pub enum JobKind {
 pub enum OutcomeKind {
     Done = "done",
     Appended = "appended",
+    Slow = "slow",
     Partial = "partial",
     Pinned = "pinned",
     Claimed = "claimed",
@@ -72,6 +75,8 @@ extern "C" {
     fn is_strict(this: &Attachment) -> bool;
     #[wasm_bindgen(method, getter = isEncrypted)]
     fn is_encrypted(this: &Attachment) -> bool;
+    #[wasm_bindgen(method, getter = hasTimers)]
+    fn has_timers(this: &Attachment) -> bool;
     #[wasm_bindgen(method, getter = partBytes)]
     fn part_bytes(this: &Attachment) -> u32;
     #[wasm_bindgen(method, getter)]
@@ -88,6 +93,12 @@ extern "C" {
     fn journal_values(this: &Attachment) -> f64;
     #[wasm_bindgen(method, getter = journalDivisor)]
     fn journal_divisor(this: &Attachment) -> Option<f64>;
+
+    /// Builds the objects of [`JobStatus`](crate::job::JobStatus).
+    pub type JobList;
+
+    #[wasm_bindgen(method)]
+    fn add(this: &JobList, kind: u8, state: u8, table: &str, index: Option<&str>, figures: &[f64]);
 }
 
 const UNKNOWN_NAME: Violation = Violation("the package and the module are of one build");
@@ -120,6 +131,7 @@ impl Engine {
             epoch: found.epoch().map(|epoch| epoch as u64),
             is_strict: found.is_strict(),
             is_encrypted: found.is_encrypted(),
+            has_timers: found.has_timers(),
             part_bytes: found.part_bytes(),
             root: found.generation().map(|generation| RootId {
                 generation: generation as u64,
@@ -145,7 +157,8 @@ impl Engine {
         self.database.is_saved()
     }
 
-    /// Twice the job, plus 1 for an ownership check; -1 if the response must not be sent. An object would slow down every request.
+    /// Four times the job, plus 2 to yield, plus 1 for an ownership check; -1 if the response must not be sent.
+    /// An object would slow down every request.
     pub fn awaits(&mut self, kind: ResponseKind, is_behind: bool) -> Result<f64, JsValue> {
         let kind = match kind {
             ResponseKind::Write => database::ResponseKind::Write,
@@ -155,7 +168,7 @@ impl Engine {
         };
         let wait = self.database.awaits(kind, is_behind)?;
         Ok(wait.map_or(-1.0, |wait| {
-            (2 * wait.job.unwrap_or(0) + Id::from(wait.needs_check)) as f64
+            (4 * wait.job.unwrap_or(0) + 2 * Id::from(wait.yields) + Id::from(wait.needs_check)) as f64
         }))
     }
 
@@ -167,6 +180,8 @@ impl Engine {
             JobKind::Rewrite => Job::Rewrite(Mode::Routine),
             JobKind::Salvage => Job::Rewrite(Mode::Salvage),
             JobKind::Checkpoint => Job::Checkpoint,
+            JobKind::Trim => Job::Trim,
+            JobKind::Close => Job::Close,
             JobKind::Compact => Job::Compact,
             JobKind::Unload => Job::Unload,
             JobKind::__Invalid => Err(UNKNOWN_NAME)?,
@@ -188,6 +203,7 @@ impl Engine {
         let outcome = match (outcome, figures.as_deref().unwrap_or_default()) {
             (OutcomeKind::Done, _) => Outcome::Done,
             (OutcomeKind::Appended, _) => Outcome::Appended,
+            (OutcomeKind::Slow, _) => Outcome::Slow,
             (OutcomeKind::Partial, _) => Outcome::Partial,
             (OutcomeKind::Pinned, _) => Outcome::Pinned,
             (OutcomeKind::Claimed, [epoch]) => Outcome::Claimed(*epoch as u64),
@@ -213,6 +229,21 @@ impl Engine {
             None => self.database.fail(failure, reason),
         }
         Ok(())
+    }
+
+    /// Passes each incomplete background job to `list`.
+    #[wasm_bindgen(js_name = listJobs)]
+    pub fn list_jobs(&self, list: &JobList) {
+        for job in &self.database.jobs() {
+            let (kind, state, index) = (job.kind as u8, job.state() as u8, job.index.as_deref());
+            list.add(
+                kind,
+                state,
+                &job.table,
+                index,
+                &[job.done as f64, job.total as f64, job.failures.into()],
+            );
+        }
     }
 
     #[wasm_bindgen(js_name = hasBackpressure)]

@@ -13,6 +13,7 @@ pub enum OutputKind {
     Unload = "unload",
     ListLeftovers = "listLeftovers",
     Load = "load",
+    Yield = "yield",
     ReportUnreadable = "reportUnreadable",
     WriteSegment = "writeSegment",
     CommitRoot = "commitRoot",
@@ -23,6 +24,7 @@ pub enum OutputKind {
     Outage = "outage",
     Checkpointed = "checkpointed",
     CheckpointFailed = "checkpointFailed",
+    TrimDue = "trimDue",
 }
 
 #[wasm_bindgen]
@@ -51,6 +53,7 @@ pub(super) fn to_js(output: &Output, decoder: &OutputDecoder) -> JsValue {
                     (OutputKind::Checkpointed, job.unwrap_or(0), is_unfinished)
                 }
                 Event::CheckpointFailed => (OutputKind::CheckpointFailed, 0, false),
+                Event::TrimDue => (OutputKind::TrimDue, 0, false),
             };
             decoder.event(kind, job as f64, flag)
         }
@@ -71,7 +74,8 @@ fn flatten(action: &Action) -> (OutputKind, Vec<f64>, &[u8]) {
             numbers(&[*checkpoint, u64::from(*commits)]),
             &[],
         ),
-        Action::Load => (OutputKind::Load, Vec::new(), &[]),
+        Action::Load { patience_ms } => (OutputKind::Load, numbers(patience_ms.as_slice()), &[]),
+        Action::Yield => (OutputKind::Yield, Vec::new(), &[]),
         Action::ReportUnreadable => (OutputKind::ReportUnreadable, Vec::new(), &[]),
         Action::WriteSegment { location, value } => (OutputKind::WriteSegment, figures(*location).to_vec(), value),
         Action::CommitRoot {

@@ -81,6 +81,16 @@ impl Inventory {
         }
     }
 
+    /// Retains all values of the current checkpoint as long as its root. It lists the output of a merge in progress as garbage, but a
+    /// late root of the same owner may use it.
+    pub fn retain_merge_output(&mut self) {
+        for (name, known) in self.entries.iter_mut() {
+            if name.checkpoint == self.current {
+                known.listed = Some(self.current);
+            }
+        }
+    }
+
     /// The names of the values, in order.
     pub fn names(&self) -> impl Iterator<Item = SegmentName> {
         self.entries.keys().copied()
@@ -125,7 +135,7 @@ impl Inventory {
         self.current = self.latest;
     }
 
-    /// The values to delete, after the roots that are not retained. No checkpoint may be writing.
+    /// The values to delete, after the roots that are not retained. It includes those that are being written.
     pub fn garbage(&self) -> impl Iterator<Item = Location> {
         let is_read =
             |known: &Known| (known.segment.upgrade()).is_some_and(|segment| segment.location() == Some(known.location));
@@ -140,6 +150,12 @@ impl Inventory {
     pub fn forget(&mut self, deleted: &mut [SegmentName]) {
         crate::sort::ascending(deleted);
         self.entries.retain(|name, _| deleted.binary_search(name).is_err());
+    }
+
+    /// The total length of the values that the current root lists.
+    pub fn listed_bytes(&self) -> u64 {
+        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        listed.map(|known| u64::from(known.location.bytes)).sum()
     }
 
     /// The total length of the values.

@@ -5,7 +5,7 @@
 //! | Type | Responsibility |
 //! |---|---|
 //! | [`Journal`] | tracks the persisted state, and writes each commit batch as the difference from it |
-//! | [`Checkpoint`] | turns the overlays into runs and merges runs, then writes the catalogue and the root |
+//! | [`Checkpoint`] | turns the overlays into runs, then writes the catalogue and the root |
 //! | [`Inventory`] | garbage collection |
 //! | [`BatchSequencer`], [`Replay`] | recovery: orders the stored batches, and applies them to the last checkpoint |
 //! | [`Preload`], [`Verification`] | read all stored data |
@@ -27,7 +27,7 @@ mod subscriptions;
 mod survey;
 mod trees;
 
-pub use checkpoint::{Checkpoint, CheckpointOptions, CheckpointStep, Loss, Mode};
+pub use checkpoint::{Checkpoint, CheckpointOptions, CheckpointStep, FlushedTree, Loss, Mode};
 pub use dedup::DedupCache;
 pub use fallback::Fallback;
 pub use inventory::Inventory;

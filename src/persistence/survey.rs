@@ -2,11 +2,11 @@
 
 use crate::cluster::backup;
 use crate::region::Region;
-use crate::rows::{Base, Derivation, Derived, Row, TableSnapshot};
+use crate::rows::{Base, Derivation, Row, TableSnapshot};
 use crate::runs::{Loaded, Log, Segment, Unread, read_all};
 use crate::shard::INDEX_MISMATCH;
 use crate::sort;
-use crate::table::{Counts, FedIndex};
+use crate::table::Counts;
 use crate::value::key::{KeyRange, PartitionHash};
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -65,12 +65,7 @@ pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
     {
         parts.push(tree(&table.name, "items".to_owned(), base, None));
         for derivation in Derivation::all(table) {
-            let index = match &derivation.tree {
-                Derived::Local(position) => table.local_indexes.get(*position).map(|index| &index.name),
-                Derived::Fed(FedIndex::Global(index)) => Some(&index.name),
-                Derived::Fed(FedIndex::Vector(index)) => Some(&index.definition.name),
-                Derived::Expiry(_) => None,
-            };
+            let index = derivation.index_name();
             let name = index.map_or_else(|| "TTL index".to_owned(), |index| format!("index {index}"));
             parts.push(tree(&table.name, name, &base.derived(&derivation), Some(derivation)));
         }

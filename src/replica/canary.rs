@@ -80,6 +80,10 @@ pub enum Canary {
     ForgetFailedRewrite,
     /// A checkpoint continues although its last batch has failed.
     CheckpointDuringOutage,
+    /// The segment that a merge is writing counts as garbage.
+    CollectMergeOutput,
+    /// A merge writes a segment between a catalog and its root, where the next owner does not look for it.
+    MergeAfterCatalog,
 }
 
 #[cfg(not(target_arch = "wasm32"))]

@@ -9,9 +9,10 @@
 
 use super::{Build, BuildProgress, Derivation, Hashes, TableSnapshot};
 use crate::fields::{self, Decoder, Encoder, FieldError};
+use crate::job::Backoff;
 use crate::ordered::OrderedMap;
 use crate::runs::{Pager, Runs, Segment, SegmentPool, Sums, Unread};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 const TIER: u64 = 1;
@@ -33,6 +34,21 @@ pub struct Base {
     derived: RefCell<Vec<(Derivation, Rc<Base>)>>,
     /// In a TTL index: no entry expires before this second.
     pub earliest: u64,
+    /// `runs` with the progress of merges, for the next root. Readers do not use it, because a fork has loaded only the segments of `runs`.
+    merged: RefCell<Option<Runs>>,
+    /// Each base passes it on to its successor.
+    pub debt: Cell<MergeDebt>,
+}
+
+/// The merging that a tree is owed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct MergeDebt {
+    /// The output to write, if so much is due.
+    pub bytes: u64,
+    /// Delays the merges up to `failed_tier`.
+    pub backoff: Backoff,
+    /// The position of the last merge that has failed.
+    pub failed_tier: usize,
 }
 
 impl Base {
@@ -54,6 +70,8 @@ impl Base {
             cuts: RefCell::default(),
             derived: RefCell::default(),
             earliest: 0,
+            merged: RefCell::default(),
+            debt: Cell::default(),
         }
     }
 
@@ -68,6 +86,17 @@ impl Base {
 
     /// The base of the next checkpoint: `runs` and `build` have the rows of `image`, which lies on this base.
     pub fn successor(&self, runs: Runs, build: Option<Rc<Build>>, image: &TableSnapshot, earliest: u64) -> Rc<Base> {
+        let successor = Rc::new(Base {
+            earliest,
+            debt: Cell::new(self.debt.take()),
+            ..Base::new(&self.pager, runs, build)
+        });
+        self.copy_cuts(&successor, image);
+        successor
+    }
+
+    /// Gives that successor the totals of the partition boundaries that are measured here.
+    pub fn copy_cuts(&self, successor: &Base, image: &TableSnapshot) {
         let mut cuts = self.cuts.borrow().clone();
         let (mut above, mut end) = (Sums::default(), u64::MAX);
         for (hash, sums) in cuts.iter_mut().rev() {
@@ -75,18 +104,36 @@ impl Base {
             *sums = *sums + above;
             end = hash.saturating_sub(1);
         }
-        Rc::new(Base {
-            cuts: RefCell::new(cuts),
-            earliest,
-            ..Base::new(&self.pager, runs, build)
-        })
+        successor.cuts.replace(cuts);
+    }
+
+    /// Visits the runs that merges work on: its own, and then the output of an incomplete backfill. Their rows must stay the same.
+    pub fn edit_merged(&self, edit: &mut dyn FnMut(&mut Runs)) {
+        let (runs, build) = self.parts();
+        edit(self.merged.borrow_mut().get_or_insert(runs));
+        if let Some(build) = build {
+            build.edit_output(edit);
+        }
+    }
+
+    /// Its runs with the progress of merges, which it then forgets.
+    pub fn take_merged(&self) -> Runs {
+        let (runs, _) = self.parts();
+        self.merged.take().unwrap_or(runs)
+    }
+
+    /// Replaces its runs by their merged form. It must have no readers yet.
+    pub fn install_merged(&self) {
+        self.runs.replace(self.take_merged());
     }
 
     /// Its runs, and the backfill below them if that is incomplete.
     pub fn parts(&self) -> (Runs, Option<Rc<Build>>) {
         let result = self.build.borrow().as_ref().and_then(|build| build.result());
         if let Some(result) = result {
-            self.runs.replace_with(|runs| result.below(runs, 0));
+            self.runs.replace_with(|runs| result.below(runs));
+            self.merged
+                .replace_with(|merged| merged.as_ref().map(|runs| result.below(runs)));
             self.build.take();
         }
         (self.runs.borrow().clone(), self.build.borrow().clone())

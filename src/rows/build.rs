@@ -186,10 +186,9 @@ impl Build {
         self.state.borrow().progress.clone()
     }
 
-    /// Replaces the first `tiers` of its output by their merged form.
-    pub fn replace_output(&self, tiers: usize, merged: &Runs) {
-        let output = &mut self.state.borrow_mut().progress.output;
-        *output = merged.below(output, tiers);
+    /// Lets a merge change the form of its output.
+    pub(super) fn edit_output(&self, edit: &mut dyn FnMut(&mut Runs)) {
+        edit(&mut self.state.borrow_mut().progress.output);
     }
 
     /// Processes one slice of its input.
@@ -239,7 +238,7 @@ impl Build {
             state.scan = None;
             state.result = Some(match self.recipe {
                 Recipe::Index(_) => state.progress.output.clone(),
-                Recipe::Undo(..) => under.below(&state.progress.output, 0),
+                Recipe::Undo(..) => under.below(&state.progress.output),
             });
         }
         Ok(())

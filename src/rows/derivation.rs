@@ -59,6 +59,17 @@ impl Derivation {
         Derivation { table, tree }
     }
 
+    /// The name of its index; `None` for the TTL index.
+    pub fn index_name(&self) -> Option<String> {
+        let name = match &self.tree {
+            Derived::Local(position) => &self.table.local_indexes.get(*position)?.name,
+            Derived::Fed(FedIndex::Global(index)) => &index.name,
+            Derived::Fed(FedIndex::Vector(index)) => &index.definition.name,
+            Derived::Expiry(_) => return None,
+        };
+        Some(name.to_string())
+    }
+
     /// The entry of a row, if it has one.
     pub fn entry(&self, row: &Row) -> Option<Row> {
         match &self.tree {

@@ -15,7 +15,7 @@ mod snapshot;
 #[cfg(not(target_arch = "wasm32"))]
 mod tests;
 
-pub use base::Base;
+pub use base::{Base, MergeDebt};
 pub use build::{Build, BuildProgress};
 pub use derivation::{Derivation, Derived, expiry_key, local_row};
 pub use overlay::{ChangedRow, Hashes, Interrupted, READ_AHEAD_BYTES, Rows};

@@ -76,6 +76,10 @@ impl btree::Row for Row {
     fn weight(&self) -> usize {
         self.size_bytes()
     }
+    fn is_identical(&self, other: &Self) -> bool {
+        self.is(other)
+    }
+
     fn same(&self, other: &Self) -> bool {
         self.is(other) || (self.size_bytes() == other.size_bytes() && self == other)
     }

@@ -1,60 +1,98 @@
 //! Advances the merge of one tier by one segment.
 
 use super::tiers::Tier;
-use super::{Pager, RunWriter, Runs, Scan, Segment, Unread};
+use super::{Entry, Pager, RunWriter, Runs, Scan, Segment, Unread};
 use crate::value::key::KeyRange;
 use std::rc::Rc;
 
-/// One step of a merge. It changes the runs only when it completes.
+/// With segments of 2 MB, a slice takes about a millisecond.
+const SLICES_PER_SEGMENT: usize = 8;
+/// An entry takes as long as copying so many more bytes.
+const ENTRY_COST_BYTES: usize = 128;
+
+/// The work that a flush or a merge has done since it last yielded. It counts bytes, because the core has no clock.
+#[derive(Debug, Default)]
+pub struct Slice(pub usize);
+
+impl Slice {
+    /// Counts an entry that was written.
+    pub fn add(&mut self, entry: &Entry<'_>) {
+        self.0 += ENTRY_COST_BYTES + entry.key.len() + entry.value.map_or(0, |value| value.bytes.len());
+    }
+
+    /// Whether it is time to yield.
+    pub fn is_over(&self, pager: &Pager) -> bool {
+        self.0 > pager.cache.sizes.segment_bytes / SLICES_PER_SEGMENT
+    }
+}
+
+/// One step of a merge. Its inputs are immutable, so its result fits any later version of the runs that still has its tier.
 #[derive(Debug)]
 pub struct Merge {
-    tier: usize,
+    /// The segment that the complete step has produced. Deletions may leave none.
+    pub output: Option<Rc<Segment>>,
+    tier: Tier,
     scan: Scan,
     writer: RunWriter,
-    /// The input that it may still read. Deletions produce no output, and would otherwise make a step unbounded.
+    /// The input that it may still read; 0 once it is complete. Deletions produce no output, and would otherwise make a step unbounded.
     budget_bytes: usize,
+    is_last: bool,
 }
 
 impl Merge {
     /// Starts a step in the tier that [`Runs::plan_merge`] has returned.
-    pub fn new(runs: &Runs, tier: usize, pager: &Rc<Pager>, has_filters: bool) -> Merge {
-        let all = KeyRange::all();
-        let inputs = runs.tiers.get(tier).into_iter().flat_map(|tier| tier.unmerged(&all));
-        let segment_bytes = pager.cache.sizes.segment_bytes;
-        Merge {
-            tier,
-            scan: Scan::new(inputs.collect(), true, segment_bytes / 2),
+    pub fn new(runs: &Runs, tier: usize, pager: &Rc<Pager>, has_filters: bool) -> Option<Merge> {
+        let (tier, segment_bytes) = (runs.tiers.get(tier)?, pager.cache.sizes.segment_bytes);
+        Some(Merge {
+            output: None,
+            tier: tier.clone(),
+            scan: Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, segment_bytes / 2),
             writer: RunWriter::new(pager, has_filters),
             budget_bytes: 8 * segment_bytes,
-        }
+            is_last: false,
+        })
     }
 
-    /// Continues the step. Once it is complete, the runs have its output, if there is any, and have dropped the segments that it consumed.
+    /// Continues the step until the slice is over. Returns whether the step is complete.
     ///
     /// # Errors
     /// [`Unread`]. After a miss, the call can be repeated.
-    pub fn run(&mut self, runs: &mut Runs) -> Result<Option<Rc<Segment>>, Unread> {
-        let (segment, is_done) = loop {
-            let Some(entry) = self.scan.next_entry()? else {
-                break (self.writer.finish(), true);
-            };
-            if let Some(segment) = self.writer.add(&entry) {
-                break (Some(segment), false);
+    pub fn run(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
+        while self.budget_bytes > 0 && !slice.is_over(&self.writer.pager) {
+            if let Some(entry) = self.scan.next_entry()? {
+                slice.add(&entry);
+                self.output = self.writer.add(&entry);
+                let read = entry.key.len() + entry.replaced.unwrap_or(0) as usize;
+                self.budget_bytes = self.budget_bytes.saturating_sub(read);
+            } else {
+                (self.budget_bytes, self.is_last) = (0, true);
             }
-            let Some(left) = self
-                .budget_bytes
-                .checked_sub(entry.key.len() + entry.replaced.unwrap_or(0) as usize)
-            else {
-                break (self.writer.finish(), false);
-            };
-            self.budget_bytes = left;
-        };
+            if self.output.is_some() {
+                self.budget_bytes = 0;
+            } else if self.budget_bytes == 0 {
+                self.output = self.writer.finish();
+            }
+        }
+        Ok(self.budget_bytes == 0)
+    }
+
+    /// The position of its tier in these runs.
+    pub fn tier_in(&self, runs: &Runs) -> Option<usize> {
+        let Tier { inputs, position, .. } = &self.tier;
+        runs.tiers.iter().position(|tier| {
+            (&tier.position, tier.inputs.len()) == (position, inputs.len())
+                && (tier.inputs.iter().zip(inputs)).all(|(a, b)| std::ptr::eq(a.segments(), b.segments()))
+        })
+    }
+
+    /// Adds the output of the complete step to that tier, and drops the segments that it has consumed.
+    pub fn apply(&self, runs: &mut Runs, tier: usize) {
         let tiers = Rc::make_mut(&mut runs.tiers);
-        if let Some(tier) = tiers.get_mut(self.tier) {
-            if let Some(segment) = &segment {
+        if let Some(tier) = tiers.get_mut(tier) {
+            if let Some(segment) = &self.output {
                 tier.output.push(Rc::clone(segment));
             }
-            match self.scan.last_key().filter(|_| !is_done) {
+            match self.scan.last_key().filter(|_| !self.is_last) {
                 Some(last) => {
                     tier.position = KeyRange::all().after(last).from;
                     for input in &mut tier.inputs {
@@ -69,6 +107,5 @@ impl Merge {
             }
         }
         tiers.retain(|tier| !tier.output.is_empty() || !tier.inputs.is_empty());
-        Ok(segment)
     }
 }

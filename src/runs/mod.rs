@@ -32,7 +32,7 @@ mod tiers;
 pub use cache::{Cache, Sizes};
 pub use entry::{Entry, Sums, Value};
 pub use log::{Log, LogAppend};
-pub use merge::Merge;
+pub use merge::{Merge, Slice};
 pub use pager::{DirectReader, Pager, PagerStats};
 pub use round::{Read, Reader, Round, Scope};
 pub use run::{Run, RunWriter};

@@ -122,7 +122,7 @@ impl Run {
 /// Encodes entries with ascending keys as segments.
 #[derive(Debug)]
 pub struct RunWriter {
-    pager: Rc<Pager>,
+    pub(super) pager: Rc<Pager>,
     has_filters: bool,
     last: Vec<u8>,
     block: Encoder,
@@ -215,6 +215,6 @@ impl RunWriter {
         (!done.blocks.is_empty()).then(|| {
             let head = head::write(&done.handles.0, &done.hashes, &done.keys);
             Segment::new(&done.pager, &head, done.blocks, &done.last, done.sums)
-        })
+        })?
     }
 }

@@ -115,15 +115,22 @@ impl Loaded {
 
 impl Segment {
     /// A new segment, from its encoded head and blocks.
-    pub(super) fn new(pager: &Rc<Pager>, head: &[u8], blocks: Vec<Rc<Block>>, last: &[u8], sums: Sums) -> Rc<Segment> {
+    pub(super) fn new(
+        pager: &Rc<Pager>,
+        head: &[u8],
+        blocks: Vec<Rc<Block>>,
+        last: &[u8],
+        sums: Sums,
+    ) -> Option<Rc<Segment>> {
         let bytes = (head.len() + blocks.iter().map(|block| block.bytes.len()).sum::<usize>()) as u32;
         let Ok(decoded) = Head::read(head, bytes, last).map(Rc::new) else {
-            unreachable!("a head that was just written is well formed");
+            pager.ensure(false, "a head that was just written is well formed");
+            return None;
         };
         for (handle, block) in decoded.blocks.iter().zip(&blocks) {
             handle.block.replace(Rc::downgrade(block));
         }
-        Rc::new(Segment {
+        Some(Rc::new(Segment {
             pager: Rc::clone(pager),
             last: OrderedBytes::new(last),
             sums,
@@ -133,7 +140,7 @@ impl Segment {
             location: Cell::new(None),
             head: RefCell::new(Rc::downgrade(&decoded)),
             kept: RefCell::new(Some(Loaded { head: decoded, blocks })),
-        })
+        }))
     }
 
     /// Where it is stored; `None` until then.

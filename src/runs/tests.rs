@@ -93,10 +93,12 @@ impl Store {
         let Some(tier) = runs.plan_merge(is_forced, SIZES.segment_bytes as u64) else {
             return false;
         };
-        let mut merge = Merge::new(runs, tier, &self.pager, true);
-        self.read(|| merge.run(runs))
-            .unwrap()
-            .inspect(|segment| self.put(segment));
+        let mut merge = Merge::new(runs, tier, &self.pager, true).unwrap();
+        while !self.read(|| merge.run(&mut Slice::default())).unwrap() {}
+        merge.output.iter().for_each(|segment| self.put(segment));
+        assert_eq!(merge.tier_in(runs), Some(tier));
+        merge.apply(runs, tier);
+        assert_eq!(merge.tier_in(runs), None);
         true
     }
 

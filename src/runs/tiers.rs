@@ -123,10 +123,10 @@ impl Runs {
         }
     }
 
-    /// These runs, followed by those of `newer` after its first `skipped` tiers.
+    /// These runs, followed by those of `newer`.
     #[must_use]
-    pub fn below(&self, newer: &Runs, skipped: usize) -> Runs {
-        let tiers = self.tiers.iter().chain(newer.tiers.iter().skip(skipped));
+    pub fn below(&self, newer: &Runs) -> Runs {
+        let tiers = self.tiers.iter().chain(newer.tiers.iter());
         Runs {
             tiers: Rc::new(tiers.cloned().collect()),
         }
@@ -193,6 +193,17 @@ impl Runs {
             ..Tier::new(Run::default())
         });
         Some(start)
+    }
+
+    /// The bytes that its incomplete merges have written, and those of their remaining inputs.
+    pub fn merge_progress(&self) -> (u64, u64) {
+        let merging = self.tiers.iter().filter(|tier| !tier.inputs.is_empty());
+        merging.fold((0, 0), |(output, input), tier| {
+            (
+                output + tier.output.bytes(),
+                input + tier.inputs.iter().map(Run::bytes).sum::<u64>(),
+            )
+        })
     }
 
     /// The first tier of the smallest size class that is full. A tier counts as at least as large as any newer one, so that small runs below

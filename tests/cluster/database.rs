@@ -6,11 +6,12 @@ use snowglobe::database::{
     StorageOptions, Violation, Wait,
 };
 use snowglobe::executor::Request;
-use snowglobe::persistence::{Journal, Mode};
+use snowglobe::persistence::{Journal, Mode, stored_parts};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::replica::{Canary, put_in};
 use snowglobe::request::{Operation, wire};
 use snowglobe::runs::{Cache, Location, SegmentName, Sizes};
+use std::rc::Rc;
 
 /// A host that stores nothing.
 struct Host {
@@ -22,10 +23,13 @@ struct Host {
 impl Host {
     /// With a table in batch 1.
     fn new(ownership: Ownership) -> Self {
-        let cache = Some(Cache::new(usize::MAX, Sizes::default()));
+        Host::with(ownership, Cache::new(usize::MAX, Sizes::default()), false)
+    }
+
+    fn with(ownership: Ownership, cache: Rc<Cache>, has_timers: bool) -> Self {
         let mut database = Database::new(
             Region::new(RegionOptions {
-                cache,
+                cache: Some(cache),
                 ..RegionOptions::default()
             }),
             Journal::new(),
@@ -35,6 +39,7 @@ impl Host {
             epoch: (ownership == Ownership::Locked).then_some(2),
             is_strict: true,
             is_encrypted: false,
+            has_timers,
             part_bytes: 0,
             layout: Layout::Segments,
             root: None,
@@ -170,6 +175,7 @@ fn a_response_waits_for_the_commit_that_has_what_it_shows() {
         host.get(1),
         Wait {
             job: Some(first),
+            yields: false,
             needs_check: true
         }
     );
@@ -179,6 +185,7 @@ fn a_response_waits_for_the_commit_that_has_what_it_shows() {
         host.get(3),
         Wait {
             job: Some(second),
+            yields: false,
             needs_check: false
         }
     );
@@ -261,6 +268,125 @@ fn a_checkpoint_that_fills_the_storage_is_deleted_unless_its_root_may_be_stored(
         assert_eq!(host.events.last(), Some(&Event::CheckpointFailed));
         host.put(1);
         assert_eq!(batches(&host.run().unwrap()), [(2, 2, true)]);
+    }
+}
+
+#[test]
+fn a_loop_of_reads_yields_instead_of_waiting_if_the_host_can() {
+    let mut host = Host::with(Ownership::Locked, Cache::new(usize::MAX, Sizes::default()), true);
+    host.put(1);
+    host.run_until(is_commit);
+    let waits: Vec<Wait> = (0..1_000).map(|_| host.get(2)).collect();
+    assert!(waits.iter().all(|wait| wait.job.is_none()));
+    assert_eq!(waits.iter().filter(|wait| wait.yields).count(), 3);
+}
+
+impl Host {
+    /// With the first write of a merge of four runs in flight, for which the root of the fourth waits.
+    fn merging(ownership: Ownership) -> (Host, Id) {
+        let mut host = Host::with(ownership, Cache::new(usize::MAX, Sizes::default()), true);
+        for number in 0..4 {
+            host.run().unwrap();
+            host.put_large(number, 100_000);
+            host.request(Job::Checkpoint);
+        }
+        host.run_until_merge_yields();
+        let write = host.run_until(is_segment);
+        assert!(host.run().unwrap().is_empty());
+        host.events.clear();
+        (host, write)
+    }
+
+    fn run_until_merge_yields(&mut self) {
+        let action = self.run_until(|action| matches!(action, Action::Yield));
+        assert_eq!(self.database.jobs().len(), 1);
+        self.database.complete(action, Outcome::Done).unwrap();
+    }
+
+    fn put_large(&mut self, number: u32, bytes: usize) {
+        self.call(Operation::PutItem, &put_body(number, &"x".repeat(bytes)));
+    }
+
+    fn run_count(&self) -> usize {
+        stored_parts(&self.database.region)[0].runs
+    }
+
+    /// Runs all actions, and counts the batches and the roots.
+    fn stored(&mut self) -> (usize, usize) {
+        let actions = self.run().unwrap();
+        (
+            batches(&actions).len(),
+            actions.iter().filter(|action| is_root(action)).count(),
+        )
+    }
+}
+
+#[test]
+fn the_root_of_a_quiet_database_installs_its_merges_while_commits_continue() {
+    for ownership in [Ownership::Locked, Ownership::Fenced] {
+        let (mut host, write) = Host::merging(ownership);
+        host.put(9);
+        assert_eq!(host.stored(), (1, 0));
+        host.database.complete(write, Outcome::Done).unwrap();
+        assert_eq!(
+            (host.stored(), host.run_count(), host.database.jobs()),
+            ((0, 1), 1, vec![])
+        );
+    }
+}
+
+#[test]
+fn the_root_of_a_busy_database_leaves_its_merges_to_a_later_one() {
+    for job in [Job::Trim, Job::Close] {
+        let (mut host, write) = Host::merging(Ownership::Fenced);
+        host.put_large(9, 200_000);
+        assert_eq!((host.stored(), host.run_count()), ((1, 1), 4));
+        host.database.complete(write, Outcome::Done).unwrap();
+        assert_eq!((host.stored(), host.events.last()), ((0, 0), Some(&Event::TrimDue)));
+        host.request(job);
+        assert_eq!((host.stored(), host.run_count()), ((0, 1), 2));
+    }
+}
+
+#[test]
+fn debt_that_outlasts_a_checkpoint_throttles_commits() {
+    let (mut host, write) = Host::merging(Ownership::Locked);
+    let throttled = (10..40).find(|number| {
+        host.put_large(*number, 200_000);
+        host.stored().0 == 0
+    });
+    assert!(matches!(throttled, Some(14..20)), "{throttled:?}");
+    host.database.complete(write, Outcome::Done).unwrap();
+    assert_eq!(host.stored().0, 1);
+}
+
+#[test]
+fn a_merge_whose_write_fails_is_retried_after_the_next_flush() {
+    let (mut host, write) = Host::merging(Ownership::Locked);
+    host.fail(write, Failure::Transient);
+    assert_eq!(
+        (host.stored(), host.run_count(), host.database.jobs()[0].failures),
+        ((0, 1), 4, 1)
+    );
+    host.put(9);
+    host.request(Job::Checkpoint);
+    assert_eq!(
+        (host.stored(), host.run_count(), host.database.jobs()),
+        ((1, 1), 2, vec![])
+    );
+}
+
+#[test]
+fn the_buffer_of_a_large_database_grows_only_if_the_host_can_trim_it() {
+    for has_timers in [false, true] {
+        let mut host = Host::with(Ownership::Locked, Cache::new(usize::MAX, Sizes::default()), has_timers);
+        (0..50).for_each(|number| host.put_large(number, 300_000));
+        assert_eq!(host.stored(), (1, 1));
+        (50..52).for_each(|number| host.put_large(number, 300_000));
+        assert_eq!(host.stored(), (1, usize::from(!has_timers)));
+        assert_eq!(host.events.contains(&Event::TrimDue), has_timers);
+        host.request(Job::Trim);
+        assert_eq!(host.stored(), (0, usize::from(has_timers)));
     }
 }
 

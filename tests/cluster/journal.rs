@@ -92,7 +92,16 @@ impl Owner {
             ..CheckpointOptions::default()
         };
         let mut checkpoint = self.journal.begin_checkpoint(&mut self.door.region, options).unwrap();
-        while let CheckpointStep::Write(location, value) = checkpoint.step(&mut self.journal.inventory).unwrap() {
+        loop {
+            let (location, value) = match checkpoint.step(&mut self.journal.inventory).unwrap() {
+                CheckpointStep::Write(location, value) => (location, value),
+                CheckpointStep::Flushed(_) => {
+                    checkpoint.seal();
+                    continue;
+                }
+                CheckpointStep::Yield => continue,
+                CheckpointStep::Load | CheckpointStep::Commit => break,
+            };
             assert!(
                 self.store.segments.insert(location.name, value).is_none(),
                 "segments are new"

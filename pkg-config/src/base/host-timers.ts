@@ -25,7 +25,7 @@ export const hostIdle = (): Promise<void> =>
   hostImmediate === undefined ? pause() : new Promise((resolve) => void hostImmediate(resolve));
 
 /** Whether Jest, Vitest or Sinon had installed fake timers before the import. Those may never fire. */
-const isFake = 'clock' in hostTimeout || '_isMockFunction' in hostTimeout;
+export const isFake = 'clock' in hostTimeout || '_isMockFunction' in hostTimeout;
 
 /** A deadline is a chain of timers, so that a suspended process or a blocked thread uses up only one of them. */
 const DEADLINE_STEPS = 4;

@@ -9,6 +9,25 @@ export interface StorageProblem {
   readonly message: string;
 }
 
+/** An incomplete background job. */
+export interface StorageJob {
+  /** `'merge'` merges sorted runs, `'backfill'` builds an index or a restored table, and `'ttl'` deletes expired items. */
+  readonly kind: 'merge' | 'backfill' | 'ttl';
+  /** `'retrying'` after a failure, and `'failed'` after five in a row. Both are retried with exponential backoff. */
+  readonly state: 'running' | 'retrying' | 'failed';
+  readonly table: string;
+  readonly index?: string;
+  /** The work so far: bytes for a merge, and items otherwise. */
+  readonly done: number;
+  /** An estimate of all its work, or 0 if that is unknown. */
+  readonly total: number;
+  /** The number of consecutive failures. */
+  readonly failures: number;
+}
+
+const JOB_KINDS = ['merge', 'backfill', 'ttl'] as const;
+const JOB_STATES = ['running', 'retrying', 'failed'] as const;
+
 /** The result of `db.storageStats()`. The counters start when the database is loaded. */
 export interface StorageStats {
   /** The size of all segments, including obsolete ones that are not deleted yet. It excludes the journal. */
@@ -25,6 +44,8 @@ export interface StorageStats {
   readonly cacheMisses: number;
   /** The total length of those reads. */
   readonly readBytes: number;
+  /** The incomplete background jobs. Absent if there are none. */
+  readonly jobs?: readonly StorageJob[];
 }
 
 export async function verify(session: Session): Promise<StorageProblem[]> {
@@ -52,4 +73,12 @@ export async function compact(session: Session): Promise<void> {
   await session.persistence?.compact();
 }
 
-export const storageStats = (session: Session): StorageStats => session.use((engine) => engine.storageStats()) as StorageStats;
+export const storageStats = (session: Session): StorageStats =>
+  session.use((engine) => {
+    const jobs: StorageJob[] = [];
+    engine.listJobs({
+      add: (kind, state, table, index, [done = 0, total = 0, failures = 0]) =>
+        jobs.push({ kind: JOB_KINDS[kind]!, state: JOB_STATES[state]!, table, ...(index && { index }), done, total, failures }),
+    });
+    return { ...(engine.storageStats() as StorageStats), ...(jobs.length > 0 && { jobs }) };
+  });

@@ -82,6 +82,10 @@ export interface Engine {
   /** `run` returns the problems once it is done, and undefined if it needs blocks. */
   startVerification(): { run(): unknown; free(): void };
   storageStats(): unknown;
+  /** `kind` and `state` are the positions of variants in src/job.rs. */
+  listJobs(list: {
+    add(kind: number, state: number, table: string, index: string | undefined, figures: Float64Array): void;
+  }): void;
   fork(): Engine;
   at(second: number): Engine | undefined;
   /** Starts a snapshot of the current state. */

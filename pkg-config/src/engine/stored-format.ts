@@ -17,6 +17,7 @@ export interface StorageOptions {
   readonly epoch: number | undefined;
   readonly isStrict: boolean;
   readonly isEncrypted: boolean;
+  readonly hasTimers: boolean;
   readonly partBytes: number;
   readonly generation: number | undefined;
   readonly rootBatch: number;
@@ -26,7 +27,7 @@ export interface StorageOptions {
   readonly journalValues: number;
 }
 
-export type Job = 'flush' | 'commit' | 'rewrite' | 'salvage' | 'checkpoint' | 'compact' | 'unload';
+export type Job = 'flush' | 'commit' | 'rewrite' | 'salvage' | 'checkpoint' | 'trim' | 'close' | 'compact' | 'unload';
 export type Batches = { first: number; last: number; value: Uint8Array | undefined; checkpointed: number };
 export type Retained = { roots: number[]; batch: number };
 
@@ -35,7 +36,8 @@ export type Action =
   | { kind: 'commit'; batches: Batches | undefined; job: number | undefined }
   | { kind: 'unload'; batches: Batches }
   | { kind: 'listLeftovers'; checkpoint: number; commits: boolean }
-  | { kind: 'load' }
+  | { kind: 'load'; patienceMs: number | undefined }
+  | { kind: 'yield' }
   | { kind: 'reportUnreadable' }
   | { kind: 'writeSegment'; location: Location; value: Uint8Array }
   | { kind: 'commitRoot'; generation: number; batch: number; commits: boolean; value: Uint8Array }
@@ -49,9 +51,10 @@ export type DatabaseEvent =
   | { kind: 'rejected'; job: number }
   | { kind: 'outage'; isFinal: boolean }
   | { kind: 'checkpointed'; job: number; isUnfinished: boolean }
-  | { kind: 'checkpointFailed' };
+  | { kind: 'checkpointFailed' }
+  | { kind: 'trimDue' };
 
-export type Outcome = 'done' | 'appended' | 'partial' | 'pinned' | 'claimed' | 'leftovers';
+export type Outcome = 'done' | 'appended' | 'slow' | 'partial' | 'pinned' | 'claimed' | 'leftovers';
 
 export interface OutputDecoder {
   action(kind: Action['kind'], id: number, figures: Float64Array, value: Uint8Array): [number, Action];
@@ -63,7 +66,8 @@ export const Wait = {
   Rejected: -1,
   Nothing: 0,
   Check: 1,
-  job: (wait: number): number => Math.floor(wait / 2),
+  job: (wait: number): number => Math.floor(wait / 4),
+  yields: (wait: number): boolean => wait % 4 >= 2,
   needsCheck: (wait: number): boolean => wait % 2 === 1,
 } as const;
 

@@ -1,6 +1,8 @@
 // Performs the storage actions of an engine (src/database), and turns its jobs into promises. The engine decides what happens next.
 
 import { type Deferred, deferred, failed } from '../base/deferred.js';
+import { deadlineTimer } from '../base/host-timers.js';
+import { nextTurn } from '../base/next-turn.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { Loader } from '../engine/loader.js';
 import type {
@@ -38,7 +40,7 @@ export interface DriverListener {
   onProgress?(): void;
   /** The engine has thrown, so the driver stops. */
   onFailure(cause: unknown): void;
-  /** The driver has stopped, and no action is in flight. */
+  /** The driver has stopped, and only loads are in flight. */
   onStopped?(reason: unknown): void;
 }
 
@@ -49,7 +51,11 @@ export class Driver {
   readonly #jobs = new Map<number, Deferred>();
   /** The job whose last action is in flight. */
   #committing: number | undefined;
+  /** The actions in flight that call the {@link CommitLog}. */
   #inFlight = 0;
+  /** The loads in flight, each with the function that cancels its timer. */
+  readonly #loads = new Map<number, (() => void) | undefined>();
+  readonly #yields = new Set<number>();
   /** The cause of the last failure, or of the final one. */
   #error: unknown;
   #isErrorFinal = false;
@@ -95,11 +101,11 @@ export class Driver {
     return done;
   }
 
-  /** Begins the next commit or turn of maintenance. Returns false if nothing was to do. */
+  /** Begins the next commit, if one is due. Returns false if nothing is left to wait for. */
   begin(mayCheckpoint = true): boolean {
     const isBusy = this.use((engine) => engine.begin(mayCheckpoint)) === true;
     if (isBusy) this.#poll();
-    return isBusy && this.#inFlight > 0;
+    return isBusy && this.#inFlight + this.#loads.size + this.#yields.size > 0;
   }
 
   /** Reports the failure of an action, or one that belongs to none. */
@@ -111,10 +117,11 @@ export class Driver {
     this.#poll();
   }
 
-  /** Never calls the engine again, and rejects its jobs. A batch in flight keeps its own outcome. Resolves when no action is in flight. */
+  /** Never calls the engine again, and rejects its jobs. A batch in flight keeps its own outcome. Resolves when only loads are in flight. */
   stop(reason: unknown): Promise<void> {
     this.#stop ??= { reason, drained: deferred() };
     for (const job of this.#jobs.keys()) if (job !== this.#committing) this.#take(job)?.reject(this.#stop.reason);
+    for (const cancel of this.#loads.values()) cancel?.();
     if (this.#inFlight === 0) {
       this.#stop.drained.resolve();
       this.listener.onStopped?.(this.#stop.reason);
@@ -140,18 +147,57 @@ export class Driver {
   #emit(event: DatabaseEvent): void {
     if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
     else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
-    else if (event.kind !== 'checkpointFailed') this.#take(event.job)?.resolve();
+    else if (event.kind === 'committed' || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
     this.listener.onEvent(event, this.#error);
   }
 
   #start(id: number, action: Action): void {
+    if (action.kind === 'load') this.#load(id, action.patienceMs);
+    else if (action.kind === 'yield') {
+      this.#yields.add(id);
+      void nextTurn().then(() => this.#endYield(id));
+    } else this.#store(id, action);
+  }
+
+  #load(id: number, patienceMs: number | undefined): void {
+    const cancel = patienceMs === undefined ? undefined : deadlineTimer(() => this.#resume(id, 'slow'), patienceMs);
+    this.#loads.set(id, cancel);
+    const retry = (): void => {
+      cancel?.();
+      this.#loads.delete(id);
+      this.#resume(id, 'done');
+    };
+    // A promise would resume the engine after the round, when its blocks are no longer pinned.
+    this.loader.wait({
+      retry,
+      fail: (error) => {
+        this.#abort(error);
+        retry();
+      },
+    });
+  }
+
+  #endYield(id: number): void {
+    if (this.#yields.delete(id)) this.#resume(id, 'done');
+  }
+
+  #resume(id: number, outcome: Outcome): void {
+    this.use((engine) => engine.complete(id, outcome));
+    this.#poll();
+    this.listener.onProgress?.();
+  }
+
+  #store(id: number, action: StorageAction): void {
     const job = action.kind === 'commit' ? action.job : undefined;
     this.#committing ??= job;
     this.#inFlight += 1;
+    // Writes to a synchronous storage may never reach the event loop, so a whole commit also counts as a turn.
+    const yields = job === undefined ? [] : [...this.#yields];
     const end = (report: () => void): void => {
       this.#inFlight -= 1;
       if (job !== undefined) this.#committing = undefined;
       report();
+      for (const yielded of yields) this.#endYield(yielded);
       if (this.#stop !== undefined) void this.stop(this.#stop.reason);
       this.listener.onProgress?.();
     };
@@ -162,12 +208,10 @@ export class Driver {
         this.use((engine) => engine.complete(id, ...outcomeOf(result)));
         this.#poll();
       });
-    // A promise would resume the engine after the round, when its blocks are no longer pinned.
-    if (action.kind === 'load') this.loader.wait({ retry: succeed, fail: (error) => end(() => this.#abort(error)) });
-    else this.#perform(action).then(succeed, fail);
+    this.#perform(action).then(succeed, fail);
   }
 
-  #perform(action: Exclude<Action, { kind: 'load' }>): Promise<Result> {
+  #perform(action: StorageAction): Promise<Result> {
     const { log } = this;
     switch (action.kind) {
       case 'claim':
@@ -192,6 +236,7 @@ export class Driver {
   }
 }
 
+type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
 type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
 
 function outcomeOf(result: Result): [Outcome, Float64Array?] {

@@ -11,6 +11,8 @@ interface Batch {
 }
 
 export class Journal {
+  /** The keys that may be stored, so that garbage collection needs no listing. */
+  readonly keys = new Set<string>();
   /** The batches that are not known to be stored. */
   #unstored: Batch[] = [];
   /** The value to append to. */
@@ -73,6 +75,7 @@ export class Journal {
     this.#value = undefined;
     if (bytes.length > (storage.journalPartBytes ?? Number.POSITIVE_INFINITY)) return this.#putAll([batch]);
     const key = this.#key(number);
+    for (const part of partsOf(storage, key, bytes)) this.keys.add(part.key);
     // A custom adapter may have an `append` that means something else.
     const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
     if (!grows || bytes.length > this.#bytesMax) return putWhole(storage, key, bytes);
@@ -83,9 +86,9 @@ export class Journal {
   /** Stores all or none, each as a value of its own. */
   #putAll(batches: readonly Batch[]): Promise<void> {
     const { storage } = this;
-    return storage.batch(
-      batches.flatMap(({ number, bytes }) => partsOf(storage, this.#key(number), bytes, storage.journalPartBytes)),
-    );
+    const parts = batches.flatMap(({ number, bytes }) => partsOf(storage, this.#key(number), bytes, storage.journalPartBytes));
+    for (const { key } of parts) this.keys.add(key);
+    return storage.batch(parts);
   }
 
   #key(first: number): string {

@@ -13,9 +13,11 @@ const batchesOf = (figures: Float64Array, value: Uint8Array): Batches => ({
 function actionOf(kind: Action['kind'], figures: Float64Array, value: Uint8Array): Action {
   switch (kind) {
     case 'claim':
-    case 'load':
+    case 'yield':
     case 'reportUnreadable':
       return { kind };
+    case 'load':
+      return { kind, patienceMs: figures[0] };
     case 'commit':
       return { kind, job: figures[0] || undefined, batches: figures.length > 1 ? batchesOf(figures, value) : undefined };
     case 'unload':

@@ -1,5 +1,6 @@
 // The commit protocol of a single owner: a journal and roots under keys of its own epoch, with a lock or with fencing.
 
+import { Queue } from '../base/queue.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import {
@@ -27,6 +28,13 @@ export class OwnerLog implements CommitLog {
   #garbage: string[] = [];
   /** Whether the storage may hold values of formats 2 to 9. */
   #mayHaveLegacy = true;
+  /** The keys of the roots that may be stored. */
+  readonly #roots = new Set<string>();
+  #hasListed = false;
+  /** Whether a previous checkpoint is retained. Otherwise the deletion completes a compaction or a migration. */
+  #isRoutine = false;
+  /** An adapter may run each batch as a transaction on its only connection. */
+  readonly #batches = new Queue();
 
   constructor(
     private readonly format: StoredFormat<unknown>,
@@ -60,12 +68,15 @@ export class OwnerLog implements CommitLog {
   }
 
   async writeSegment(location: Location, value: Uint8Array): Promise<void> {
+    const write = (): Promise<void> => this.segments.write(location, value);
     // Discards a custom adapter's return value, which the driver would interpret as an outcome.
-    await this.segments.write(location, value);
+    await (this.segments.keys(location).length > 1 ? this.#batches.run(write) : write());
   }
 
   async commitRoot({ generation, value }: ActionOf<'commitRoot'>): Promise<void> {
-    await this.storage.put(manifestKey(this.format.manifestPrefix(this.database), generation), value);
+    const key = manifestKey(this.format.manifestPrefix(this.database), generation);
+    this.#roots.add(key);
+    await this.storage.put(key, value);
   }
 
   async listGarbage(retained: Retained | undefined): Promise<void> {
@@ -78,11 +89,22 @@ export class OwnerLog implements CommitLog {
   async deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial'> {
     let garbage = this.#garbage;
     if (segments.length > 0) garbage = segments.flatMap((location) => this.segments.keys(location)).concat(garbage);
-    // If this batch fails, the rest is listed again later: segments must not be deleted before their root.
+    // If this batch fails, the rest is found again later: segments must not be deleted before their root.
     this.#garbage = [];
-    if (garbage.length > 0) await this.storage.batch(garbage.splice(-DELETED_TOGETHER).map((key) => ({ key })));
+    if (garbage.length > 0) await this.#delete(garbage.splice(-DELETED_TOGETHER));
     this.#garbage = garbage;
     return garbage.length > 0 ? 'partial' : 'done';
+  }
+
+  async #delete(keys: string[]): Promise<void> {
+    const { storage } = this;
+    // A directory's batch takes three fsyncs. If a power failure undoes a plain deletion, the next owner repeats it.
+    if (this.#isRoutine && lockOf(storage) !== undefined) for (const key of keys.reverse()) await storage.delete(key);
+    else await this.#batches.run(() => storage.batch(keys.map((key) => ({ key }))));
+    for (const key of keys) {
+      this.#journal.keys.delete(key);
+      this.#roots.delete(key);
+    }
   }
 
   /** Everything apart from segments that recovery does not need. Roots come last, and so go first. */
@@ -93,9 +115,14 @@ export class OwnerLog implements CommitLog {
     const pages = this.#mayHaveLegacy ? await list(pagePrefix(database)) : [];
     const chunks = this.#mayHaveLegacy ? await list(format.chunkPrefix(database)) : [];
     this.#mayHaveLegacy = pages.length + chunks.length > 0;
-    const values = await list(journalPrefix(database));
-    const terms = fencing.isNeeded ? await list(termPrefix(database)) : [];
-    const roots = await list(format.manifestPrefix(database));
+    this.#isRoutine = retained.length > 1;
+    // Only earlier owners have written keys that are not known here.
+    const lists = !this.#hasListed || !this.#isRoutine;
+    if (lists) for (const key of await list(journalPrefix(database))) this.#journal.keys.add(key);
+    const terms = lists && fencing.isNeeded ? await list(termPrefix(database)) : [];
+    if (lists) for (const key of await list(format.manifestPrefix(database))) this.#roots.add(key);
+    this.#hasListed = true;
+    const [values, roots] = [[...this.#journal.keys].sort(), [...this.#roots].sort()];
     const { checkpoint } = this.opened;
     const usedPages = checkpoint !== undefined && retained.includes(checkpoint.generation) ? checkpoint.pages : undefined;
     // Without a lock, another process may have opened a newer root whose write was reported as failed.

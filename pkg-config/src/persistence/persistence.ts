@@ -5,6 +5,7 @@ import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../base/host-timers.js';
+import { hasTimers, nextTurn } from '../base/next-turn.js';
 import { beforePageLeft } from '../base/page-lifecycle.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
@@ -36,6 +37,8 @@ const PAUSE_MS = 100;
 const BEHIND_MS = 1_000;
 /** A failed commit is retried after this time. */
 const RETRY_MS = 5_000;
+/** A journal that has outgrown its limit gets a checkpoint after this time. */
+const TRIM_MS = 500;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 
@@ -81,8 +84,9 @@ export class Persistence<Engine extends StoredEngine> {
   /** Resolves when the engine has no more work. */
   #working: Deferred | undefined;
   #isBeginning = false;
-  /** The pause of `'relaxed'`, or the retry of an outage. No other timer runs, because any keeps a Durable Object from hibernating. */
+  /** The pause of `'relaxed'`, or the retry of an outage. An idle database has no timer, because any keeps a Durable Object from hibernating. */
   #timer: Timer | undefined;
+  #trimTimer: Timer | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
   #behindSince = Number.POSITIVE_INFINITY;
   #closing: Promise<void> | undefined;
@@ -118,6 +122,7 @@ export class Persistence<Engine extends StoredEngine> {
       epoch: fencing.term,
       isStrict: this.#isStrict,
       isEncrypted,
+      hasTimers,
       partBytes: segments.partBytes,
       generation: checkpoint?.generation,
       rootBatch: checkpoint?.group ?? 0,
@@ -146,10 +151,7 @@ export class Persistence<Engine extends StoredEngine> {
       if (Date.now() >= this.#retryAt) this.#retry();
       return;
     }
-    // Work in progress ends only when everything is stored, but a strict write need not wait for a checkpoint.
-    const isScheduled = this.#isStrict
-      ? this.#isBeginning || this.#driver.isCommitting
-      : (this.#timer ?? this.#working) !== undefined;
+    const isScheduled = this.#isBeginning || this.#driver.isCommitting || this.#timer !== undefined;
     if (isScheduled || this.#closing !== undefined || this.#engine.isSaved()) return;
     if (this.#isStrict) this.#wake();
     else this.#setTimer(() => this.#wake(), PAUSE_MS);
@@ -166,6 +168,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (wait === undefined) return this.#driver.whenDone();
     let stored = this.#driver.whenDone(Wait.job(wait));
     if (stored !== undefined) this.#wake();
+    else if (Wait.yields(wait)) stored = nextTurn();
     if (!this.#isStrict && kind !== 'write') stored = stored?.catch(rethrowIfTaken);
     if (!Wait.needsCheck(wait) || (!this.#log.fencing.isNeeded && this.#lock === undefined)) return stored;
     return stored === undefined ? this.#checkOwnership() : stored.then(() => this.#checkOwnership());
@@ -265,11 +268,13 @@ export class Persistence<Engine extends StoredEngine> {
   async #finish(): Promise<void> {
     // A process that has lost the database, and no write with it, has nothing to report.
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
+    void this.#driver.request('close');
     await this.save().catch(async (error) => {
       // A test may delete its directory before it closes the database.
       if (!isTaken(error) || !(await this.#lock?.isDataDeleted())) throw error;
     });
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
+    this.#wake();
     await this.#working?.promise;
   }
 
@@ -288,6 +293,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#unload.close();
     this.#health.close();
     this.#setTimer();
+    clearHostTimeout(this.#trimTimer);
     await this.#driver.stop(new DatabaseClosedError());
     this.#log.segments.close();
     await release(this.#storage);
@@ -298,6 +304,11 @@ export class Persistence<Engine extends StoredEngine> {
     const done = this.#driver.request(job);
     this.#wake();
     return done;
+  }
+
+  #trim(): void {
+    this.#trimTimer = undefined;
+    void this.#request('trim');
   }
 
   #retry(): void {
@@ -335,8 +346,11 @@ export class Persistence<Engine extends StoredEngine> {
   #onEvent(event: DatabaseEvent, error: unknown): void {
     if (event.kind === 'committed') this.#onCommit();
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
-    else if (event.kind === 'checkpointed') this.#isCompactionUnfinished = event.isUnfinished;
-    else if (event.kind === 'checkpointFailed')
+    else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
+    else if (event.kind === 'checkpointed') {
+      this.#isCompactionUnfinished = event.isUnfinished;
+      this.#health.endGrowth();
+    } else if (event.kind === 'checkpointFailed' && this.#outage === undefined)
       this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
   }
 

@@ -38,6 +38,7 @@ export class StorageHealth {
   #failingSince = 0;
   #reported: StorageEvent['state'] = 'saved';
   #timer: ReturnType<typeof backgroundTimeout> | undefined;
+  #isGrowing = false;
   #isClosed = false;
 
   constructor(private readonly notify: (event: StorageEvent) => void) {}
@@ -52,9 +53,15 @@ export class StorageHealth {
   tell(event: StorageEvent): void {
     // The commit that ends a write outage has checked the ownership.
     if (event.state === 'saved') this.#failures.delete('check');
-    if (event.state !== 'growing') this.#reported = event.state;
+    this.#isGrowing = event.state === 'growing';
+    if (!this.#isGrowing) this.#reported = event.state;
     this.notify(event);
     this.#report();
+  }
+
+  /** Records a successful checkpoint. During an outage, the `saved` at its end covers both. */
+  endGrowth(): void {
+    if (this.#isGrowing && this.#reported === 'saved') this.tell({ state: 'saved' });
   }
 
   /** Records the outcome of `attempt`, and returns that promise. */

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
+import { hasTimers } from '../base/next-turn.js';
 import { StorageError } from '../base/storage-error.js';
 import { backfilled } from '../engine/backfilled.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
@@ -193,6 +194,7 @@ export class EngineFactory {
       epoch,
       isStrict: true,
       isEncrypted,
+      hasTimers,
       partBytes: new Segments(storage, database).partBytes,
       generation: origin === undefined ? generation : undefined,
       rootBatch: group - groups.length,

@@ -4,6 +4,7 @@
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { isTrap } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../base/host-timers.js';
+import { nextTurn } from '../base/next-turn.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, Session, SessionPersistence } from '../engine/session.js';
@@ -187,7 +188,7 @@ export class Rounds {
     if (kind !== 'state') {
       // Even a stale read must not show a batch that a conversion may still discard.
       const mayBeStale = !Wait.needsCheck(wait) && this.isFresh() && !this.committer.needsConversion(this.#loaded);
-      return this.#hold(isStored, !mayBeStale, order);
+      return this.#hold(isStored, !mayBeStale, order) ?? (Wait.yields(wait) ? nextTurn() : undefined);
     }
     if (this.#openingQueries === 0) return this.#hold(isStored, false);
     // A check that fails leaves the engine in place, and none of its updates may be skipped.
@@ -443,7 +444,7 @@ export class Rounds {
         this.#backOff(outcome.error);
         this.store.health.tell({ state: 'growing', ...described(outcome.error) });
       }
-    }
+    } else if (!this.#isStopped) this.store.health.endGrowth();
     this.#onChange?.();
     this.wake();
   }

@@ -2,7 +2,7 @@
 
 use crate::cluster::backup::UndoBatch;
 use crate::features::Feature;
-use crate::runs::{Entry, Log, LogAppend, Pager, Segment, Unread, Value};
+use crate::runs::{Entry, Log, LogAppend, Pager, Segment, Slice, Unread, Value};
 use crate::store::stream_log;
 use crate::table::StreamRecord;
 use std::collections::VecDeque;
@@ -99,13 +99,14 @@ impl LogJob {
     }
 
     /// Produces at most one segment. Returns `None` when it is done.
-    pub fn work(&mut self) -> Result<Option<Option<Rc<Segment>>>, Unread> {
+    pub fn work(&mut self, slice: &mut Slice) -> Result<Option<Option<Rc<Segment>>>, Unread> {
         self.append.copy_tail(&self.pager)?;
         let Some(entries) = &mut self.entries else {
             return self.drop_damaged().map(|()| None);
         };
         let has_segment = loop {
-            match entries.append_next(&mut self.append) {
+            match entries.append_next(&mut self.append, slice) {
+                Some(false) if slice.is_over(&self.pager) => break false,
                 Some(false) => {}
                 Some(true) => break true,
                 None => {
@@ -139,15 +140,19 @@ impl LogJob {
 
 impl Entries {
     /// Returns whether the next entry has completed a segment; `None` at the end.
-    fn append_next(&mut self, log: &mut LogAppend) -> Option<bool> {
+    fn append_next(&mut self, log: &mut LogAppend, slice: &mut Slice) -> Option<bool> {
+        let mut add = |entry: Entry<'_>| {
+            slice.add(&entry);
+            Some(log.add(Some(&entry)))
+        };
         match self {
             Entries::Records(records, left) => {
                 let (key, bytes) = stream_log::entry(records.get(left.next()?)?);
-                Some(log.add(Some(&Entry {
+                add(Entry {
                     key: &key,
                     value: Some(Value { bytes: &bytes, size: 0 }),
                     replaced: None,
-                })))
+                })
             }
             Entries::Undo(batches, at) => {
                 let batch = batches.front()?;
@@ -158,10 +163,10 @@ impl Entries {
                 };
                 *at += 1;
                 let key = Log::key(batch.number, batch.second, change.row.key());
-                Some(log.add(Some(&Entry {
+                add(Entry {
                     key: &key,
                     ..change.entry()
-                })))
+                })
             }
         }
     }

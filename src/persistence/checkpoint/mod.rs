@@ -1,5 +1,5 @@
-//! Writes a checkpoint: new segments, then a catalogue of all segments, then the root that makes it current. It works on a snapshot, one
-//! segment at a time, while writes continue. Merges are part of it, so their progress is durable with each root.
+//! Writes a checkpoint: new segments, then a catalogue of all segments, then the root that makes it current. It works on a snapshot, in
+//! slices, while writes continue. It merges no runs, but its catalog installs the progress that merges have made.
 //!
 //! Once the root is stored, every holder of rows is rebased in one step, which frees the overlays.
 
@@ -12,8 +12,8 @@ use super::{Fallback, Inventory};
 use crate::checksum::crc32c;
 use crate::cluster::{backup, paging, retained_from, token_of};
 use crate::region::Region;
-use crate::rows::Rebase;
-use crate::runs::{Location, Pager, Segment, SegmentName, Unread};
+use crate::rows::{Base, Rebase};
+use crate::runs::{Location, Pager, Segment, SegmentName, Slice, Unread};
 use crate::store::records::{RecordWriter, RunsOf};
 use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, value};
@@ -40,13 +40,27 @@ pub struct CheckpointOptions {
     pub mode: Mode,
 }
 
+impl CheckpointOptions {
+    /// Names a new value, and adds it to the inventory.
+    pub fn allocate(&self, inventory: &mut Inventory, bytes: u32, segment: Option<&Rc<Segment>>) -> Location {
+        let location = Location {
+            name: inventory.next_name(self.epoch),
+            bytes,
+            part_bytes: self.part_bytes,
+            is_encrypted: self.is_encrypted,
+        };
+        inventory.add(location, segment, false);
+        location
+    }
+}
+
 /// The compaction mode of a checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// Merges them in proportion to the new data.
+    /// Installs the progress of merges.
     #[default]
     Routine,
-    /// Merges each tree into one run.
+    /// Waits until each tree is merged into one run.
     Compact,
     /// Copies what is readable. The region does not continue from the result.
     Salvage,
@@ -79,20 +93,42 @@ pub enum CheckpointStep {
     Write(Location, Vec<u8>),
     /// Load the blocks that the pager has requested.
     Load,
+    /// Let other work run.
+    Yield,
+    /// The overlays are runs now. Call [`Checkpoint::seal`] before the next step.
+    Flushed(Vec<FlushedTree>),
     /// Store the root.
     Commit,
+}
+
+/// A tree of a checkpoint, for merges to work on.
+#[derive(Debug)]
+pub struct FlushedTree {
+    /// The name of its table.
+    pub table: String,
+    /// The name of its index.
+    pub index: Option<String>,
+    /// See [`RunWriter::new`](crate::runs::RunWriter::new).
+    pub has_filters: bool,
+    /// What it has gained, or made obsolete if that is more, as with deletions.
+    pub bytes: u64,
+    /// Its new base. That ends with the table, or if the checkpoint is abandoned.
+    pub base: Weak<Base>,
 }
 
 /// A checkpoint being written.
 #[derive(Debug)]
 pub struct Checkpoint {
-    options: CheckpointOptions,
+    /// How it is written.
+    pub options: CheckpointOptions,
     pager: Rc<Pager>,
     records: RecordWriter,
     tables: Vec<TableJob>,
     streams: Vec<StreamJob>,
     /// The tables and streams whose work is done.
     done: usize,
+    slice: Slice,
+    is_sealed: bool,
     /// New segments, oldest first. They are stored late, because a merge may consume them first.
     fresh: VecDeque<Weak<Segment>>,
     /// The segments to store once the work is done.
@@ -124,7 +160,6 @@ impl Journal {
     /// [`Corrupt::Undecodable`] for a region without a cache.
     pub fn begin_checkpoint(&mut self, region: &mut Region, options: CheckpointOptions) -> Result<Checkpoint, Corrupt> {
         let pager = Rc::clone(paging::pager(region.cluster()).ok_or(Corrupt::Undecodable)?);
-        pager.backlog.set(0);
         backup::begin_checkpoint(region.cluster_mut());
         let (cluster, now) = (region.cluster(), region.now());
         for (backup, rows) in backup::list(cluster) {
@@ -176,13 +211,17 @@ impl Journal {
                 provisional,
             }
         });
+        let tables = tables.collect::<Option<_>>().ok_or(Corrupt::Undecodable)?;
+        pager.backlog.set(0);
         Ok(Checkpoint {
             options,
             records,
-            tables: tables.collect::<Option<_>>().ok_or(Corrupt::Undecodable)?,
+            tables,
             streams: streams.collect(),
             pager,
             done: 0,
+            slice: Slice::default(),
+            is_sealed: false,
             fresh: VecDeque::new(),
             unstored: Vec::new(),
             writing: None,
@@ -247,34 +286,44 @@ impl Checkpoint {
         if self.catalogue.is_some() {
             return Ok(CheckpointStep::Commit);
         }
-        let loaded = self
-            .next_segment()
-            .and_then(|segment| segment.map(|segment| Ok((segment.load()?, segment))).transpose());
+        let next = if self.is_sealed {
+            Ok(self.next_unstored())
+        } else {
+            self.flush()
+        };
+        let loaded = next.and_then(|segment| segment.map(|segment| Ok((segment.load()?, segment))).transpose());
         match loaded {
             Err(Unread::Miss) => Ok(CheckpointStep::Load),
             Err(Unread::Failed) => Err(Corrupt::Unreadable),
-            Ok(None) => self.write_catalogue(inventory),
+            Ok(None) if self.is_sealed => self.write_catalogue(inventory),
+            Ok(None) if std::mem::take(&mut self.slice).is_over(&self.pager) => Ok(CheckpointStep::Yield),
+            Ok(None) => {
+                let mut trees = Vec::new();
+                self.tables.iter_mut().for_each(|table| table.flushed(&mut trees));
+                Ok(CheckpointStep::Flushed(trees))
+            }
             Ok(Some((loaded, segment))) => {
-                let location = self.location(inventory, segment.bytes);
-                inventory.add(location, Some(&segment), false);
+                let location = self.options.allocate(inventory, segment.bytes, Some(&segment));
                 self.writing = Some((segment, location));
                 Ok(CheckpointStep::Write(location, loaded.to_bytes()))
             }
         }
     }
 
-    fn location(&self, inventory: &mut Inventory, bytes: u32) -> Location {
-        Location {
-            name: inventory.next_name(self.options.epoch),
-            bytes,
-            part_bytes: self.options.part_bytes,
-            is_encrypted: self.options.is_encrypted,
-        }
+    /// Installs the progress of merges so far. Later progress is left to the next checkpoint.
+    pub fn seal(&mut self) {
+        self.tables.iter_mut().for_each(TableJob::seal);
+        self.is_sealed = true;
     }
 
-    /// Works until there is a segment to store; `None` once all are stored.
-    fn next_segment(&mut self) -> Result<Option<Rc<Segment>>, Unread> {
-        while self.done < self.tables.len() + self.streams.len() {
+    /// Whether its catalog is encoded.
+    pub fn has_catalogue(&self) -> bool {
+        self.catalogue.is_some()
+    }
+
+    /// Works until there is a segment to store; `None` at the end of the slice or of the work.
+    fn flush(&mut self) -> Result<Option<Rc<Segment>>, Unread> {
+        while self.done < self.tables.len() + self.streams.len() && !self.slice.is_over(&self.pager) {
             self.fresh
                 .retain(|segment| segment.upgrade().is_some_and(|segment| segment.location().is_none()));
             let fresh = || self.fresh.iter().filter_map(Weak::upgrade);
@@ -286,6 +335,11 @@ impl Checkpoint {
                 None => self.done += 1,
             }
         }
+        Ok(None)
+    }
+
+    /// The next segment that the catalog needs; `None` once all are stored.
+    fn next_unstored(&mut self) -> Option<Rc<Segment>> {
         let is_encrypted = self.options.is_encrypted;
         let is_stored = |segment: &Rc<Segment>| {
             segment
@@ -306,19 +360,19 @@ impl Checkpoint {
             unstored.extend(plaintext.drain(..count));
             self.unstored = unstored;
         }
-        Ok(self.unstored.last().cloned())
+        self.unstored.last().cloned()
     }
 
     fn work(&mut self) -> Result<Option<Option<Rc<Segment>>>, Unread> {
         let tables = self.tables.len();
         if let Some(table) = self.tables.get_mut(self.done) {
-            return table.work(&mut self.losses);
+            return table.work(&mut self.slice, &mut self.losses);
         }
         let Some(StreamJob { stream, chains, .. }) = self.streams.get_mut(self.done - tables) else {
             return Ok(None);
         };
         for (_, job, _) in chains {
-            let worked = job.work()?;
+            let worked = job.work(&mut self.slice)?;
             let lost = job.lost_until.take();
             (self.losses).extend(lost.map(|micros| Loss::Records(stream.table_name.to_string(), micros / 1_000_000)));
             if worked.is_some() {
@@ -339,7 +393,6 @@ impl Checkpoint {
         inventory.begin_catalogue();
         for table in &mut self.tables {
             table.list(&mut records)?;
-            self.is_unfinished |= table.is_unfinished();
         }
         for StreamJob {
             stream,
@@ -362,8 +415,8 @@ impl Checkpoint {
             inventory.unlisted().for_each(|location| location.write(out))
         });
         let bytes = value::seal(value::Kind::Page, records.into_bytes());
-        let location = self.location(inventory, u32::try_from(bytes.len()).map_err(|_| Corrupt::Undecodable)?);
-        inventory.add(location, None, false);
+        let length = u32::try_from(bytes.len()).map_err(|_| Corrupt::Undecodable)?;
+        let location = self.options.allocate(inventory, length, None);
         inventory.list(location.name);
         listed.push(location.name);
         self.listed = listed;
@@ -386,7 +439,7 @@ impl Checkpoint {
         .encode()
     }
 
-    /// Whether it has left merges or plaintext segments to later checkpoints.
+    /// Whether it has left plaintext segments to later checkpoints.
     pub fn is_unfinished(&self) -> bool {
         self.is_unfinished
     }

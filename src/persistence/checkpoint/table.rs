@@ -2,12 +2,12 @@
 
 use super::log::LogJob;
 use super::tree::TreeJob;
-use super::{Loss, Mode};
+use super::{FlushedTree, Loss, Mode};
 use crate::cluster::{Cluster, backup, paging};
 use crate::persistence::journal::{StoredTable, write_shares};
 use crate::persistence::trees;
 use crate::rows::{Derivation, Derived, Rebase};
-use crate::runs::{Segment, Unread};
+use crate::runs::{Segment, Slice, Unread};
 use crate::store::Corrupt;
 use crate::store::records::{RecordWriter, RunsOf};
 use crate::table::{Backup, Recovery, Table};
@@ -27,7 +27,7 @@ impl TableJob {
     /// `None` for rows without a base.
     pub fn new(stored: &StoredTable, cluster: &Cluster, mode: Mode) -> Option<TableJob> {
         let (table, base) = (&stored.table, stored.rows.base()?);
-        let mut rows = TreeJob::new(stored.rows.clone(), true, mode)?;
+        let mut rows = TreeJob::new(stored.rows.clone(), true)?;
         let mut derived: Vec<(Derivation, TreeJob)> = Vec::new();
         // Salvage drops the indexes, which are then backfilled.
         for derivation in Derivation::all(table).filter(|_| stored.backup.is_none() && mode != Mode::Salvage) {
@@ -37,7 +37,7 @@ impl TableJob {
                 continue;
             }
             let image = paging::derived_snapshot(cluster, &derivation, &stored.rows);
-            let mut job = TreeJob::new(image, derivation.is_hashed(), mode)?;
+            let mut job = TreeJob::new(image, derivation.is_hashed())?;
             if let Derived::Expiry(_) = derivation.tree {
                 let first = job
                     .image
@@ -76,16 +76,16 @@ impl TableJob {
     }
 
     /// Produces at most one segment. Returns `None` when it is done.
-    pub fn work(&mut self, losses: &mut Vec<Loss>) -> Result<Option<Option<Rc<Segment>>>, Unread> {
+    pub fn work(&mut self, slice: &mut Slice, losses: &mut Vec<Loss>) -> Result<Option<Option<Rc<Segment>>>, Unread> {
         for tree in self.trees() {
-            if let Some(segment) = tree.work(losses)? {
+            if let Some(segment) = tree.work(slice, losses)? {
                 return Ok(Some(segment));
             }
         }
         let Some((recovery, _, job)) = &mut self.history else {
             return Ok(None);
         };
-        let worked = job.work()?;
+        let worked = job.work(slice)?;
         if let Some(second) = job.lost_until.take() {
             recovery.since_ms = recovery.since_ms.max(second.saturating_mul(1000));
             losses.push(Loss::History(self.table.name.to_string(), second));
@@ -93,8 +93,25 @@ impl TableJob {
         Ok(worked)
     }
 
-    pub fn is_unfinished(&mut self) -> bool {
-        self.trees().any(|tree| tree.is_unfinished())
+    /// Adds its trees, once the work is done.
+    pub fn flushed(&mut self, trees: &mut Vec<FlushedTree>) {
+        let derived = self
+            .derived
+            .iter_mut()
+            .map(|(derivation, job)| (Some(&*derivation), job));
+        for (derivation, job) in std::iter::once((None, &mut self.rows)).chain(derived) {
+            trees.push(FlushedTree {
+                table: self.table.name.to_string(),
+                index: derivation.and_then(Derivation::index_name),
+                has_filters: derivation.is_none_or(Derivation::is_hashed),
+                bytes: job.flushed_bytes(),
+                base: Rc::downgrade(job.successor()),
+            });
+        }
+    }
+
+    pub fn seal(&mut self) {
+        self.trees().for_each(TreeJob::seal);
     }
 
     /// Visits the segments that the catalogue is going to list.

@@ -9,6 +9,7 @@ use crate::cluster::paging;
 use crate::database::{
     Action, Database, Event, Failure, Id, Job, Layout, Outcome, Output, Ownership, RootId, StorageOptions, Violation,
 };
+use crate::job::JobKind;
 use crate::persistence::{Journal, Mode, Verification};
 use crate::region::{Region, RegionOptions};
 use crate::runs::{Pager, Unread};
@@ -27,6 +28,8 @@ pub(in crate::sim) struct Node {
     pub wanted: Option<Job>,
     /// That of the next process.
     pub ownership: Ownership,
+    /// Whether the reads of merges may hang or fail. The run then depends on its cache.
+    pub has_slow_merges: bool,
     epoch: u64,
     process: Process,
 }
@@ -44,7 +47,19 @@ struct Process {
     landed: Option<Tick>,
     commit: Commit,
     batch_action: Option<Id>,
-    checkpoint_action: Option<(Id, Action)>,
+    /// The actions of a checkpoint and of a merge.
+    background: Vec<(Id, Action)>,
+    /// Counts the decisions about them.
+    decisions: u64,
+    is_trim_due: bool,
+}
+
+impl Process {
+    /// A random number below `bound` that does not disturb those of the workload.
+    fn decide(&mut self, bound: usize) -> usize {
+        self.decisions += 1;
+        Dice::new(self.decisions, self.now as u32).below(bound as u64) as usize
+    }
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -78,6 +93,7 @@ impl Node {
             is_failing: false,
             wanted: None,
             ownership: Ownership::Locked,
+            has_slow_merges: false,
             epoch: 0,
             process: Process::default(),
         };
@@ -93,6 +109,8 @@ impl Node {
             epoch: (self.ownership == Ownership::Locked).then_some(self.epoch),
             is_strict: true,
             is_encrypted: false,
+            // The buffer grows with the cache.
+            has_timers: self.has_slow_merges,
             part_bytes: 0,
             layout: Layout::Segments,
             root: self.storage.root(),
@@ -157,8 +175,10 @@ impl Node {
             return Ok(());
         }
         let backlog = Journal::has_backlog(&self.database.region).then_some(Job::Checkpoint);
+        let trim = std::mem::take(&mut self.process.is_trim_due).then_some(Job::Trim);
         for job in backlog
             .into_iter()
+            .chain(trim)
             .chain(self.wanted.take_if(|_| !self.database.is_saved()))
         {
             self.database.request(job)?;
@@ -174,11 +194,12 @@ impl Node {
     fn commit(&mut self, job: Job, tick: Tick, coverage: &mut Coverage) -> Checked {
         (self.process.now, self.process.commit) = (tick, Commit::Running);
         self.database.request(job)?;
+        let batch = self.database.last_batch();
         loop {
-            let is_delayed = self.process.checkpoint_action.is_some();
             self.database.begin(true)?;
             self.poll()?;
-            if !is_delayed || self.process.batch_action.is_some() || !self.is_writing() {
+            let has_begun = self.process.batch_action.is_some() || self.database.last_batch() > batch;
+            if has_begun || self.process.background.is_empty() || self.process.commit != Commit::Running {
                 return Ok(());
             }
             coverage.hit("commit that waits for a checkpoint");
@@ -230,7 +251,14 @@ impl Node {
         while let Some(next) = output {
             let (process, database) = (&mut self.process, &mut self.database);
             match next {
-                Output::Action(id, Action::Load) => {
+                Output::Action(id, Action::Yield) if process.decide(8) > 0 => database.complete(id, Outcome::Done)?,
+                Output::Action(id, action @ Action::Load { patience_ms: Some(_) })
+                    if self.has_slow_merges && process.decide(8) == 0 =>
+                {
+                    database.complete(id, Outcome::Slow)?;
+                    process.background.push((id, action));
+                }
+                Output::Action(id, Action::Load { .. }) => {
                     database.complete(id, Outcome::Done)?;
                     let pager = self.pager().ok_or(Violation("a stored region has a pager"))?;
                     output = self.storage.disk.clone().round(&pager, || self.next_output())?;
@@ -254,7 +282,8 @@ impl Node {
                     process.value = batches.value.unwrap_or(std::mem::take(&mut process.value));
                     process.batch_action = Some(id);
                 }
-                Output::Action(id, action) => process.checkpoint_action = Some((id, action)),
+                Output::Action(id, action) => process.background.push((id, action)),
+                Output::Event(Event::TrimDue) => process.is_trim_due = true,
                 Output::Event(Event::Committed { .. }) => {
                     (process.commit, self.stored) = (Commit::None, process.landed.take().unwrap_or(self.stored));
                 }
@@ -295,20 +324,25 @@ impl Node {
         }
     }
 
-    /// Performs the next action of a checkpoint that no commit waits for. Returns false if there is none.
+    /// Performs the next action of a checkpoint or a merge that no commit waits for. Returns false if there is none.
     pub fn step_checkpoint(&mut self, coverage: &mut Coverage) -> Checked<bool> {
-        if !self.is_writing() && !self.database.is_commit_due() {
-            self.database.begin(true)?;
-            self.poll()?;
-        }
         let is_awaited = self.process.commit == Commit::Running && self.process.batch_action.is_none();
         Ok(!is_awaited && self.write_checkpoint(coverage)?)
     }
 
     fn write_checkpoint(&mut self, coverage: &mut Coverage) -> Checked<bool> {
-        let Some((id, action)) = self.process.checkpoint_action.take() else {
+        let count = self.process.background.len();
+        if count == 0 {
             return Ok(false);
-        };
+        }
+        let at = self.process.decide(count);
+        let (id, action) = self.process.background.remove(at);
+        if matches!(action, Action::Yield | Action::Load { .. }) {
+            let fails = !matches!(action, Action::Yield) && self.process.decide(4) == 0;
+            coverage.hit_if(fails, "failed read of a merge");
+            self.complete(id, if fails { failure() } else { Outcome::Done })?;
+            return Ok(true);
+        }
         coverage.hit_if(self.is_failing, "failed checkpoint");
         coverage.hit_if(self.process.batch_action.is_some(), "checkpoint beside a commit");
         let cluster = self.database.region.cluster();
@@ -328,6 +362,7 @@ impl Node {
                 }
                 coverage.hit(if commits { "commit by checkpoint" } else { "checkpoint" });
                 coverage.hit_if(self.database.last_batch() > batch, "checkpoint during writes");
+                coverage.hit_if(count > 1, "checkpoint during a merge");
                 coverage.hit_if(cluster.is_stalled(), "checkpoint during a stall");
                 coverage.hit_if(paging::is_building(cluster), "checkpoint during a backfill");
             }
@@ -346,7 +381,9 @@ impl Node {
         }
         let process = std::mem::take(&mut self.process);
         self.stored = process.landed.unwrap_or(self.stored);
-        coverage.hit_if(process.checkpoint_action.is_some(), "crash during a checkpoint");
+        coverage.hit_if(!process.background.is_empty(), "crash during a checkpoint");
+        let is_merging = self.database.jobs().iter().any(|job| job.kind == JobKind::Merge);
+        coverage.hit_if(is_merging, "crash during a merge");
         if dice.one_in(8) && self.storage.lose_current_checkpoint() {
             coverage.hit("recovery from the spare checkpoint");
         }

@@ -34,6 +34,7 @@ const EVENTS_PER_JUMP: usize = 1_000;
 /// The first check that fails.
 pub fn run(scenario: &Scenario) -> Checked<Coverage> {
     let mut run = Run::new(scenario);
+    run.node.has_slow_merges = run.profile.has_slow_loads;
     control::create_table(&mut run)?;
     run.drain()?;
     for step in &scenario.steps.0 {
@@ -611,6 +612,7 @@ impl<'s> Run<'s> {
         self.settle()?;
         let retention_ms = 25 * HOUR_MS + self.timeline.set_back_seconds() * 1000;
         self.pass(Span::from_ms(retention_ms))?;
+        self.node.has_slow_merges = false;
         // One compaction may leave merges to the next. The node requests each with a change.
         for _ in 0..3 {
             self.flush()?;

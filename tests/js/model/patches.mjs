@@ -41,6 +41,9 @@ const READ_FAULTS = [
   },
 ];
 
+/** The model's clock would jump to its next timer during a real turn of the event loop. */
+const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
+
 const patternOf = (text) => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\s+/g, '\\s+'), 'g');
 
 /** To be called before the package is imported. `checkout` has the build to load. Returns the errors of canaries that do not apply, by name. */
@@ -57,7 +60,7 @@ export function installPatches(canaries, checkout) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS]) apply(patch);
+  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN]) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {
     try {

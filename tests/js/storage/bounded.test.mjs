@@ -32,7 +32,7 @@ const put = (db, id, version, bytes) => db.documentClient().put({ TableName, Ite
 const versionOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.version;
 const keysOf = (storage, kind) => storage.list(`snowglobe/${kind}/`);
 
-// A checkpoint merges in proportion to the journal that it absorbs, and the previous one is retained. Large groups therefore need more room.
+// Merges run in proportion to each flush, and the previous checkpoint is retained. Large groups therefore need more room.
 for (const [together, factor] of [
   [3, 2.5],
   [100, 3.5],
@@ -99,8 +99,9 @@ test('checkpoints that fail at their root do not pile up segments', async () => 
     return store.call(storage, key, value);
   };
   const db = await Snowglobe.open({ storage });
-  let failures = 0;
+  let [failures, latest] = [0, undefined];
   db.on('storage', ({ state }) => {
+    latest = state;
     if (state === 'growing') failures += 1;
   });
   for (let version = 1; failures < 4; version += 1) await put(db, 0, version, 390_000);
@@ -112,4 +113,5 @@ test('checkpoints that fail at their root do not pile up segments', async () => 
   for (let version = 0; version < 4; version += 1) await put(db, 0, version, 390_000);
   await db.close();
   assert.ok((await keysOf(storage, 'manifest')).at(-1) > roots.at(-1), 'checkpoints resume');
+  assert.equal(latest, 'saved');
 });

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { pretendPage } from '../../support/pretend-page.mjs';
-import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
+import { AppendingStorage, CrashingStorage, until } from '../../support/storage.mjs';
 
 const TableName = 'Things';
 const TABLE = {
@@ -231,6 +231,8 @@ test('a page that is left at any time, and comes back, goes on with everything',
       };
     }
     for (const { run } of large) await run(db.documentClient(), db);
+    // The checkpoint continues after the last write.
+    await until(() => meanwhile !== undefined || storage.changes >= whole.changes);
     await meanwhile;
     const state = await stateOf(db);
     assert.equal(state.includes('99 k0 10'), meanwhile !== undefined);

@@ -141,6 +141,16 @@ test('a loop of reads does not starve a commit', async (t) => {
   await write;
 });
 
+test('no number of cached reads waits for a commit', async (t) => {
+  const { storage, put, get } = await notes(t);
+  const append = hold(storage, 'append');
+  const write = put('written');
+  for (let reads = 0; reads < 1_000; reads += 1) await get('other');
+  assert.equal(await isSettled(write), false);
+  append.release();
+  await write;
+});
+
 const CHECKPOINT_CALLS = {
   'a segment': ['put', (name) => name.includes('/segment/')],
   'the root': ['put', (name) => name.includes('/manifest/')],

@@ -59,9 +59,10 @@ export function allShards(shards: Maintainer, backend: Backend): AllShards {
   };
 }
 
-function sum(a: StorageStats, b: StorageStats): StorageStats {
-  const names = Object.keys(a) as (keyof StorageStats)[];
+function sum({ jobs: earlier = [], ...a }: StorageStats, b: StorageStats): StorageStats {
+  const jobs = earlier.concat(b.jobs ?? []);
+  const names = Object.keys(a) as (keyof typeof a)[];
   const sums = Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as StorageStats;
   // The shards in an isolate share one cache.
-  return { ...sums, cachedBytes: Math.max(a.cachedBytes, b.cachedBytes) };
+  return { ...sums, cachedBytes: Math.max(a.cachedBytes, b.cachedBytes), ...(jobs.length > 0 && { jobs }) };
 }

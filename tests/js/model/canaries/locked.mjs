@@ -88,7 +88,7 @@ export default {
   },
   'garbage is deleted after the root is stored': {
     file: LOG,
-    find: 'this.storage.put(manifestKey(this.format.manifestPrefix(this.database), generation), value)',
+    find: 'this.storage.put(key, value)',
     replace: '(CANARY ? $&.catch(() => {}) : $&)',
     seed: 0,
   },

@@ -1,0 +1,299 @@
+//! Merges runs beside commits and checkpoints, one segment at a time. The next root installs the progress.
+//!
+//! Each flush adds debt to its tree, and merges work it off. So writes drive them, and they need no timer. Debt that is left at the
+//! next flush throttles the writers.
+
+use super::outbox::Outbox;
+use super::protocol::{Action, Id, Violation};
+use crate::job::{Backoff, JobKind, JobStatus};
+use crate::persistence::{CheckpointOptions, FlushedTree, Inventory};
+use crate::rows::{Base, MergeDebt};
+use crate::runs::{Location, Merge, Run, Slice, Unread};
+
+/// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
+const DEBT_PER_BYTE: u64 = 16;
+/// The segments that a compaction writes per tree and checkpoint, before the old ones are deleted.
+const COMPACTED_SEGMENTS: u64 = 16;
+/// The smallest size class is this share of a segment.
+const CLASS_SHARE: u64 = 64;
+/// Inputs stay stored until a root has installed the output. So merges pause after this many segments, or this share of the stored data.
+const UNINSTALLED_SEGMENTS: u64 = 4;
+const UNINSTALLED_SHARE: u64 = 16;
+/// Throttling pays off old debt within so many checkpoints.
+const PAYOFF_CHECKPOINTS: u64 = 2;
+/// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
+const PATIENCE_MS_PER_RUN: u64 = 100;
+
+/// The action in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Step {
+    Yield,
+    Load,
+    /// A load that nothing waits for any more.
+    Stalled,
+    Write(Location),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Merger {
+    /// The trees of the last flush that had debt or failures.
+    trees: Vec<FlushedTree>,
+    /// They take turns.
+    turn: usize,
+    /// Whether a merge may be due.
+    pub has_debt: bool,
+    /// Whether a compaction merges all runs.
+    is_forced: bool,
+    /// Whether a tree has worked off its debt while a merge was due.
+    is_cut_short: bool,
+    /// Counts the flushes. It is the clock of the backoff.
+    flushes: u64,
+    merge: Option<Merge>,
+    step: Option<(Id, Step)>,
+    slice: Slice,
+    patience_ms: u64,
+    segment_bytes: u64,
+    /// The output that no catalog lists, and its limit, in bytes.
+    uninstalled: u64,
+    uninstalled_max: u64,
+    /// The bytes to merge for each byte that is committed.
+    rate: u64,
+    /// The bytes to merge before the next commit; negative if merges are ahead.
+    owed: i64,
+}
+
+impl Merger {
+    /// Continues on the trees of a new checkpoint. `batch_bytes` is the length of its last batch.
+    pub fn add_flush(
+        &mut self,
+        mut trees: Vec<FlushedTree>,
+        is_forced: bool,
+        stored_bytes: u64,
+        buffer_bytes: u64,
+        batch_bytes: u64,
+    ) {
+        let mut overdue = 0;
+        trees.retain(|tree| {
+            let Some(base) = tree.base.upgrade() else { return false };
+            self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
+            let mut debt = base.debt.get();
+            overdue += debt.bytes;
+            debt.bytes += tree.bytes * DEBT_PER_BYTE;
+            if is_forced {
+                debt.bytes = COMPACTED_SEGMENTS * self.segment_bytes;
+            }
+            base.debt.set(debt);
+            debt.bytes > 0 || debt.backoff.failures > 0
+        });
+        (self.trees, self.has_debt, self.is_forced, self.is_cut_short) = (trees, true, is_forced, false);
+        self.flushes += 1;
+        self.rate = (overdue / PAYOFF_CHECKPOINTS / buffer_bytes.max(batch_bytes)).min(2 * DEBT_PER_BYTE);
+        // A large batch gets only one root for all of its debt.
+        self.uninstalled_max = (UNINSTALLED_SEGMENTS * self.segment_bytes)
+            .max(stored_bytes / UNINSTALLED_SHARE)
+            .max(batch_bytes * DEBT_PER_BYTE);
+    }
+
+    /// Records that a catalog has the progress so far. Returns whether merges are left.
+    pub fn note_install(&mut self) -> bool {
+        self.uninstalled = 0;
+        self.has_debt || self.is_cut_short
+    }
+
+    /// Drops the debt, and the progress that is not installed. The outcome of a read in flight is ignored.
+    pub fn cancel(&mut self) {
+        for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
+            base.take_merged();
+            base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
+        }
+        (self.merge, self.has_debt, self.uninstalled) = (None, false, 0);
+        self.step = self.step.filter(|_| self.writing().is_some());
+    }
+
+    pub fn has_uninstalled(&self) -> bool {
+        self.uninstalled > 0
+    }
+
+    /// Whether it has paused until a root installs its progress.
+    pub fn needs_root(&self) -> bool {
+        self.has_debt && !self.is_forced && self.uninstalled > self.uninstalled_max
+    }
+
+    /// Whether it has an action in flight that is worth waiting for.
+    pub fn is_active(&self) -> bool {
+        self.step.is_some() && !self.is_stalled()
+    }
+
+    pub fn is_stalled(&self) -> bool {
+        matches!(self.step, Some((_, Step::Stalled)))
+    }
+
+    pub fn note_slow_load(&mut self, action: Id) {
+        if self.step == Some((action, Step::Load)) {
+            self.step = Some((action, Step::Stalled));
+        }
+    }
+
+    /// The segment that the host is writing.
+    pub fn writing(&self) -> Option<Location> {
+        match self.step {
+            Some((_, Step::Write(location))) => Some(location),
+            _ => None,
+        }
+    }
+
+    /// A commit waits only for the work of the batch before it, so a pause of the merges leads to no long stall.
+    pub fn note_batch(&mut self, bytes: u64) {
+        self.owed = self.owed.clamp(-self.segment_bytes.cast_signed(), 0) + (self.rate * bytes).cast_signed();
+    }
+
+    pub fn throttles(&self) -> bool {
+        self.owed > 0 && self.is_active()
+    }
+
+    /// Works until it has sent an action, or has nothing to do. Without `options`, it writes no segment.
+    pub fn step(
+        &mut self,
+        inventory: &mut Inventory,
+        options: Option<CheckpointOptions>,
+        out: &mut Outbox,
+    ) -> Result<(), Violation> {
+        while self.step.is_none() && self.has_debt && !self.needs_root() {
+            let Some(merge) = &mut self.merge else {
+                self.has_debt = self.plan();
+                continue;
+            };
+            let (before, result) = (self.slice.0, merge.run(&mut self.slice));
+            self.owed -= (self.slice.0 - before) as i64;
+            let (step, action) = match (result, &merge.output) {
+                (Err(Unread::Miss), _) => {
+                    let patience_ms = Some(self.patience_ms);
+                    (Step::Load, Action::Load { patience_ms })
+                }
+                (Ok(false), _) => {
+                    self.slice = Slice::default();
+                    (Step::Yield, Action::Yield)
+                }
+                (Ok(true), Some(segment)) => {
+                    let Some(options) = options else { break };
+                    let loaded = segment.load().map_err(|_| Violation("a new segment is in memory"))?;
+                    let (location, value) = (
+                        options.allocate(inventory, segment.bytes, Some(segment)),
+                        loaded.to_bytes(),
+                    );
+                    (Step::Write(location), Action::WriteSegment { location, value })
+                }
+                (Ok(true), None) | (Err(Unread::Failed), _) => {
+                    self.end_merge(result.is_ok());
+                    continue;
+                }
+            };
+            self.step = Some((out.send(action)?, step));
+        }
+        Ok(())
+    }
+
+    /// Starts a step in the next tree that has debt and a merge due. Returns whether there is one.
+    fn plan(&mut self) -> bool {
+        for _ in 0..self.trees.len() {
+            self.turn = (self.turn + 1) % self.trees.len();
+            if let Some(tree) = self.trees.get(self.turn)
+                && let Some(base) = tree.base.upgrade()
+                && self.plan_tree(&base, tree.has_filters)
+            {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn plan_tree(&mut self, base: &Base, has_filters: bool) -> bool {
+        let debt = base.debt.get();
+        // The output of a backfill, which comes second, is still growing.
+        let mut may_force = self.is_forced;
+        base.edit_merged(&mut |runs| {
+            if debt.bytes == 0 || self.merge.is_some() {
+                return;
+            }
+            // Under steady writes there is always a new run. It does not justify rewriting a large tree.
+            let (oldest, all) = (
+                runs.runs().next().map_or(0, Run::bytes),
+                runs.runs().map(Run::bytes).sum::<u64>(),
+            );
+            let is_forced =
+                std::mem::take(&mut may_force) && (all <= debt.bytes || all - oldest > all / COMPACTED_SEGMENTS);
+            // A damaged block must not delay the merges of newer runs.
+            let is_due = |tier: &usize| self.is_forced || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
+            let tier = runs
+                .plan_merge(is_forced, self.segment_bytes / CLASS_SHARE)
+                .filter(is_due);
+            self.merge = tier.and_then(|tier| Merge::new(runs, tier, &base.pager, has_filters));
+            self.patience_ms = PATIENCE_MS_PER_RUN * runs.runs().count() as u64;
+        });
+        if self.merge.is_none() {
+            base.debt.set(MergeDebt { bytes: 0, ..debt });
+        }
+        self.merge.is_some()
+    }
+
+    /// Ends the step in each tree that has its tier: none if the table was dropped, and two if a backup shares it.
+    fn end_merge(&mut self, has_succeeded: bool) {
+        let Some(merge) = self.merge.take() else { return };
+        let least = self.segment_bytes.div_ceil(CLASS_SHARE);
+        let bytes = merge.output.as_ref().map_or(least, |segment| segment.bytes.into());
+        for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
+            let mut debt = base.debt.get();
+            base.edit_merged(&mut |runs| {
+                let Some(tier) = merge.tier_in(runs) else { return };
+                if !has_succeeded {
+                    (debt.bytes, debt.failed_tier) = (0, tier);
+                    return debt.backoff.fail(self.flushes, 1);
+                }
+                merge.apply(runs, tier);
+                debt.bytes = debt.bytes.saturating_sub(bytes);
+                self.uninstalled += bytes;
+                self.is_cut_short |= debt.bytes == 0;
+                if tier <= debt.failed_tier {
+                    debt.backoff = Backoff::default();
+                }
+            });
+            base.debt.set(debt);
+        }
+    }
+
+    /// Takes the outcome of an action.
+    pub fn complete(&mut self, action: Id, has_succeeded: bool) {
+        match self.step.take_if(|(own, _)| *own == action) {
+            Some(_) if !has_succeeded => self.end_merge(false),
+            Some((_, Step::Write(location))) => {
+                if let Some(segment) = self.merge.as_ref().and_then(|merge| merge.output.as_ref()) {
+                    segment.mark_stored(location);
+                }
+                self.end_merge(true);
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the incomplete merges, as one job for each tree.
+    pub fn jobs(&self, jobs: &mut Vec<JobStatus>) {
+        for tree in &self.trees {
+            let Some(base) = tree.base.upgrade() else { continue };
+            let (mut done, mut total) = (0, 0);
+            base.edit_merged(&mut |runs| {
+                let (output, input) = runs.merge_progress();
+                (done, total) = (done + output, total + output + input);
+            });
+            if total > 0 {
+                jobs.push(JobStatus {
+                    kind: JobKind::Merge,
+                    table: tree.table.clone(),
+                    index: tree.index.clone(),
+                    done,
+                    total,
+                    failures: base.debt.get().backoff.failures,
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+// Merges run beside commits and checkpoints. Their reads may fail or hang without stopping either.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { AppendingStorage, CrashingStorage, ID_TABLE, until } from '../../support/storage.mjs';
+
+const { TableName } = ID_TABLE;
+
+class SharedStorage extends CrashingStorage {
+  async create(key, value) {
+    if (this.entries.has(key)) return false;
+    await this.put(key, value);
+    return true;
+  }
+}
+
+/** Each `flush()` inserts enough for a checkpoint, and waits for the new run. Inserts read only heads, so `fault` meets only merges. */
+async function opened(storage, first = 0) {
+  const db = await Snowglobe.open({ storage, cacheBytes: 100_000, readTimeoutMs: Number.POSITIVE_INFINITY });
+  db.on('storage', () => {});
+  const state = { db, count: first, fault: undefined, faults: 0 };
+  const { get } = Object.getPrototypeOf(storage);
+  storage.get = (key) => {
+    if (state.fault === undefined || !/\/segment\/.*\.\d+$/.test(key)) return get.call(storage, key);
+    state.faults += 1;
+    return state.fault();
+  };
+  const roots = () => [...storage.entries.keys()].filter((key) => /\/(manifest|head)\//.test(key)).sort();
+  state.put = () => db.documentClient().put({ TableName, Item: { id: state.count++, text: 'x'.repeat(270_000) } });
+  state.flush = async () => {
+    await new Promise(setImmediate);
+    const before = roots();
+    await Promise.all([state.put(), state.put()]);
+    await until(() => roots().some((key) => !before.includes(key)));
+  };
+  if (first === 0) await db.createTable(ID_TABLE);
+  return state;
+}
+
+async function assertStored(storage, count) {
+  delete storage.get;
+  const db = await Snowglobe.open({ storage });
+  assert.deepEqual([(await db.describeTable({ TableName })).Table.ItemCount, await db.verify()], [count, []]);
+  await db.close();
+}
+
+for (const Storage of [AppendingStorage, CrashingStorage, SharedStorage]) {
+  test(`a merge whose read never settles blocks no commit, checkpoint or close(): ${Storage.name}`, async () => {
+    const storage = new Storage();
+    const state = await opened(storage);
+    state.fault = () => new Promise(() => {});
+    for (let run = 0; run < 5; run += 1) await state.flush();
+    assert.deepEqual([state.faults > 0, (await state.db.storageStats()).runs], [true, 5]);
+    await state.db.close();
+    await assertStored(storage, state.count);
+  });
+
+  test(`processes that each take one checkpoint and never close still merge: ${Storage.name}`, async () => {
+    let storage = new Storage();
+    for (let opening = 0; opening < 5; opening += 1) {
+      const { db, flush } = await opened(storage, 2 * opening);
+      assert.equal((await db.storageStats()).runs, opening < 4 ? opening : 1);
+      await flush();
+      storage = storage.recover();
+      await db.close();
+    }
+    await assertStored(storage, 10);
+  });
+}
+
+test('a merge whose reads fail backs off, is reported, and recovers', async () => {
+  const storage = new AppendingStorage();
+  const state = await opened(storage);
+  const jobs = async () => (await state.db.storageStats()).jobs;
+  state.fault = () => Promise.reject(new Error('I/O error'));
+  const failures = [];
+  for (let run = 0; run < 7; run += 1) failures.push((await state.flush().then(jobs))?.[0].failures ?? 0);
+  assert.deepEqual(failures, [0, 0, 0, 1, 2, 2, 3]);
+  for (let attempt = 0; attempt < 2; attempt += 1) await state.db.compact();
+  const [{ total, ...job }] = await jobs();
+  assert.deepEqual(job, { kind: 'merge', state: 'failed', table: TableName, done: 0, failures: 5 });
+  assert.ok(total > 8 * 270_000);
+  state.fault = undefined;
+  await state.db.compact();
+  assert.deepEqual([await jobs(), (await state.db.storageStats()).runs], [undefined, 1]);
+  await state.db.close();
+  await assertStored(storage, state.count);
+});
+
+test('only the first checkpoints of an owner list the storage', async (t) => {
+  const storage = new AppendingStorage();
+  const { db, flush } = await opened(storage);
+  for (let run = 0; run < 2; run += 1) await flush();
+  const list = t.mock.method(storage, 'list');
+  for (let run = 0; run < 3; run += 1) await flush();
+  await db.close();
+  assert.equal(list.mock.callCount(), 0);
+  assert.deepEqual(
+    [(await storage.list('snowglobe/manifest/')).length, (await storage.list('snowglobe/journal/')).length],
+    [2, 1],
+  );
+});
