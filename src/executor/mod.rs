@@ -228,7 +228,8 @@ impl Executor {
                         meter,
                         is_write,
                         freshness: Freshness {
-                            may_be_stale,
+                            // Under simulated latency it reads a later state, whose age the host has not checked.
+                            may_be_stale: may_be_stale && self.cluster.network().is_instant(),
                             ..Freshness::default()
                         },
                         is_watched,
