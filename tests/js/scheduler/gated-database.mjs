@@ -120,9 +120,9 @@ export async function testsOn(items, { table, cacheBytes }) {
     const storage = new GatedStorage(filled.values);
     const context = {
       storage,
-      async reopen() {
+      async reopen(options) {
         await context.db?.close();
-        context.db = await Snowglobe.open({ storage, cacheBytes });
+        context.db = await Snowglobe.open({ storage, cacheBytes, ...options });
         context.doc = context.db.documentClient();
       },
     };

@@ -138,8 +138,7 @@ const OTHER_WORK = {
   misses: ({ doc }) => runClients(32, 4, (n) => get(doc, n)),
   overwrites: ({ doc }) => runClients(32, 4, (n) => overwrite(doc, n)),
   'a scan': ({ doc }) => runClients(1, 4, (n) => doc.scan({ TableName, ExclusiveStartKey: keyOf(n), Select: 'COUNT' })),
-  // It ends before the index is active. That changes the table's definition, and a read waits for that commit.
-  'a backfill': () => host.sleep(5 * TRIP_MS),
+  'a backfill': () => host.sleep(15 * TRIP_MS),
 };
 
 for (const [name, work] of Object.entries(OTHER_WORK)) {

@@ -175,7 +175,10 @@ export class ObjectDeployment extends Deployment {
   /** Runs whenever an object yields to the event loop. */
   check(object) {
     // A call that is too deep is not sent, and the package may send it again.
-    const limit = object.exceeded.find((name) => name !== 'depth' && name !== 'storageBytes');
+    const excused = ['depth', 'storageBytes'];
+    // If a read hangs while an object starts, the host resets it before the read's deadline.
+    if ('hung reads' in this.world.coverage) excused.push('blockedMs');
+    const limit = object.exceeded.find((name) => !excused.includes(name));
     if (limit !== undefined) this.world.report(`${object.id} has exceeded its limit ${limit}`);
     this.#alarm.check();
     if (!this.#checkedDisks.has(object.disk)) this.#checkOwed();
