@@ -19,6 +19,8 @@ use crate::store::{Corrupt, value};
 const OVERDUE_FACTOR: u64 = 2;
 /// Once this share of the limit is committed during a checkpoint, another one is likely to follow.
 const BUSY_SHARE: u64 = 4;
+/// How long a flush waits for a read that it can do without.
+const PATIENCE_MS: u64 = 1_000;
 /// The generations of one epoch.
 const ROOTS_PER_EPOCH: u64 = 1 << 20;
 
@@ -499,7 +501,10 @@ impl Maintenance {
             (Ok(CheckpointStep::Write(location, value)), _) => {
                 return Ok(Some((Step::Flush, Action::WriteSegment { location, value })));
             }
-            (Ok(CheckpointStep::Load), _) => return Ok(Some((Step::Flush, Action::Load { patience_ms: None }))),
+            (Ok(CheckpointStep::Load), _) => {
+                let patience_ms = running.checkpoint.is_load_optional().then_some(PATIENCE_MS);
+                return Ok(Some((Step::Flush, Action::Load { patience_ms })));
+            }
             (Ok(CheckpointStep::Yield), _) => return Ok(Some((Step::Flush, Action::Yield))),
             (Ok(CheckpointStep::Flushed(trees)), _) => {
                 let is_forced = running.checkpoint.options.mode == Mode::Compact;
@@ -546,6 +551,14 @@ impl Maintenance {
         Retained {
             roots: roots.map(|root| root.generation).collect(),
             batch: self.spare.unwrap_or(self.current).map_or(0, |oldest| oldest.batch),
+        }
+    }
+
+    /// Stops waiting for a load.
+    pub fn note_slow_load(&mut self, action: Id) {
+        match (self.step.take_if(|(own, _)| *own == action), &mut self.running) {
+            (Some(_), Some(running)) => running.checkpoint.keep_log_tails(),
+            _ => self.merger.note_slow_load(action),
         }
     }
 

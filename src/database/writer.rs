@@ -420,7 +420,7 @@ impl Writer {
 
     pub fn complete(&mut self, contents: &mut Contents<'_>, id: Id, outcome: Outcome) -> Result<(), Violation> {
         if matches!(outcome, Outcome::Slow) {
-            self.maintenance.merger.note_slow_load(id);
+            self.maintenance.note_slow_load(id);
             return Ok(());
         }
         self.out.complete(id, !matches!(outcome, Outcome::Failed(..)))?;

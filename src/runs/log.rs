@@ -176,7 +176,7 @@ impl LogAppend {
     /// # Errors
     /// [`Unread::Miss`]
     pub fn copy_tail(&mut self, pager: &Rc<Pager>) -> Result<(), Unread> {
-        while let Some((whole, scan)) = &mut self.tail {
+        while let Some((_, scan)) = &mut self.tail {
             match scan.next_entry() {
                 // Only the start of a log can be dropped.
                 Ok(Some(entry))
@@ -193,13 +193,17 @@ impl LogAppend {
                     .for_each(|segment| self.log.run.push(segment)),
                 Ok(None) => self.tail = None,
                 Err(Unread::Miss) => return Err(Unread::Miss),
-                Err(Unread::Failed) => {
-                    (self.log.run, self.writer) = (whole.clone(), RunWriter::new(pager, false));
-                    self.tail = None;
-                }
+                Err(Unread::Failed) => self.keep_tail(pager),
             }
         }
         Ok(())
+    }
+
+    /// Keeps the end of the log as it is, unless it is copied already.
+    pub fn keep_tail(&mut self, pager: &Rc<Pager>) {
+        if let Some((whole, _)) = self.tail.take() {
+            (self.log.run, self.writer) = (whole, RunWriter::new(pager, false));
+        }
     }
 
     /// Appends an entry, or completes the last segment if there is none. Returns whether the log has a new segment.

@@ -93,6 +93,10 @@ impl LogJob {
         self.unchecked = usize::MAX;
     }
 
+    pub fn keep_tail(&mut self) {
+        self.append.keep_tail(&self.pager);
+    }
+
     /// The log so far.
     pub fn log(&self) -> &Log {
         &self.append.log

@@ -316,6 +316,19 @@ impl Checkpoint {
         self.is_sealed = true;
     }
 
+    /// Whether it loads blocks only to merge the small segments at the ends of logs.
+    pub fn is_load_optional(&self) -> bool {
+        !self.is_sealed && self.options.mode != Mode::Salvage
+    }
+
+    /// Continues without those loads.
+    pub fn keep_log_tails(&mut self) {
+        self.tables.iter_mut().for_each(TableJob::keep_log_tail);
+        for stream in &mut self.streams {
+            stream.chains.iter_mut().for_each(|(_, job, _)| job.keep_tail());
+        }
+    }
+
     /// Whether its catalog is encoded.
     pub fn has_catalogue(&self) -> bool {
         self.catalogue.is_some()

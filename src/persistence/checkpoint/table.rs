@@ -110,6 +110,10 @@ impl TableJob {
         }
     }
 
+    pub fn keep_log_tail(&mut self) {
+        self.history.iter_mut().for_each(|(.., job)| job.keep_tail());
+    }
+
     pub fn seal(&mut self) {
         self.trees().for_each(TreeJob::seal);
     }
