@@ -98,13 +98,21 @@ for (const isCheckpointed of [false, true]) {
   });
 }
 
-test('a read waits for an unstored change of its table', async (t) => {
+test('a read waits for an unstored change of its table only if its response may depend on that', async (t) => {
   const { storage, db, get } = await notes(t);
-  const append = hold(storage, 'append');
-  const update = db.updateTable({ TableName, DeletionProtectionEnabled: true });
-  assert.equal(await isSettled(get('absent')), false);
-  append.release();
-  await update;
+  const { TableArn } = (await db.describeTable({ TableName })).Table;
+  for (const [change, overtakes] of [
+    [() => db.updateTable({ TableName, TableClass: 'STANDARD_INFREQUENT_ACCESS' }), true],
+    // A policy may grant access by tags.
+    [() => db.tagResource({ ResourceArn: TableArn, Tags: [{ Key: 'team', Value: 'notes' }] }), false],
+    [() => Promise.all([db.deleteTable({ TableName }), db.createTable(TABLE)]), false],
+  ]) {
+    const append = hold(storage, 'append');
+    const changed = change();
+    assert.equal(await isSettled(get('absent')), overtakes);
+    append.release();
+    await changed;
+  }
 });
 
 test('a replica that lags does not show an unstored put that was deleted since', async (t) => {
