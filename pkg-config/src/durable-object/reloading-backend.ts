@@ -1,11 +1,14 @@
 // The backend of a database that can be evicted. Each load gets a new session. Tasks wait in order while there is no verified one.
+
 import { withCause } from '../base/cause.js';
+import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import type { DatabaseState, EncodedRequest, StorageState } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
 import { Session, SupersededError } from '../engine/session.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
+import type { PositionCommand } from '../streams/positions.js';
 import type { Summary, Workload } from './lease.js';
 import type { Loaded } from './load.js';
 
@@ -54,6 +57,8 @@ export class ReloadingBackend extends SwitchingBackend {
   /** Whether a subscriber may lack an update of the last engine. */
   #areSubscribersBehind = false;
   readonly #queue: Task[] = [];
+  /** The openings of named subscriptions that a failed load has left for the next one. */
+  readonly #postponed: Task[] = [];
   /** Resolves when the tasks at the head of the queue have been started. */
   #round: Promise<void> | undefined;
   /** Tasks up to this number fail instead of being retried. */
@@ -99,6 +104,9 @@ export class ReloadingBackend extends SwitchingBackend {
     for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
     if (isUnchanged && !this.#areSubscribersBehind) session.subscribers?.skipUpdates();
     this.#areSubscribersBehind = false;
+    if (this.#postponed.length === 0) return;
+    this.#queue.unshift(...this.#postponed.splice(0));
+    this.#runQueueSoon();
   }
 
   /** Continues without an engine, whose lease has been revoked. */
@@ -234,11 +242,22 @@ export class ReloadingBackend extends SwitchingBackend {
       const message = `The database could not be loaded: ${cause instanceof Error ? cause.message : String(cause)}`;
       const failure = (): Error => withCause(this.serviceError('InternalServerError', 500, message), cause);
       this.#hasLoadFailed = true;
-      for (const { kind, pending } of takeCovered()) pending.reject(kind === 'request' ? failure() : cause);
+      for (const task of takeCovered()) {
+        if (task.kind === 'request') task.pending.reject(failure());
+        else this.#failControl(task, cause);
+      }
       for (const { subscriber } of newQueries()) subscriber.fail(failure());
       this.#endRound();
       this.notify();
     });
+  }
+
+  /** A failed load does not end a named subscription. Its next position replaces one that could not be stored. */
+  #failControl(task: ControlTask, cause: unknown): void {
+    const action = task.name === 'database.position' && (task.args[0] as PositionCommand).action;
+    if (action === 'advance') task.pending.resolve([]);
+    else if (action === 'open' && this.isOpen) this.#postponed.push(task);
+    else task.pending.reject(cause);
   }
 
   #endRound(): void {
@@ -255,6 +274,11 @@ export class ReloadingBackend extends SwitchingBackend {
     const earlier = this.session?.whenExecuted()?.catch(() => {});
     if (earlier !== undefined) await earlier;
     await this.#source.save();
+  }
+
+  override drain(mayWait: boolean): Promise<void> {
+    for (const { pending } of this.#postponed.splice(0)) pending.reject(new DatabaseClosedError());
+    return super.drain(mayWait);
   }
 
   close(): Promise<void> {

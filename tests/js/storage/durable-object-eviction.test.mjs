@@ -197,6 +197,32 @@ for (const hasSqlite of [true, false]) {
       assert.deepEqual(changes, ['1', '3']);
     });
 
+    test('a named subscription outlasts reloads that fail while it opens and while it advances', async () => {
+      const { db, host, put } = await create(newHost());
+      const failReloads = async () => {
+        await settle();
+        await evict();
+        host.error = new Error('the disk is gone');
+      };
+      const recover = async (id) => {
+        await until(() => host.error !== undefined);
+        await settle();
+        await assert.rejects(put(0), /the disk is gone/);
+        host.error = undefined;
+        await put(id);
+      };
+      await failReloads();
+      const changes = [];
+      const handler = async ({ Records }) => {
+        if (changes.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.N)) === 1) await failReloads();
+      };
+      const subscription = db.streams.subscribe(TableName, handler, { name: 'own' });
+      await recover(1);
+      await recover(2);
+      await subscription.drained();
+      assert.deepEqual(changes, ['1', '2']);
+    });
+
     test('subscriptions, live queries, metrics and descriptions work on an evicted database', async () => {
       const { db, doc, put } = await create(newHost());
       await put(1);
