@@ -168,7 +168,11 @@ impl Database {
 
     /// See [`Region::next_round`].
     pub fn next_round(&mut self) -> Option<Rc<Round>> {
-        (self.region.next_round()).or_else(|| self.fallback.regions().find_map(Region::next_round))
+        // The regions share a pager, whose misses a region that is not stalled would discard.
+        let stalled = self.fallback.regions().find_map(Region::next_stall_round);
+        stalled
+            .or_else(|| self.region.next_round())
+            .or_else(|| self.fallback.regions().find_map(Region::next_round))
     }
 
     /// See [`Region::resume`].

@@ -224,14 +224,18 @@ impl Region {
 
     /// The next round for the host to read, and then to pass to [`Region::resume`]. Any number may be in flight.
     pub fn next_round(&mut self) -> Option<Rc<Round>> {
+        self.next_stall_round().or_else(|| {
+            paging::pager(self.cluster())?.discard_requests();
+            paging::next_round(self.cluster())
+        })
+    }
+
+    /// The part of [`Region::next_round`] that takes the pager's misses, if the cluster or the shard has begun to wait for them.
+    pub fn next_stall_round(&mut self) -> Option<Rc<Round>> {
         let cluster = &self.executor.cluster;
-        let pager = paging::pager(cluster)?;
+        let pager = paging::pager(cluster).filter(|_| self.scheduler.stall.is_none())?;
         let is_waiting = cluster.is_stalled() || self.shard.get().is_some() && pager.has_requests();
-        if is_waiting && self.scheduler.stall.is_none() {
-            return Some(Rc::clone(self.scheduler.stall.insert(Round::begin(pager))));
-        }
-        pager.discard_requests();
-        paging::next_round(cluster)
+        is_waiting.then(|| Rc::clone(self.scheduler.stall.insert(Round::begin(pager))))
     }
 
     /// Continues the work that has waited for a round. The host calls [`Region::run_queued`] next.
