@@ -35,6 +35,8 @@ pub struct Cache {
     /// Tests use small ones.
     pub sizes: Sizes,
     bytes: Cell<usize>,
+    /// The part of them in heads.
+    head_bytes: Cell<usize>,
     round: Cell<u32>,
     ring: RefCell<VecDeque<Slot>>,
 }
@@ -61,6 +63,13 @@ impl Cached {
         }
     }
 
+    fn head_bytes(&self) -> usize {
+        match self {
+            Cached::Head(head) => head.memory_bytes(),
+            Cached::Block(_) => 0,
+        }
+    }
+
     fn used(&self) -> u32 {
         match self {
             Cached::Head(head) => head.used.get(),
@@ -76,6 +85,7 @@ impl Cache {
             capacity,
             sizes,
             bytes: Cell::new(0),
+            head_bytes: Cell::new(0),
             round: Cell::new(1),
             ring: RefCell::default(),
         })
@@ -97,6 +107,7 @@ impl Cache {
 
     pub(super) fn insert(&self, segment: &Rc<Segment>, cached: Cached) {
         self.bytes.set(self.bytes() + cached.bytes());
+        self.head_bytes.update(|bytes| bytes + cached.head_bytes());
         self.ring.borrow_mut().push_back(Slot {
             cached,
             segment: Rc::downgrade(segment),
@@ -121,6 +132,11 @@ impl Cache {
         self.bytes() < before
     }
 
+    fn subtract(&self, evicted: &Cached) {
+        self.bytes.set(self.bytes() - evicted.bytes());
+        self.head_bytes.update(|bytes| bytes - evicted.head_bytes());
+    }
+
     fn evict_to(&self, bytes: usize) {
         let (mut ring, round) = (self.ring.borrow_mut(), self.round());
         for _ in 0..2 * ring.len() {
@@ -128,11 +144,13 @@ impl Cache {
                 return;
             };
             let used = slot.cached.used();
-            if used == round || used.wrapping_sub(slot.passed).cast_signed() > 0 {
+            // Each head saves a round trip for a whole segment, so they may keep half of the cache.
+            let is_kept = matches!(slot.cached, Cached::Head(_)) && self.head_bytes.get() <= bytes / 2;
+            if is_kept || used == round || used.wrapping_sub(slot.passed).cast_signed() > 0 {
                 slot.passed = round;
                 ring.push_back(slot);
             } else {
-                self.bytes.set(self.bytes() - slot.cached.bytes());
+                self.subtract(&slot.cached);
             }
         }
     }
@@ -142,7 +160,7 @@ impl Cache {
         self.ring.borrow_mut().retain(|slot| {
             let is_alive = slot.segment.strong_count() > 0;
             if !is_alive {
-                self.bytes.set(self.bytes() - slot.cached.bytes());
+                self.subtract(&slot.cached);
             }
             is_alive
         });

@@ -80,7 +80,7 @@ impl Location {
 /// An immutable part of a run.
 #[derive(Debug)]
 pub struct Segment {
-    pager: Rc<Pager>,
+    pub(super) pager: Rc<Pager>,
     /// Its last key.
     pub last: OrderedBytes,
     /// The sums of its entries.

@@ -149,7 +149,13 @@ impl Runs {
             if !head.may_have(key) {
                 continue;
             }
+            let is_batch = segment.pager.has_requests();
             let block = segment.block(&head, head.position(key));
+            // Among many keys, some filter has a false positive, which would cost them all another round.
+            if is_batch && matches!(block, Err(Unread::Miss)) {
+                unread = unread.or(Some(Unread::Miss));
+                continue;
+            }
             if let Some(cause) = unread {
                 return Err(cause);
             }

@@ -106,14 +106,17 @@ export class Loader {
     if (this.#rounds.size === 0 && !this.#isRetrying) this.#breathe = breather();
     this.#rounds.set(round, waiter);
     try {
-      // A storage that reads synchronously must not block the event loop for a long scan.
-      await this.#breathe(ROUND_BYTES);
+      // The adapter is not called within a request, whose response the registers still describe.
+      await undefined;
       if (this.#stopped !== undefined) throw this.#stopped;
       const figures = round.reads();
       const reads = Array.from({ length: figures.length / READ_FIGURES }, (_, at) =>
         this.#read(figures.subarray(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
       );
-      const results = await Promise.allSettled(reads.map(({ bytes }) => bytes));
+      const settled = Promise.allSettled(reads.map(({ bytes }) => bytes));
+      // A storage that reads synchronously must not block the event loop for a long scan.
+      await this.#breathe(ROUND_BYTES);
+      const results = await settled;
       if (this.#stopped !== undefined) throw this.#stopped;
       this.#outage = results.find((result) => result.status === 'rejected');
       results.forEach((result, at) => {
