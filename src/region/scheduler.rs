@@ -152,6 +152,10 @@ impl Region {
         if !must_load && overlap.is_none() {
             return Some(self.serve_stored(pager, now, request, Ok(plan)));
         }
+        // The queue takes memory too, and a write that is going to be rejected need not load.
+        if let Err(error) = self.executor.admit(MemoryEstimate::of(&plan.work, self.cluster())) {
+            return Some(self.serve(now, request, Err(error)));
+        }
         let queued = self.queued(now, Some(request), ticket);
         let (result, scheduler) = (CallResult::pending(queued.ticket, is_write), &mut self.scheduler);
         if let Some(write) = overlap

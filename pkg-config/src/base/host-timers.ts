@@ -66,12 +66,16 @@ export function breather(): (bytes?: number) => Promise<void> {
   let latest = since;
   /** Processed since the clock last moved. */
   let untimedBytes = 0;
+  /** Concurrent steps share it. */
+  let paused: Promise<void> | undefined;
   return async (bytes = STEP_BYTES) => {
     const now = elapsedMs();
     untimedBytes = now === latest ? untimedBytes + bytes : 0;
     latest = now;
     if (now - since < SLICE_MS && untimedBytes < SLICE_BYTES) return;
-    if (!isFake) await pause();
+    if (!isFake) paused ??= pause();
+    await paused;
+    paused = undefined;
     since = elapsedMs();
     latest = since;
     untimedBytes = 0;
