@@ -1,5 +1,6 @@
 // A deterministic host: virtual timers, clocks and random numbers. Import it before the package, which keeps the timers it finds at load.
 
+import { setImmediate } from 'node:timers';
 import { generator } from '../support/random.mjs';
 
 const START_MS = Date.UTC(2030, 0, 1);
@@ -34,6 +35,11 @@ class Host {
       for (let at = 0; at < bytes.length; at += 1) bytes[at] = this.#random.below(256);
       return array;
     };
+  }
+
+  /** For a bundle, which patches.mjs does not change: time would jump to the next timer whenever a checkpoint or merge yields. */
+  installImmediates() {
+    globalThis.setImmediate = (call) => this.schedule(call, 0);
   }
 
   reset(seed) {

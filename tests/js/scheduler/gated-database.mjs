@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
 import { host } from '../model/host.mjs';
 
+host.installImmediates();
 const { Snowglobe } = await import('snowglobe');
 
 /** Long enough that the package's own pauses do not add up to one. */

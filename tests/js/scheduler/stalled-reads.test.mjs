@@ -214,6 +214,7 @@ test('a LATEST iterator behind a stalled write starts between that write and the
 test('with simulated latency, a get that misses during a write outage completes', async (context) => {
   await context.reopen({ cluster: { network: { latencyMs: [1, 1] } } });
   const { doc, storage } = context;
+  context.db.on('storage', () => {});
   storage.batch = () => Promise.reject(new Error('full'));
   await assert.rejects(put(doc, CACHED, 1), { name: 'InternalServerError' });
   assert.equal(await Promise.race([versionOf(doc, COLD), host.sleep(200)]), 0);

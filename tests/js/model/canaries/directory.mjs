@@ -10,7 +10,7 @@ export default {
       },
       { file: 'storage/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 0,
+    seed: 8,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'storage/folder-holder.js',

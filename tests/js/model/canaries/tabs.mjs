@@ -37,7 +37,7 @@ export default {
     find: "durability: 'strict'",
     replace: "durability: CANARY ? 'relaxed' : 'strict'",
     ...FAILOVERS,
-    seed: 0,
+    seed: 1,
   },
   'a resent request is looked up in the deduplication cache': {
     file: 'remote/server.js',
@@ -59,7 +59,7 @@ export default {
     replace: 'CANARY || $&',
     with: ['freezes', 'pageCache', 'lostConnections'],
     without: ['relaxed', 'upgrades', 'webLocks'],
-    seed: 5,
+    seed: 14,
   },
   'a forced close is followed by an ownership check': {
     file: 'storage/indexeddb-connection.js',
@@ -73,7 +73,7 @@ export default {
     find: 'async function commit(database) {',
     replace: '$& if (CANARY) return false;',
     ...FAILOVERS,
-    seed: 0,
+    seed: 1,
   },
   "an upgrade's target is stored with its first change": {
     file: 'database/migration.js',
@@ -81,7 +81,7 @@ export default {
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],
     without: ['relaxed', 'outages', 'fatalOutages'],
-    seed: 4,
+    seed: 0,
   },
   'a write needs a lease': {
     file: FENCE,

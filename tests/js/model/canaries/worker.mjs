@@ -12,14 +12,14 @@ export default {
       { file: 'shared/backend.js', find: 'this.#running.get(task) === interruption', replace: 'CANARY || $&' },
     ],
     with: ['cancellations'],
-    seed: 0,
+    seed: 2,
   },
   'the writes of a cancelled commit are in doubt': {
     file: 'shared/rounds.js',
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
-    seed: 2,
+    seed: 3,
   },
   'the successor has a log of its own': {
     file: 'shared/rounds.js',

@@ -1,10 +1,13 @@
 // The published bundle of `snowglobe/core`, on a storage with or without a lock.
 
-import * as core from 'snowglobe/core';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
+import { host } from '../host.mjs';
 import { switches } from '../patches.mjs';
+
+host.installImmediates();
+const core = await import('snowglobe/core');
 
 export default class Core extends DiskDeployment {
   static seeds = 10;

@@ -143,7 +143,8 @@ export default class Tabs extends Deployment {
   outcomeOf(error, instance) {
     const { has } = this.world;
     const { version, hasLostConnection, wasPaused } = this.#pages.get(instance);
-    const mayCheckpoint = has.shortJournal || has.checkpoints || has.compactions || has.manyItems || has.indexChanges;
+    const mayCheckpoint =
+      has.shortJournal || has.checkpoints || has.compactions || has.manyItems || has.indexChanges || has.restores;
     const isEnding = instance.isClosing || version < this.#requested;
     const isExcused = {
       InternalServerError: isEnding || hasLostConnection || !has.webLocks || (wasPaused && mayCheckpoint),
