@@ -410,7 +410,7 @@ impl Maintenance {
         let JournalSize { bytes, values } = self.buffer.size;
         let is_quiet = self.buffer.load(BUSY_SHARE * bytes, BUSY_SHARE * values) == 0;
         if self.merger.is_stalled() {
-            return is_quiet && self.is_compacting() && !self.is_closing;
+            return is_quiet && !self.buffer.is_overrun && self.is_compacting() && !self.is_closing;
         }
         self.merger.is_active() && (is_quiet || self.ends_merges())
     }

@@ -58,8 +58,10 @@ pub(super) struct Merger {
     uninstalled_max: u64,
     /// The bytes to merge for each byte that is committed.
     rate: u64,
-    /// The bytes to merge before the next commit; negative if merges are ahead.
+    /// The bytes by which merges are behind that rate; negative if they are ahead.
     owed: i64,
+    /// What the next commit may leave of that.
+    allowed: i64,
 }
 
 impl Merger {
@@ -142,13 +144,19 @@ impl Merger {
         }
     }
 
-    /// A commit waits only for the work of the batch before it, so a pause of the merges leads to no long stall.
+    /// A commit waits for at most twice the work of the batch before it, so merges catch up without a long stall.
     pub fn note_batch(&mut self, bytes: u64) {
-        self.owed = self.owed.clamp(-self.segment_bytes.cast_signed(), 0) + (self.rate * bytes).cast_signed();
+        let (share, segment_bytes) = ((self.rate * bytes).cast_signed(), self.segment_bytes.cast_signed());
+        let earlier = self.owed.min(segment_bytes).max(-segment_bytes);
+        (self.owed, self.allowed) = (earlier + share, (earlier - share).max(0));
     }
 
+    /// A storage call takes much longer than a slice, so commits may get a segment ahead during one.
     pub fn throttles(&self) -> bool {
-        self.owed > 0 && self.is_active()
+        match self.step {
+            Some((_, Step::Yield)) => self.owed > self.allowed,
+            _ => self.is_active() && self.owed > self.segment_bytes.cast_signed(),
+        }
     }
 
     /// Works until it has sent an action, or has nothing to do. Without `options`, it writes no segment.

@@ -80,7 +80,7 @@ pub struct StorageOptions {
 pub enum Job {
     /// Stores the current state, unless it is stored.
     Flush,
-    /// Commits even without changes. That confirms ownership, and retries after a failure.
+    /// Commits even without changes, and is not throttled. That confirms ownership, and retries after a failure.
     Commit,
     /// Commits by a checkpoint, and deletes all earlier ones.
     Rewrite(Mode),

@@ -77,6 +77,8 @@ pub(super) struct Writer {
     commit: Option<Commit>,
     /// The next commit, once anything waits for it.
     next: Option<Id>,
+    /// The commit that [`Job::Commit`] has requested last.
+    urgent: Option<Id>,
     /// Set if the next commit has to be a checkpoint.
     rewrite: Option<Mode>,
     /// Whether the first batch with changes becomes a checkpoint instead.
@@ -109,6 +111,7 @@ impl Writer {
             has_batch: false,
             commit: None,
             next: None,
+            urgent: None,
             rewrite: (is_foreign && !is_shared).then_some(Mode::Routine),
             converts: is_foreign && is_shared,
             unloads: Vec::new(),
@@ -214,7 +217,10 @@ impl Writer {
     pub fn request(&mut self, contents: &mut Contents<'_>, job: Job) -> Result<Option<Id>, Violation> {
         match job {
             Job::Flush => return Ok(self.is_due(contents).then(|| self.commit_of(contents))),
-            Job::Commit => return Ok(Some(self.next_commit())),
+            Job::Commit => {
+                self.urgent = Some(self.next_commit());
+                return Ok(self.urgent);
+            }
             Job::Rewrite(mode) => {
                 self.rewrite = Some(mode);
                 return Ok(Some(self.next_commit()));
@@ -250,7 +256,8 @@ impl Writer {
             return true;
         }
         let is_due = if self.health == Health::Working {
-            self.is_due(contents) && !self.maintenance.throttles()
+            let is_urgent = self.next.is_some() && self.next == self.urgent;
+            is_urgent || self.is_due(contents) && !self.maintenance.throttles()
         } else {
             self.next.is_some()
         };

@@ -139,7 +139,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#unload = new UnloadWatcher(() => void this.#driver.request('unload'));
     this.#listeners = [
       this.#lock?.onLost((error) => this.#driver.fail(error)),
-      this.#isStrict ? undefined : beforePageLeft(() => this.#outage ?? void this.#request('flush')),
+      this.#isStrict ? undefined : beforePageLeft(() => this.#commitBeforeLeaving()),
     ];
   }
 
@@ -304,6 +304,11 @@ export class Persistence<Engine extends StoredEngine> {
     const done = this.#driver.request(job);
     this.#wake();
     return done;
+  }
+
+  /** Unlike a flush, a requested commit is not throttled. */
+  #commitBeforeLeaving(): void {
+    if (this.#outage === undefined && this.#driver.use((engine) => !engine.isSaved())) void this.#request('commit');
   }
 
   #trim(): void {
