@@ -70,7 +70,7 @@ const INPUTS = [
     .map((name) => `src/${name}`),
   ...['Cargo.toml', 'Cargo.lock', '.cargo'],
   ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
-  ...['binary', 'calls', 'instructions', 'prune', 'reorder'].map((name) => `scripts/split/${name}.mjs`),
+  ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/split/${name}.mjs`),
 ];
 
 /**

@@ -1,6 +1,7 @@
-// Orders a module's functions so that it compresses better. It changes no instruction apart from function indices.
+// Orders a module's functions and locals so that it compresses better. It changes no instruction apart from their indices.
 
 import { parsed, SECTION, written } from './binary.mjs';
+import { withFixedFramePointer } from './frame-pointer.mjs';
 import { pruned } from './prune.mjs';
 
 /** Bodies are compared by their byte sequences of this length. */
@@ -12,7 +13,9 @@ const DECAY = 0.8;
 
 export function reordered(bytes) {
   const module = parsed(bytes);
-  return written(pruned(module, bySimilarity(module.get(SECTION.code))));
+  const types = module.get(SECTION.function).map((type) => module.get(SECTION.type)[type]);
+  const bodies = module.get(SECTION.code).map((body, n) => withFixedFramePointer(body, types[n].parameters.length));
+  return written(pruned(module.set(SECTION.code, bodies), bySimilarity(bodies)));
 }
 
 /** Each next body is the one that resembles the last ones most, by the cosine similarity of their sequences. */

@@ -347,3 +347,22 @@ test('reordering makes similar functions adjacent, and keeps calls, pointers and
   assert.deepEqual([exports.first.name, exports.twin.name, exports.other.name], ['1', '2', '3']);
   assert.equal(exports.first(), 2 * 123456789 - 1);
 });
+
+test('reordering gives the frame pointer a fixed index, and keeps the other locals apart', () => {
+  const bytes = reordered(
+    assembled(`
+    (module
+      (import "host" "unused" (func))
+      (global $stack (mut i32) (i32.const 100))
+      (table 1 1 funcref)
+      (elem (i32.const 0) $sum)
+      (func $sum (export "sum") (param i32) (result i32) (local $wide i64) (local $frame i32) (local $other i32)
+        (local.set $frame (global.get $stack))
+        (local.set $wide (i64.const 20))
+        (local.set $other (i32.add (local.get 0) (i32.wrap_i64 (local.get $wide))))
+        (i32.sub (local.get $frame) (local.get $other))))`),
+  );
+  assert.equal(new WebAssembly.Instance(new WebAssembly.Module(bytes)).exports.sum(3), 77);
+  // global.get 0, local.set 5
+  assert.ok(Buffer.from(bytes).includes(Buffer.of(0x23, 0, 0x21, 5)));
+});
