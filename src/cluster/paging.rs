@@ -146,7 +146,7 @@ fn deliver_or_suspend(cluster: &mut Cluster, envelope: Envelope, mut reader: Rea
     if let Some(paging) = &mut cluster.runtime.paging
         && let Some(envelope) = paging.stall.take()
     {
-        paging.load(&mut reader, 0);
+        paging.load(&mut reader);
         cluster
             .suspended
             .get_or_insert_default()
@@ -231,7 +231,7 @@ pub fn attempt(
     };
     let result = reader.attempt(&paging.pager, read);
     if result == Err(Unread::Miss) {
-        paging.load(reader, 0);
+        paging.load(reader);
     }
     result
 }

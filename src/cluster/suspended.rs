@@ -8,13 +8,19 @@ use crate::ordered::OrderedQueue;
 use crate::request::plan::{Outcome, Work};
 use crate::runs::{Reader, Round};
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 /// Reads up to this size may use twice the memory limit, so that scans do not exclude gets.
-const SMALL_READ_BYTES: usize = 128 * 1024;
+const SMALL_READ_BYTES: usize = 512 * 1024;
+
+/// A round, and the reads that wait for it.
+type SharedRound = (Rc<Round>, Vec<Ticket>);
 
 #[derive(Debug, Default)]
 pub(super) struct Suspended {
     reads: OrderedQueue<Ticket, Box<SuspendedRead>>,
+    /// The rounds in flight by fingerprint.
+    rounds: OrderedQueue<u32, Box<SharedRound>>,
     /// The memory of the reads that have a round.
     bytes: usize,
     /// The reads that wait for memory instead. They hold only their snapshots.
@@ -66,10 +72,22 @@ fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -
         .saturating_add(read.page_bytes())
         .min(paging.loading_bytes_max)
         .max(1);
-    let limit = paging.loading_bytes_max << u8::from(*bytes <= SMALL_READ_BYTES);
-    if has_progressed || suspended.bytes < limit {
+    let is_small = *bytes <= SMALL_READ_BYTES;
+    let shared = suspended.rounds.get_mut(&reader.fingerprint());
+    // The gets of a hot key whose block is slow must not use up the limit.
+    let is_free = is_small && shared.is_some() && read.page_bytes() == 0;
+    if is_free || has_progressed || suspended.bytes < paging.loading_bytes_max << u8::from(is_small) {
+        *bytes = if is_free { 1 } else { *bytes };
         suspended.bytes += *bytes;
-        paging.load(reader, ticket.0);
+        if let Some((round, tickets)) = shared.map(Box::as_mut) {
+            reader.join(round);
+            tickets.push(ticket);
+        } else {
+            let round = paging.load(reader);
+            suspended
+                .rounds
+                .insert(round.fingerprint, Box::new((round, vec![ticket])));
+        }
     } else {
         read.rewind();
         (*reader, *bytes) = (Reader::default(), 0);
@@ -79,16 +97,16 @@ fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -
     None
 }
 
-/// Continues the read that has waited for a round, if any, and those for which that frees memory.
+/// Continues the reads that have waited for a round, and those for which that frees memory.
 pub(super) fn resume_reads(cluster: &mut Cluster, round: &Round, bytes_max: usize) {
-    let mut first = Some(Ticket(round.reader));
+    let ended = cluster.suspended.as_mut().and_then(|suspended| {
+        (suspended.rounds.get(&round.fingerprint)).filter(|own| std::ptr::eq(&*own.0, round))?;
+        suspended.rounds.remove(&round.fingerprint)
+    });
+    let mut ready = ended.iter().flat_map(|ended| &ended.1).copied();
     while let Some(suspended) = &mut cluster.suspended {
-        let is_ready = |ticket: &Ticket| {
-            (suspended.reads.get(ticket)).is_some_and(|read| read.bytes > 0 && !read.reader.is_waiting())
-        };
         let has_room = suspended.bytes < bytes_max;
-        let Some(ticket) = (first.take().filter(is_ready)).or_else(|| suspended.deferred.pop_front_if(|_| has_room))
-        else {
+        let Some(ticket) = ready.next().or_else(|| suspended.deferred.pop_front_if(|_| has_room)) else {
             return;
         };
         if let Some(result) = suspended

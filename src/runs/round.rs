@@ -5,13 +5,14 @@
 
 use super::cache::Cached;
 use super::{Location, Pager, Segment};
+use crate::checksum::crc32c;
 use crate::sort;
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::{Rc, Weak};
 
 /// The least that a read counts as. A limit on bytes then also limits the concurrent storage calls.
-const READ_BYTES_MIN: usize = 32 * 1024;
+const READ_BYTES_MIN: usize = 128 * 1024;
 
 /// A range of a segment to load.
 #[derive(Clone, Debug)]
@@ -34,6 +35,16 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
+    fn fingerprint(&self) -> u32 {
+        self.requested.iter().fold(0, |sum: u32, Read { location, range, .. }| {
+            let name = [location.name.checkpoint, location.name.number].map(u64::to_le_bytes);
+            crc32c(&[
+                name.as_flattened(),
+                [sum, range.start, range.end].map(u32::to_le_bytes).as_flattened(),
+            ])
+        })
+    }
+
     /// Combines adjacent reads.
     fn coalesce(&mut self) {
         sort::by(&mut self.requested, |a, b| {
@@ -97,8 +108,8 @@ pub struct Round {
     pager: Rc<Pager>,
     /// The host performs them concurrently.
     pub reads: Vec<Read>,
-    /// Lets the owner of many readers find this one.
-    pub reader: u32,
+    /// See [`Reader::fingerprint`].
+    pub fingerprint: u32,
     pinned: RefCell<Vec<Cached>>,
     failed: RefCell<Vec<Read>>,
     is_complete: Cell<bool>,
@@ -109,19 +120,19 @@ impl Round {
     pub fn begin(pager: &Rc<Pager>) -> Rc<Round> {
         let mut attempt = pager.attempt.borrow_mut();
         attempt.coalesce();
-        let round = Round::of(pager, &mut attempt, 0);
+        let round = Round::of(pager, &mut attempt);
         if !attempt.is_pinning {
             round.failed.replace(std::mem::take(&mut attempt.failed));
         }
         round
     }
 
-    fn of(pager: &Rc<Pager>, attempt: &mut Attempt, reader: u32) -> Rc<Round> {
+    fn of(pager: &Rc<Pager>, attempt: &mut Attempt) -> Rc<Round> {
         pager.cache.begin_round();
         Rc::new(Round {
             pager: Rc::clone(pager),
+            fingerprint: attempt.fingerprint(),
             reads: std::mem::take(&mut attempt.requested),
-            reader,
             pinned: RefCell::new(std::mem::take(&mut attempt.pinned)),
             failed: RefCell::default(),
             is_complete: Cell::new(false),
@@ -191,7 +202,7 @@ impl Reader {
     #[inline(never)]
     fn enter(&mut self, pager: &Rc<Pager>) -> Scope {
         if let Some(round) = &self.round {
-            self.last.failed.append(&mut round.failed.borrow_mut());
+            self.last.failed.extend_from_slice(&round.failed.borrow());
         }
         Scope::new(pager, std::mem::take(&mut self.last.failed))
     }
@@ -211,8 +222,18 @@ impl Reader {
         self.bytes = missed.chain(used).fold(0, usize::saturating_add);
     }
 
-    /// Begins to wait for the misses of its last attempt. `number` becomes [`Round::reader`].
-    pub fn begin_round(&mut self, pager: &Rc<Pager>, number: u32) -> Rc<Round> {
-        Rc::clone(self.round.insert(Round::of(pager, &mut self.last, number)))
+    /// Begins to wait for the misses of its last attempt.
+    pub fn begin_round(&mut self, pager: &Rc<Pager>) -> Rc<Round> {
+        Rc::clone(self.round.insert(Round::of(pager, &mut self.last)))
+    }
+
+    /// Equal for readers whose last attempts have the same misses.
+    pub fn fingerprint(&self) -> u32 {
+        self.last.fingerprint()
+    }
+
+    /// Waits for another reader's round instead. If that lacks a block, the next attempt only misses again.
+    pub fn join(&mut self, round: &Rc<Round>) {
+        self.round = Some(Rc::clone(round));
     }
 }

@@ -36,10 +36,10 @@ pub struct Paging {
 
 impl Paging {
     /// Has the host load the misses of a reader's last attempt.
-    pub fn load(&self, reader: &mut Reader, number: u32) {
-        self.rounds
-            .borrow_mut()
-            .push_back(reader.begin_round(&self.pager, number));
+    pub fn load(&self, reader: &mut Reader) -> Rc<Round> {
+        let round = reader.begin_round(&self.pager);
+        self.rounds.borrow_mut().push_back(Rc::clone(&round));
+        round
     }
 }
 

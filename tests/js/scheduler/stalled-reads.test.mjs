@@ -220,3 +220,15 @@ test('with simulated latency, a get that misses during a write outage completes'
   assert.equal(await Promise.race([versionOf(doc, COLD), host.sleep(200)]), 0);
   delete storage.batch;
 });
+
+test('the gets of a hot key whose block has stalled delay no other miss, and share one read', async (context) => {
+  const { doc, storage } = context;
+  await versionOf(doc, CACHED);
+  const [held, { reads }] = [storage.holdRead(), storage];
+  const gets = Promise.all(range(2_000).map(() => versionOf(doc, COLD)));
+  const release = await held;
+  await mustComplete('an unrelated miss', versionOf(doc, UNRELATED));
+  release();
+  assert.equal(new Set(await gets).size, 1);
+  assert.equal(storage.reads - reads, 2);
+});

@@ -103,7 +103,11 @@ impl Sweeper {
             index: None,
             done: self.deleted,
             total: 0,
-            failures: self.backoff.failures,
+            failures: if self.has_deleted && !self.has_failed {
+                0
+            } else {
+                self.backoff.failures
+            },
         })
     }
 
