@@ -104,6 +104,7 @@ export class HttpChannel {
   private readonly reader: ResponseReader<HttpResponse> = {
     read: (response) => this.read(response),
     isRejection: ({ status }) => status >= 400,
+    isUnreadable: ({ cause, body }) => cause !== undefined && new TextDecoder().decode(body).includes('"Stored data of '),
     unconfirmed: errorResponse,
   };
 
@@ -154,7 +155,10 @@ export class HttpChannel {
 export class HttpEndpoint {
   private readonly channel: HttpChannel;
 
-  constructor(private readonly backend: Backend) {
+  constructor(
+    private readonly backend: Backend,
+    private readonly timeoutMs = Number.POSITIVE_INFINITY,
+  ) {
     this.channel = new HttpChannel(backend, () => backend.clock.callersNow());
   }
 
@@ -183,7 +187,7 @@ export class HttpEndpoint {
   /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (!isPageBuild && isReadinessCheck(request) && request.check === undefined)
-      return isReady(this.backend).then(readinessResponse);
+      return isReady(this.backend, this.timeoutMs).then(readinessResponse);
     return this.channel.exchange(request, signal);
   }
 }

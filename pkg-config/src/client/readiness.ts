@@ -1,5 +1,5 @@
 // `GET /ready`: whether a database's storage works. The route needs no key, so it shows no cause, and its storage calls are rate-limited.
-import { clearHostTimeout, elapsedMs, hostTimeout } from '../base/host-timers.js';
+import { deadlineTimer, elapsedMs } from '../base/host-timers.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { Backend } from '../engine/backend.js';
 
@@ -26,28 +26,30 @@ export async function jointReadiness(responses: readonly Promise<{ readonly stat
 }
 
 /** It probes the storage, because a load balancer sends no other requests to an instance that is not ready. */
-export async function isReady(backend: Backend): Promise<boolean> {
+export async function isReady(backend: Backend, timeoutMs: number): Promise<boolean> {
   try {
     backend.check();
-    await probe(backend);
+    // A Worker cancels the I/O of a request that has responded.
+    await probe(backend, isWorkerd ? timeoutMs : PROBE_WAIT_MS);
     backend.check();
     backend.checkOwner();
   } catch {
     return false;
   }
-  const { fault, readError } = backend.storageState() ?? {};
-  return fault === undefined && readError === undefined;
+  const { fault, readError, writingSince } = backend.storageState() ?? {};
+  // A write has no deadline, because it could still take effect afterwards.
+  const isWriteStalled = writingSince !== undefined && elapsedMs() - writingSince >= timeoutMs;
+  return fault === undefined && readError === undefined && !isWriteStalled;
 }
 
-async function probe(backend: Backend): Promise<void> {
+async function probe(backend: Backend, waitMs: number): Promise<void> {
   const now = elapsedMs();
   if (now < (probedAt.get(backend) ?? Number.NEGATIVE_INFINITY) + PROBE_INTERVAL_MS) return;
   probedAt.set(backend, now);
   const probed = backend.probeStorage()?.catch(() => {});
-  // A Worker cancels the I/O of a request that has responded.
-  if (probed === undefined || isWorkerd) return probed;
-  await new Promise((resolve) => {
-    const timer = hostTimeout(resolve, PROBE_WAIT_MS);
-    void probed.then(() => resolve(clearHostTimeout(timer)));
+  if (probed === undefined) return;
+  await new Promise<void>((resolve) => {
+    const cancelTimer = deadlineTimer(resolve, waitMs);
+    void probed.then(cancelTimer).then(resolve);
   });
 }

@@ -255,7 +255,7 @@ export class ObjectHost {
       this.#skipsTemplate = true;
       return false;
     } finally {
-      await session.drain(false);
+      await session.handOver();
     }
   }
 
@@ -288,7 +288,7 @@ export class ObjectHost {
 
   /** A check must not create a database that was destroyed. */
   async #isReady(): Promise<boolean> {
-    return this.#state === 'destroyed' || isReady(this.instance.database.backend);
+    return this.#state === 'destroyed' || isReady(this.instance.database.backend, this.#settings.readTimeoutMs);
   }
 
   #nextTime(): number | undefined {

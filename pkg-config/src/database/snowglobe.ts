@@ -133,7 +133,7 @@ export class Snowglobe {
           metrics: new Metrics(backend),
         });
     ({ cluster: this.cluster, faults: this.faults, metrics: this.metrics } = controls);
-    this.endpoint = new HttpEndpoint(backend);
+    this.endpoint = new HttpEndpoint(backend, settings.readTimeoutMs);
     this.json = jsonCaller(backend);
     this.positions = new Positions(backend);
     this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod);

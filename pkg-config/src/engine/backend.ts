@@ -56,6 +56,8 @@ export interface ResponseReader<Result> {
   unconfirmed?(result: Result, error: DynamoDBServiceException): Result;
   /** Set if the response shows no data, and does not wait for the storage. */
   readonly skipsStorage?: boolean;
+  /** Whether a result is the error for stored data that cannot be read. */
+  isUnreadable?(result: Result): boolean;
 }
 
 /** The receiver of a live query's updates. */
@@ -91,6 +93,8 @@ export interface StorageState {
   readonly isTaken?: boolean;
   /** Why reads from the storage are failing. */
   readonly readError?: unknown;
+  /** When the oldest write in flight began, on the scale of `elapsedMs()`. */
+  readonly writingSince?: number | undefined;
 }
 
 /** The source of `$metadata.requestId`. The sessions of one database share it. */

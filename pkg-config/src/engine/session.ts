@@ -335,7 +335,11 @@ export class Session extends Backend implements EncodedResponse {
     const isCopied = this.persistence !== undefined && this.rejection === undefined;
     if (isCopied && this.length > BUFFER_BYTES_KEPT) this.engine.releaseResponse();
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
-    const stored = reader.skipsStorage ? undefined : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
+    const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : this.loader && this.engine.isUnreadable();
+    const stored =
+      reader.skipsStorage || (isUnreadable && this.isReadOutage)
+        ? undefined
+        : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
     if (stored === undefined) {
       if (error !== undefined) throw error;
       return result;
@@ -515,6 +519,12 @@ export class Session extends Backend implements EncodedResponse {
     }
     const also = kind === 'write' ? this.afterWrite?.() : undefined;
     return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
+  }
+
+  /** Whether the storage itself has failed the last unreadable block. Such an error shows no data, whereas a missing block may show a takeover. */
+  private get isReadOutage(): boolean {
+    const { reason = 'failed' } = Object(this.loader?.latestFailure) as { reason?: unknown };
+    return reason === 'failed' && this.storageState()?.isTaken !== true;
   }
 
   get isStorageFailing(): boolean {
@@ -806,6 +816,15 @@ export class Session extends Backend implements EncodedResponse {
     this.wakeJobWaiters();
     this.wakeSleepers(Number.POSITIVE_INFINITY);
     this.onIdle?.();
+  }
+
+  /** Ends the session, and leaves its engine to another one, which could not complete the rounds that this one has taken. */
+  async handOver(): Promise<void> {
+    while (this.isLoading && this.rejection === undefined) {
+      this.defersLoads = this.waiting.size === 0;
+      await new Promise<void>((resolve) => (this.onIdle = resolve));
+    }
+    await this.drain(false);
   }
 
   async drain(mayWait: boolean): Promise<void> {

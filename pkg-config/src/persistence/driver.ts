@@ -1,7 +1,7 @@
 // Performs the storage actions of an engine (src/database), and turns its jobs into promises. The engine decides what happens next.
 
 import { type Deferred, deferred, failed } from '../base/deferred.js';
-import { deadlineTimer } from '../base/host-timers.js';
+import { deadlineTimer, elapsedMs } from '../base/host-timers.js';
 import { nextTurn } from '../base/next-turn.js';
 import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { Loader } from '../engine/loader.js';
@@ -51,8 +51,8 @@ export class Driver {
   readonly #jobs = new Map<number, Deferred>();
   /** The job whose last action is in flight. */
   #committing: number | undefined;
-  /** The actions in flight that call the {@link CommitLog}. */
-  #inFlight = 0;
+  /** The actions in flight that call the {@link CommitLog}, each with its start time. */
+  readonly #inFlight = new Map<number, number>();
   /** The loads in flight, each with the function that cancels its timer. */
   readonly #loads = new Map<number, (() => void) | undefined>();
   readonly #yields = new Set<number>();
@@ -67,6 +67,10 @@ export class Driver {
     private readonly log: CommitLog,
     private readonly listener: DriverListener,
   ) {}
+
+  get writingSince(): number | undefined {
+    return this.#inFlight.values().next().value;
+  }
 
   get isCommitting(): boolean {
     return this.#committing !== undefined;
@@ -105,7 +109,7 @@ export class Driver {
   begin(mayCheckpoint = true): boolean {
     const isBusy = this.use((engine) => engine.begin(mayCheckpoint)) === true;
     if (isBusy) this.#poll();
-    return isBusy && this.#inFlight + this.#loads.size + this.#yields.size > 0;
+    return isBusy && this.#inFlight.size + this.#loads.size + this.#yields.size > 0;
   }
 
   /** Reports the failure of an action, or one that belongs to none. */
@@ -122,7 +126,7 @@ export class Driver {
     this.#stop ??= { reason, drained: deferred() };
     for (const job of this.#jobs.keys()) if (job !== this.#committing) this.#take(job)?.reject(this.#stop.reason);
     for (const cancel of this.#loads.values()) cancel?.();
-    if (this.#inFlight === 0) {
+    if (this.#inFlight.size === 0) {
       this.#stop.drained.resolve();
       this.listener.onStopped?.(this.#stop.reason);
     }
@@ -190,11 +194,11 @@ export class Driver {
   #store(id: number, action: StorageAction): void {
     const job = action.kind === 'commit' ? action.job : undefined;
     this.#committing ??= job;
-    this.#inFlight += 1;
+    this.#inFlight.set(id, elapsedMs());
     // Writes to a synchronous storage may never reach the event loop, so a whole commit also counts as a turn.
     const yields = job === undefined ? [] : [...this.#yields];
     const end = (report: () => void): void => {
-      this.#inFlight -= 1;
+      this.#inFlight.delete(id);
       if (job !== undefined) this.#committing = undefined;
       report();
       for (const yielded of yields) this.#endYield(yielded);

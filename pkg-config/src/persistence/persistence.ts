@@ -212,7 +212,15 @@ export class Persistence<Engine extends StoredEngine> {
     const error = this.#outage?.error;
     const fault = this.#outage === undefined ? undefined : messageOf(error);
     const isSaved = fault === undefined && this.#engine.isSaved() === true;
-    return { isSaved, savedAtElapsed: this.#savedAt, fault, error, isTaken: isTaken(error), readError: this.#health.readError };
+    return {
+      isSaved,
+      savedAtElapsed: this.#savedAt,
+      fault,
+      error,
+      isTaken: isTaken(error),
+      readError: this.#health.readError,
+      writingSince: this.#driver.writingSince,
+    };
   }
 
   /** Brings {@link state} up to date. It writes only to retry a failed commit. */

@@ -57,8 +57,10 @@ export class StorageEvents {
   }
 }
 
-function tellLog({ state, error }: StorageEvent): void {
-  if (state === 'failing') {
+function tellLog({ state, reason, error }: StorageEvent): void {
+  if (state === 'failing' && (reason === 'taken' || reason === 'emptied')) {
+    console.error('snowglobe: the database could not be persisted, because it was taken over or its data was removed', error);
+  } else if (state === 'failing') {
     console.error('snowglobe: the database could not be persisted; writes are rejected until the storage recovers', error);
   } else if (state === 'growing') {
     console.error('snowglobe: checkpoints are failing, so storage use keeps growing', error);

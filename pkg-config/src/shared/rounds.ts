@@ -125,6 +125,7 @@ export class Rounds {
       error,
       isTaken: this.isDeleted,
       readError: this.store.health.readError,
+      writingSince: this.#isInherited ? undefined : this.#loaded.driver?.writingSince,
     };
   }
 

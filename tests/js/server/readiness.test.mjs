@@ -85,3 +85,26 @@ simulate('a flood of checks makes the storage calls of one, and writes nothing',
   assert.deepEqual(hooks.calls, ['get', 'list']);
   await db.close();
 });
+
+for (const deployment of Object.keys(DEPLOYMENTS)) {
+  simulate(`${deployment}: a write that takes longer than the read deadline`, async () => {
+    const opened = await openCold(deployment, { readTimeoutMs: 5_000 });
+    const { db, doc, hooks } = opened;
+    await doc.put({ Item: { id: 1 } });
+    const stalled = new Promise((resolve) => {
+      hooks.before = (method) => {
+        if (!['put', 'create'].includes(method)) return undefined;
+        resolve();
+        return host.sleep(20_000);
+      };
+    });
+    const write = doc.put({ Item: { id: 2 } }).promise();
+    await stalled;
+    assert.deepEqual(await visit(opened), [200, 200]);
+    await host.sleep(5_000);
+    assert.deepEqual(await visit(opened), [200, 503]);
+    await write;
+    assert.deepEqual(await visit(opened), [200, 200]);
+    await db.close();
+  });
+}

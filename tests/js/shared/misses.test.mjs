@@ -113,3 +113,23 @@ simulate('the owner of a port drops a write that its client has aborted', async 
   await assert.rejects(doc.delete({ Key: { id: 1 } }, { abortSignal: controller.signal }), { name: 'AbortError' });
   assert.equal(await tripsOf(() => client.flush().then(() => Promise.all([client.close(), db.close()]))), 0);
 });
+
+// A SnowglobeObject applies its template on a session of its own.
+simulate('a session that hands its engine over leaves no round that would stall the next one', async () => {
+  const { db, hooks, get } = await openCold('locked', { clock: 'virtual', cacheBytes: 0 });
+  const { session } = db;
+  const controller = new AbortController();
+  hooks.before = () => {
+    controller.abort();
+    return host.sleep(TRIP_MS);
+  };
+  await assert.rejects(get(1, {}, { abortSignal: controller.signal }), { name: 'AbortError' });
+  assert.equal(session.isMidWrite, true);
+  await session.handOver();
+  const next = new session.constructor(session.engine, session.module, session.clock, session.ids, session.persistence);
+  next.tick();
+  await host.sleep(10 * TRIP_MS);
+  assert.equal(next.isMidWrite, false);
+  await next.drain(true);
+  await next.close();
+});

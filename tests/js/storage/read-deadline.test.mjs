@@ -139,3 +139,18 @@ for (const deployment of ['fenced', 'shared']) {
     assert.deepEqual(item, itemOf(1));
   });
 }
+
+for (const deployment of ['fenced', 'shared']) {
+  simulate(`${deployment}: a write whose block times out fails after one deadline, and is not in doubt`, async () => {
+    const { db, hooks } = await openCold(deployment);
+    hooks.before = never;
+    const input = { TableName: 'Things', Item: { id: { N: '1' } } };
+    const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.PutItem' };
+    const post = async () =>
+      (await db.fetch('http://localhost/', { method: 'POST', headers, body: JSON.stringify(input) })).text();
+    for (const send of [post, () => db.putItem(input).catch(String)]) {
+      assert.ok((await durationOf(async () => assert.match(await send(), /Stored data of table/))) < 31_000);
+    }
+    await db.close();
+  });
+}
