@@ -2,8 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Snowglobe } from 'snowglobe';
 import { CrashingStorage, ID_TABLE } from '../../support/storage.mjs';
+
+// The peak depends on when checkpoints start, so time stands still for the package, which captures these functions when it is loaded.
+const { setTimeout: realTimeout } = globalThis;
+globalThis.setTimeout = (work, ms) => (ms > 0 ? {} : setImmediate(work));
+performance.now = () => 0;
+const { Snowglobe } = await import('snowglobe');
+globalThis.setTimeout = realTimeout;
+delete performance.now;
 
 const { TableName } = ID_TABLE;
 const MB = 2 ** 20;
