@@ -66,7 +66,7 @@ export default {
     file: PERSISTENCE,
     find: 'await this.save().catch(async',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 2,
   },
   'a checkpoint begins a new journal value': {
     file: JOURNAL,
