@@ -6,6 +6,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import {
   DELETED_TOGETHER,
   isTombstone,
+  type JournalValue,
   journalPrefix,
   journalValue,
   manifestKey,
@@ -128,10 +129,14 @@ export class OwnerLog implements CommitLog {
     // Without a lock, another process may have opened a newer root whose write was reported as failed.
     const isRetained = (generation: number): boolean =>
       retained.includes(generation) || (fencing.isNeeded && generation > (retained[0] ?? 0));
+    // A torn value of an earlier owner may begin after this owner's root. It must not outlast a compaction that encrypts the database.
+    const isCompacted = retained.length === 1 && retained[0] !== checkpoint?.generation;
+    const isReplaced = (value: JournalValue | undefined): boolean =>
+      (value?.first ?? 0) <= batch || (isCompacted && value!.term < fencing.term!);
     return [
       ...chunks,
       ...pages.filter((key) => !usedPages?.has(base(key))),
-      ...values.filter((key) => (journalValue(database, base(key))?.first ?? 0) <= batch),
+      ...values.filter((key) => isReplaced(journalValue(database, base(key)))),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
       ...roots.filter((key) => !isRetained(format.generationOf(database, key) ?? 0)),
     ];

@@ -306,3 +306,20 @@ describe('encryption', () => {
       test(name, run);
   });
 });
+
+test('encrypting a database deletes a journal value whose only batch is torn', async () => {
+  const plain = new AppendingStorage();
+  await (await Snowglobe.open({ storage: plain, template: TABLE })).close();
+  const torn = plain.recover({ failAt: 1, tear: 'part' });
+  const crashed = await Snowglobe.open({ storage: torn });
+  crashed.on('storage', () => {});
+  await assert.rejects(put(crashed, 1, 'plaintext'.repeat(100)));
+  await assert.rejects(crashed.close());
+  const storage = torn.recover();
+  for (let opening = 0; opening < 2; opening += 1) {
+    const db = await Snowglobe.open({ storage, encryptionKey: KEY });
+    assert.equal(await count(db), 0);
+    await db.close();
+    assert.equal(hasPlain(await valuesOf(storage)), false);
+  }
+});
