@@ -139,7 +139,8 @@ export class Loader {
   }
 
   #read(read: Float64Array) {
-    const key = read.join();
+    // The name, the offset and the length. `join()` is several times slower.
+    const key = `${read[0]} ${read[1]} ${read[2]} ${read[5]} ${read[6]}`;
     const shared = this.#reads.get(key);
     const bytes = shared ?? this.source.read(read).finally(() => this.#reads.delete(key));
     this.#reads.set(key, bytes);
