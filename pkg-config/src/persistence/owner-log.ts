@@ -32,6 +32,8 @@ export class OwnerLog implements CommitLog {
   /** The keys of the roots that may be stored. */
   readonly #roots = new Set<string>();
   #hasListed = false;
+  /** The last batch of the latest root that this owner has stored. */
+  #rootBatch: number | undefined;
   /** Whether a previous checkpoint is retained. Otherwise the deletion completes a compaction or a migration. */
   #isRoutine = false;
   /** An adapter may run each batch as a transaction on its only connection. */
@@ -74,10 +76,11 @@ export class OwnerLog implements CommitLog {
     await (this.segments.keys(location).length > 1 ? this.#batches.run(write) : write());
   }
 
-  async commitRoot({ generation, value }: ActionOf<'commitRoot'>): Promise<void> {
+  async commitRoot({ generation, batch, value }: ActionOf<'commitRoot'>): Promise<void> {
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
     this.#roots.add(key);
     await this.storage.put(key, value);
+    this.#rootBatch = batch;
   }
 
   async listGarbage(retained: Retained | undefined): Promise<void> {
@@ -130,7 +133,7 @@ export class OwnerLog implements CommitLog {
     const isRetained = (generation: number): boolean =>
       retained.includes(generation) || (fencing.isNeeded && generation > (retained[0] ?? 0));
     // A torn value of an earlier owner may begin after this owner's root. It must not outlast a compaction that encrypts the database.
-    const isCompacted = retained.length === 1 && retained[0] !== checkpoint?.generation;
+    const isCompacted = retained.length === 1 && batch === this.#rootBatch;
     const isReplaced = (value: JournalValue | undefined): boolean =>
       (value?.first ?? 0) <= batch || (isCompacted && value!.term < fencing.term!);
     return [

@@ -36,7 +36,7 @@ const SPECIAL = {
   'docs/scaling.md: R2': { last: 'console.log(typeof R2Storage, template.TableName);', prints: ['function Visits'] },
   'docs/scaling.md: S3': { stops: /Cannot find package 'aws4fetch'/ },
   'docs/storage.md: Custom storage adapters': { prints: /^true$[\s\S]*^. pass 16\n. fail 0$/m },
-  'docs/storage.md: Storage errors': {
+  'docs/storage.md: Storage events': {
     prints: ['failing disk full', 'InternalServerError', 'saved undefined'],
   },
   'docs/storage.md: Durable Object': {

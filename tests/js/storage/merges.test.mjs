@@ -101,3 +101,19 @@ test('only the first checkpoints of an owner list the storage', async (t) => {
     [2, 1],
   );
 });
+
+test('the first checkpoint retains the journal of earlier owners, in case its root is damaged', async () => {
+  const storage = new AppendingStorage();
+  const first = await opened(storage);
+  await first.put();
+  await first.db.close();
+  const second = await opened(storage, first.count);
+  await second.flush();
+  await second.db.close();
+  const roots = [...storage.entries].filter(([key]) => key.includes('/manifest/'));
+  assert.equal(roots.length, 1);
+  roots[0][1][roots[0][1].length - 1] ^= 1;
+  const { db } = await opened(storage, second.count);
+  assert.equal((await db.describeTable({ TableName })).Table.ItemCount, second.count);
+  await db.close();
+});
