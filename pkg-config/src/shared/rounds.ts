@@ -464,11 +464,12 @@ export class Rounds {
     const isSlow = slowLoadDetector();
     while (!this.#isStopped) {
       if (!this.#isInherited) this.tasks.session.loadBlocks();
-      const { hasWaitingRequests, isLoading, loader, unfinished } = this.tasks.session;
+      const { hasWaitingRequests, loader, unfinished } = this.tasks.session;
       // Checkpoints, exports and imports take long, so other tasks do not wait for them.
       const hasJob = this.committer.running !== undefined || (unfinished > 0 && !hasWaitingRequests);
       const step = this.#step(mayStartTasks() || hasJob || isSlow(loader?.oldestRound));
-      const isReading = (isLoading && !this.#isInherited) || this.store.log.isBusy;
+      // Also the read of a merge that has ended: it would be cancelled with this request, and later reads would share it forever.
+      const isReading = (loader?.oldestRound !== undefined && !this.#isInherited) || this.store.log.isBusy;
       if (step === undefined && !isBusy() && !hasJob && !isReading) return;
       await (step ?? delay(1));
     }

@@ -45,14 +45,14 @@ export default {
     file: PERSISTENCE,
     find: 'if (this.#isInDoubt',
     replace: '$& && !CANARY',
-    seed: 5,
+    seed: 0,
   },
   'ownership is checked before a missing segment counts as damage': {
     with: ['smallCache'],
     file: PERSISTENCE,
     find: 'segments.onMissing =',
     replace: 'if (!CANARY) $&',
-    seed: 4,
+    seed: 0,
   },
   'ownership is checked before garbage is deleted': {
     file: LOG,
@@ -64,13 +64,13 @@ export default {
     file: LOG,
     find: 'generation > (retained[0] ?? 0)',
     replace: '$& && !CANARY',
-    seed: 0,
+    seed: 1,
   },
   'a claim is withdrawn if another process has written': {
     file: FENCING,
     find: 'this.#rejectNew(await this.#stateKeys()); const keys',
     replace: 'if (!CANARY) $&',
-    seed: 1,
+    seed: 0,
   },
   'two owners never share an epoch': {
     file: FENCING,
@@ -88,7 +88,7 @@ export default {
     file: RECOVERY,
     find: 'later.some(({ first }) => first <= group)',
     replace: '$& && !CANARY',
-    seed: 0,
+    seed: 2,
   },
   'recovery restarts if a checkpoint deletes what it reads': {
     file: RECOVERY,

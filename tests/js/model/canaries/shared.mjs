@@ -36,7 +36,7 @@ export default {
     find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
-    seed: 8,
+    seed: 1,
   },
   'a batch follows the state that it was executed on': {
     file: 'shared/slot-log.js',
@@ -86,7 +86,7 @@ export default {
     find: 'isInDoubt && isWrite',
     replace: '$& && !CANARY',
     with: ['commitFaults'],
-    seed: 0,
+    seed: 2,
   },
   'a root follows the root that it builds on': {
     file: 'shared/slot-log.js',
@@ -129,7 +129,7 @@ export default {
     replace: '$& && !CANARY',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 6,
+    seed: 1,
   },
   'a read of a deleted segment is repeated': {
     file: 'shared/engines.js',

@@ -13,6 +13,6 @@ export default {
     find: 'this.#handover?.mayChildrenStart() ?? true',
     replace: 'CANARY || ($&)',
     with: ['slowHandlers'],
-    seed: 1,
+    seed: 2,
   },
 };

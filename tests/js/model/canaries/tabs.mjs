@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 31,
+    seed: 0,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
@@ -51,7 +51,7 @@ export default {
     find: 'acknowledged: oldest - 1',
     replace: 'acknowledged: (CANARY ? number : oldest) - 1',
     ...FAILOVERS,
-    seed: 27,
+    seed: 34,
   },
   'a former leader resends its own write only if nothing was stored': {
     file: 'remote/failover.js',
@@ -66,7 +66,7 @@ export default {
     find: 'connection.onclose =',
     replace: '$& CANARY ? null :',
     ...FAILOVERS,
-    seed: 13,
+    seed: 5,
   },
   'a deletion is committed before it is announced': {
     file: 'tabs/deletion.js',
@@ -81,7 +81,7 @@ export default {
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],
     without: ['relaxed', 'outages', 'fatalOutages'],
-    seed: 0,
+    seed: 1,
   },
   'a write needs a lease': {
     file: FENCE,
