@@ -132,7 +132,7 @@ const FLOATS: &[&str] = &[
 ];
 
 /// Files above `replica` that may hold a tree of rows.
-const ROW_TREES: &[&str] = &["cluster/consumers/ttl/expiry_queue.rs"];
+const ROW_TREES: &[&str] = &["cluster/consumers/ttl/expiry_queue.rs", "region/footprints.rs"];
 
 /// A source file: its path below `src`, and its lines without comments.
 struct Source<'a> {
@@ -283,7 +283,7 @@ fn sorts(source: &Source<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Above `replica`, rows are held as a `TableSnapshot`. The exceptions index rows by TTL, or check replicas.
+/// Above `replica`, rows are held as a `TableSnapshot`. The exceptions index rows by TTL, index queued writes, or check replicas.
 fn row_trees(source: &Source<'_>) -> Vec<String> {
     let mut up_to_replica = LAYERS.iter().take_while(|layer| **layer != "store");
     if up_to_replica.any(|layer| *layer == source.module())

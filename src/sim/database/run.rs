@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
-const EVENTS_PER_JUMP: usize = 1_000;
+const STEPS_PER_JUMP: usize = 100;
 
 /// Runs a scenario against one region.
 ///
@@ -338,12 +338,11 @@ impl<'s> Run<'s> {
             self.collect()?;
         }
         // Time passes while a job loads, and a single load must not take a whole jump.
-        for _ in 0..EVENTS_PER_JUMP {
+        for _ in 0..STEPS_PER_JUMP {
             let region = &mut self.node.database.region;
-            let Some(next) = region
-                .next_deadline()
-                .filter(|next| moves && *next < time && paging::is_concurrent(region.cluster()))
-            else {
+            let may_be_concurrent = self.options.is_paced && region.cluster().network().is_instant();
+            let next = region.next_deadline().map(|next| next.max(region.now() + SWEEP_STEP));
+            let Some(next) = next.filter(|next| moves && may_be_concurrent && *next < time) else {
                 break;
             };
             region.step(next);

@@ -15,6 +15,8 @@ pub(super) const NAMES: [&str; 3] = ["eu-west-1", "eu-west-2", "eu-central-1"];
 const SETTLE_INTERVAL: Span = Span::from_ms(50);
 /// How soon a failed storage write is retried.
 const STORAGE_RETRY: Span = Span::from_ms(1_000);
+/// The pause within a commit that waits for a checkpoint. With tiny segments, that has thousands of actions.
+const CHECKPOINT_PAUSE: Span = Span::from_ms(1);
 /// Regions that need more rounds at one instant never agree.
 const ROUNDS_MAX: usize = 100;
 
@@ -59,7 +61,12 @@ impl Member {
             while node.step_checkpoint(coverage)? && !dice.one_in(4) {}
         }
         if node.is_writing() {
-            self.write_due.get_or_insert(now + STORAGE_RETRY);
+            let pause = if node.is_failing {
+                STORAGE_RETRY
+            } else {
+                CHECKPOINT_PAUSE
+            };
+            self.write_due.get_or_insert(now + pause);
             return Ok(false);
         }
         let mark = self.mark.take();
