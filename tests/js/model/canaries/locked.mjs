@@ -110,7 +110,7 @@ export default {
     file: SESSION,
     find: 'await earlier;',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 17,
   },
   'call order: a read that has missed sees no later write': {
     with: ['callOrder'],
