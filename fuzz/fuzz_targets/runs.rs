@@ -5,20 +5,23 @@ use libfuzzer_sys::fuzz_target;
 use snowglobe::checksum::crc32c;
 use snowglobe::fields::{Decoder, Encoder};
 use snowglobe::rows::{Base, TableSnapshot};
-use snowglobe::runs::{Cache, Location, Log, Merge, Pager, Runs, SegmentPool, Sizes, Slice, Sums, Unread};
+use snowglobe::runs::{Cache, Location, Log, Merge, Pager, Round, Runs, SegmentPool, Sizes, Slice, Sums, Unread};
 use snowglobe::value::key::{KeyRange, PartitionHash};
 use std::ops::ControlFlow;
+use std::rc::Rc;
 
 /// Repeats a read until it has no miss. Every segment has the same bytes.
-fn load<T>(pager: &Pager, segment: &[u8], mut read: impl FnMut() -> Result<T, Unread>) {
+fn load<T>(pager: &Rc<Pager>, segment: &[u8], mut read: impl FnMut() -> Result<T, Unread>) {
     let mut result = read();
     while matches!(result, Err(Unread::Miss)) {
-        for read in pager.begin_round() {
+        let round = Round::begin(pager);
+        for read in &round.reads {
             let bytes = segment.get(read.range.start as usize..read.range.end as usize);
-            pager.supply(&read, bytes.unwrap_or_default());
+            round.supply(read, bytes.unwrap_or_default(), false);
         }
+        let attempt = round.enter();
         result = read();
-        pager.end_round();
+        attempt.keep_misses();
     }
 }
 
