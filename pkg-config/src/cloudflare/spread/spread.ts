@@ -171,7 +171,11 @@ export class Spread implements Maintainer {
   }
 
   async #begin(begin: Begin): Promise<Uint8Array> {
-    this.#becomingChild ??= this.#becomeChild(begin);
+    this.#becomingChild ??= this.#becomeChild(begin).catch((error) => {
+      // The parent's retries keep this instance in memory, so they must not all get this failure.
+      this.#becomingChild = undefined;
+      throw error;
+    });
     await this.#becomingChild;
     return this.#loaded((carrier) => carrier.execute(ShardOperation.Peer, Uint8Array.from(begin.message)));
   }

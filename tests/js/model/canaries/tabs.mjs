@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 0,
+    seed: 9,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
