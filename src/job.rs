@@ -5,7 +5,7 @@ const FAILURES_MAX: u32 = 5;
 /// The delay stops doubling at 1,024 times the first.
 const DOUBLINGS_MAX: u32 = 10;
 
-/// What a job does.
+/// The kind of a background job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobKind {
     /// Merges runs.
@@ -30,7 +30,7 @@ pub enum JobState {
 /// An incomplete job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobStatus {
-    /// What it does.
+    /// Its kind.
     pub kind: JobKind,
     /// The name of its table.
     pub table: String,

@@ -22,13 +22,13 @@ const OVERRUN_FACTOR: u64 = 3;
 #[derive(Debug)]
 pub(super) struct Buffer {
     pub size: JournalSize,
-    /// What it may hold until the host requests a [trim](super::Job::Trim).
+    /// Its size limit in bytes, until the host requests a [trim](super::Job::Trim).
     pub capacity: u64,
     /// Whether the last batch was several times as long. Another one beside its checkpoint would double the peak of memory and space.
     pub is_overrun: bool,
-    /// What an idle database leaves to the next opening.
+    /// The size limit of the journal in an idle database, which bounds the time to open it.
     limit: u64,
-    /// What one stored value counts as.
+    /// The weight of one journal value against that limit, in bytes.
     value_bytes: u64,
     divisor: u64,
     may_grow: bool,

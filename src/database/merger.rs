@@ -60,7 +60,7 @@ pub(super) struct Merger {
     rate: u64,
     /// The bytes by which merges are behind that rate; negative if they are ahead.
     owed: i64,
-    /// What the next commit may leave of that.
+    /// The part of that debt which does not throttle the next commit.
     allowed: i64,
 }
 

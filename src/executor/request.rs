@@ -152,6 +152,6 @@ pub struct Completed {
     pub result: Result<Vec<u8>, Error>,
     /// As [`CallResult::is_write`].
     pub is_write: bool,
-    /// What a persistent host need not wait for.
+    /// Decides whether the response waits for a commit or an ownership check.
     pub freshness: Freshness,
 }

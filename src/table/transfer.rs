@@ -7,7 +7,7 @@ use std::rc::Rc;
 /// What tells a job apart from all others of its region. It is written as a backup's.
 pub type TransferId = BackupId;
 
-/// What a job does.
+/// The kind of a background job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransferKind {
     /// Writes a table to a bucket.

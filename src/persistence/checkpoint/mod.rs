@@ -110,7 +110,7 @@ pub struct FlushedTree {
     pub index: Option<String>,
     /// See [`RunWriter::new`](crate::runs::RunWriter::new).
     pub has_filters: bool,
-    /// What it has gained, or made obsolete if that is more, as with deletions.
+    /// The bytes flushed, or the bytes made obsolete if those are more, as with deletions.
     pub bytes: u64,
     /// Its new base. That ends with the table, or if the checkpoint is abandoned.
     pub base: Weak<Base>,

@@ -19,7 +19,7 @@ pub(super) struct TreeJob {
     run: Run,
     /// Until that is complete: its writer, and its last key.
     flush: Option<(RunWriter, Option<OrderedBytes>)>,
-    /// What a backfill has added since the last checkpoint.
+    /// The size of the backfill output since the last checkpoint.
     backfilled_bytes: u64,
     /// That of an incomplete backfill, when the checkpoint was sealed.
     progress: Option<BuildProgress>,

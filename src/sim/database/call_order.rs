@@ -50,7 +50,7 @@ struct Run<'s> {
     /// The position of each pending call.
     pending: BTreeMap<Ticket, usize>,
     rounds: Vec<Rc<Round>>,
-    /// What a crash would have left, at several points.
+    /// The table contents after each trial recovery.
     recovered: Vec<Value>,
     coverage: Coverage,
 }

@@ -88,7 +88,7 @@ pub struct Transfer {
     pub ending: Option<Ended>,
 }
 
-/// What a job does.
+/// The kind of a background job.
 #[derive(Serialize, Deserialize)]
 pub enum Kind {
     Export,

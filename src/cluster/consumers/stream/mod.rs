@@ -184,7 +184,7 @@ impl ShardChain {
         0
     }
 
-    /// What a reader sees now, and the name of the table.
+    /// A snapshot of its shards and records, and the name of the table.
     pub(in crate::cluster) fn snapshot(&mut self, out: &mut Runtime) -> (History, TableName) {
         if self.history.trim(out.now()) {
             self.report_shards(out);
