@@ -7,7 +7,7 @@ use std::rc::Rc;
 /// What tells a job apart from all others of its region. It is written as a backup's.
 pub type TransferId = BackupId;
 
-/// The kind of a background job.
+/// What a job does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransferKind {
     /// Writes a table to a bucket.

@@ -88,7 +88,7 @@ pub struct Transfer {
     pub ending: Option<Ended>,
 }
 
-/// The kind of a background job.
+/// What a job does.
 #[derive(Serialize, Deserialize)]
 pub enum Kind {
     Export,
