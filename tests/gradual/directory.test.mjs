@@ -78,7 +78,8 @@ for (const [first, second] of ORDERS) {
       await owner.run('put', 'b');
       former.signal('SIGCONT');
       await assert.rejects(former.run('put', 'late'), { reason: 'taken' });
-      await assert.rejects(former.run('close'), { reason: 'taken' });
+      // If its heartbeat saw the takeover before the write, nothing is unsaved and close() resolves.
+      await former.run('close').catch(({ reason }) => assert.equal(reason, 'taken'));
       await assert.rejects(next.run('open'), { reason: 'busy' });
       await owner.run('close');
       await next.run('open');
