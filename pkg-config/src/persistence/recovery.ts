@@ -331,7 +331,7 @@ class Reader<Engine> {
     let group: number;
     try {
       checkpoint = root === undefined ? undefined : await this.checkpoint(job, generation);
-      journal = await this.journal(job);
+      journal = await this.journal(job, termOfGeneration(generation));
       let last = this.checked(() => job.replay());
       while (last === undefined) {
         await this.breath();
@@ -402,7 +402,7 @@ class Reader<Engine> {
     return { generation, group, pages };
   }
 
-  private async journal(job: ReplayJob<Engine>): Promise<{ journalBytes: number; journalValues: number }> {
+  private async journal(job: ReplayJob<Engine>, rootTerm: number): Promise<{ journalBytes: number; journalValues: number }> {
     let journalBytes = 0;
     let journalValues = 0;
     // A checkpoint begins where a journal value ends.
@@ -412,7 +412,11 @@ class Reader<Engine> {
       // All reads end before a failure closes the storage.
       const reads = await Promise.allSettled(window.map(({ key }) => this.journalValue(key)));
       for (const [at, read] of reads.entries()) {
-        if (read.status === 'rejected') throw read.reason;
+        if (read.status === 'rejected') {
+          // The root has all that earlier owners acknowledged. An encryption may have left a torn value of theirs, in plaintext.
+          if (isDamage(read.reason) && window[at]!.term < rootTerm) continue;
+          throw read.reason;
+        }
         rejectIfEncrypted(this.database, read.value);
         journalBytes += read.value.length;
         journalValues += 1;

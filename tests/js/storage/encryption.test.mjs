@@ -323,3 +323,32 @@ test('encrypting a database deletes a journal value whose only batch is torn', a
     assert.equal(hasPlain(await valuesOf(storage)), false);
   }
 });
+
+test('a plaintext journal value that has outlasted the encryption is never replayed', async () => {
+  const plain = new AppendingStorage();
+  const first = await Snowglobe.open({ storage: plain, template: TABLE });
+  await put(first, 0);
+  await first.close();
+  const torn = plain.recover();
+  const second = await Snowglobe.open({ storage: torn });
+  await put(second, 1);
+  await second.close();
+  const name = (await torn.list('snowglobe/journal/')).at(-1);
+  const whole = await torn.get(name);
+  await torn.put(name, whole.subarray(0, -1));
+  assert.equal(await opened(torn, KEY), 1);
+
+  for (const leftover of [whole.subarray(0, -1), whole]) {
+    const storage = torn.recover();
+    await storage.put(name, leftover);
+    const db = await Snowglobe.open({ storage, encryptionKey: KEY });
+    await put(db, 2);
+    assert.equal(await opened(storage.recover(), KEY), 2);
+    await db.compact();
+    await db.close();
+    assert.equal(hasPlain(await valuesOf(storage)), false);
+  }
+  // The epoch of the root may have acknowledged a value after it.
+  await torn.put(name.replace('/00000002-', '/00000003-'), whole);
+  assert.equal(await opened(torn, KEY), 'damaged');
+});
