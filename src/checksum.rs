@@ -36,7 +36,8 @@ impl Running32c {
     }
     /// Adds the next piece.
     pub fn update(&mut self, piece: &[u8]) {
-        self.0 = if piece.len() < 2 * SPAN {
+        // Test builds do not vectorize, and folding would take a quarter of the simulators' time.
+        self.0 = if piece.len() < 2 * SPAN || cfg!(debug_assertions) {
             by_table(self.0, piece)
         } else {
             fold(self.0, piece)
