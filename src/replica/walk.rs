@@ -5,16 +5,13 @@ use crate::error::Error;
 use crate::features::Feature;
 use crate::limits;
 use crate::request::plan::{Search, Source, Walk, Walked};
-use crate::rows::{Interrupted, Rows};
+use crate::rows::{Interrupted, READ_AHEAD_BYTES_MAX, Rows};
 use crate::runs::{Run, Unread};
 use crate::table::stored_vector;
 use crate::value::Item;
 use crate::value::key::KeyRange;
 use std::ops::ControlFlow;
 use std::rc::Rc;
-
-/// The most that a walk reads ahead in one run.
-const AHEAD_BYTES_MAX: u64 = 2 << 20;
 
 /// Continues `page` over the rows of this partition, and responds with it.
 #[inline(never)]
@@ -45,23 +42,18 @@ pub(super) fn start(
     }
 }
 
-/// The bytes to read ahead in the largest run, for the rest of a page. It assumes rows of similar size.
+/// The bytes to read ahead for the rest of a page. It assumes rows of similar size.
 pub fn ahead_bytes(rows: &Rows, walk: &Walk, page: &Walked) -> usize {
     let Some((runs, _)) = rows.base().map(|base| base.parts()) else {
         return 0;
     };
-    let (sums, sizes) = (runs.sums(), runs.runs().map(Run::bytes));
+    let (sums, stored) = (runs.sums(), runs.runs().map(Run::bytes).sum::<u64>());
     let count = sums.count.max(1).cast_unsigned();
     let row_bytes = (sums.bytes.max(0).cast_unsigned() / count).max(1) as usize;
     let rows_left = (walk.page_bytes_max.saturating_sub(page.read_bytes()) / row_bytes)
         .saturating_add(1)
         .min(walk.limit.unwrap_or(usize::MAX).saturating_sub(page.scanned)) as u64;
-    // A scan finds its rows in all runs, in proportion to their sizes. A query may find them in one.
-    let stored = match walk.hashes.start() == walk.hashes.end() {
-        true => sizes.sum(),
-        false => sizes.max().unwrap_or(0),
-    };
-    ((stored + stored / 8).saturating_mul(rows_left) / count).min(AHEAD_BYTES_MAX) as usize
+    ((stored + stored / 8).saturating_mul(rows_left) / count).min(READ_AHEAD_BYTES_MAX as u64) as usize
 }
 
 /// Adds the rows of `range` to a page. Returns whether that is full.

@@ -18,7 +18,7 @@ mod tests;
 pub use base::{Base, MergeDebt};
 pub use build::{Build, BuildProgress};
 pub use derivation::{Derivation, Derived, expiry_key, local_row};
-pub use overlay::{ChangedRow, Hashes, Interrupted, READ_AHEAD_BYTES, Rows};
+pub use overlay::{ChangedRow, Hashes, Interrupted, READ_AHEAD_BYTES, READ_AHEAD_BYTES_MAX, Rows};
 pub use rebase::Rebase;
 pub use row::Row;
 pub use snapshot::{Changes, TableSnapshot};

@@ -17,8 +17,14 @@ use std::rc::Rc;
 /// The partition hashes that a tree covers.
 pub type Hashes = RangeInclusive<u64>;
 
-/// The most that a scan for a request or an export reads ahead.
+/// The read-ahead of a scan whose length is unknown.
 pub const READ_AHEAD_BYTES: usize = 256 * 1024;
+/// The most that a request reads ahead.
+pub const READ_AHEAD_BYTES_MAX: usize = 2 << 20;
+/// A scan that begins with so many tombstones tries to skip the rest of them.
+const LEADING_TOMBSTONES: usize = 8;
+/// A miss among deleted rows reads ahead this multiple of what the scan has passed since its last row.
+const READ_AHEAD_GROWTH: usize = 16;
 
 /// Rows in key order. A clone costs O(1), and never sees a later change.
 #[derive(Clone, Debug, Default)]
@@ -518,20 +524,43 @@ impl Stored {
         next_added: &mut dyn FnMut() -> Option<&'a Row>,
         visit: &mut dyn FnMut(&Row) -> ControlFlow<()>,
     ) -> Result<bool, Interrupted> {
-        let interrupted = |cause, last: Option<&[u8]>| {
-            let narrow = if is_forward { KeyRange::after } else { KeyRange::before };
-            let rest = last.into_iter().fold(range.clone(), narrow);
-            Interrupted { cause, rest }
+        let (start_after, end_before): (Narrow, Narrow) = match is_forward {
+            true => (KeyRange::after, KeyRange::before),
+            false => (KeyRange::before, KeyRange::after),
         };
-        let own = KeyRange::hashes(PartitionHash(*self.hashes.start()), PartitionHash(*self.hashes.end()));
-        let runs = self.base.runs().map_err(|cause| interrupted(cause, None))?;
-        let mut scan = runs.scan(&range.clone().intersection(own), is_forward, ahead_bytes);
+        let interrupted = |cause, range: &KeyRange, last: Option<&[u8]>| Interrupted {
+            cause,
+            rest: last.into_iter().fold(range.clone(), start_after),
+        };
+        let own = |range: &KeyRange| {
+            let own = KeyRange::hashes(PartitionHash(*self.hashes.start()), PartitionHash(*self.hashes.end()));
+            range.clone().intersection(own)
+        };
+        let runs = self.base.runs().map_err(|cause| interrupted(cause, range, None))?;
+        let (mut scan, mut rest) = (runs.scan(&own(range), is_forward, ahead_bytes), None);
         let later = if is_forward { Ordering::Greater } else { Ordering::Less };
-        let mut added = next_added();
+        let (mut added, mut leading) = (next_added(), Some(0));
         loop {
+            if leading.take_if(|count| *count == LEADING_TOMBSTONES).is_some() {
+                // The rest after a miss must not omit a row of the overlay.
+                let span = added.map(Row::key).into_iter().fold(own(range), end_before);
+                match runs.skip_deleted(&span, is_forward) {
+                    Ok(Some(KeyRange { from, to })) => {
+                        let rest = rest.insert(range.clone());
+                        if is_forward {
+                            rest.from = from
+                        } else {
+                            rest.to = to
+                        }
+                        scan = runs.scan(&own(rest), is_forward, ahead_bytes);
+                    }
+                    Err(Unread::Miss) => return Err(interrupted(Unread::Miss, range, None)),
+                    Ok(None) | Err(Unread::Failed) => {}
+                }
+            }
             let entry = match scan.next_entry() {
                 Ok(entry) => entry,
-                Err(cause) => return Err(interrupted(cause, scan.last_key())),
+                Err(cause) => return Err(interrupted(cause, rest.as_ref().unwrap_or(range), scan.last_key())),
             };
             while let Some(row) =
                 added.filter(|row| entry.is_none_or(|entry| bytes::compare(row.key(), entry.key) != later))
@@ -539,17 +568,24 @@ impl Stored {
                 if visit(row).is_break() {
                     return Ok(true);
                 }
-                added = next_added();
+                (added, leading) = (next_added(), None);
             }
             let Some(Entry { key, value, .. }) = entry else {
                 return Ok(false);
             };
             if let Some(value) = value.filter(|_| !self.hidden.contains(key)) {
-                let row = Row::decode(key, value).map_err(|cause| interrupted(cause, None))?;
+                let row = Row::decode(key, value).map_err(|cause| interrupted(cause, range, None))?;
                 if visit(&row).is_break() {
                     return Ok(true);
                 }
+                (scan.ahead_bytes, leading) = (ahead_bytes, None);
+            } else {
+                leading = leading.map(|count| count + usize::from(value.is_none()));
+                scan.ahead_bytes = (scan.ahead_bytes + READ_AHEAD_GROWTH * scan.last_bytes()).min(READ_AHEAD_BYTES_MAX);
             }
         }
     }
 }
+
+/// [`KeyRange::after`] or [`KeyRange::before`].
+type Narrow = fn(KeyRange, &[u8]) -> KeyRange;

@@ -1,6 +1,6 @@
 //! Advances the merge of one tier by one segment.
 
-use super::tiers::Tier;
+use super::tiers::{FANOUT, Tier};
 use super::{Entry, Pager, RunWriter, Runs, Scan, Segment, Unread};
 use crate::value::key::KeyRange;
 use std::rc::Rc;
@@ -43,10 +43,11 @@ impl Merge {
     /// Starts a step in the tier that [`Runs::plan_merge`] has returned.
     pub fn new(runs: &Runs, tier: usize, pager: &Rc<Pager>, has_filters: bool) -> Option<Merge> {
         let (tier, segment_bytes) = (runs.tiers.get(tier)?, pager.cache.sizes.segment_bytes);
+        let ahead_bytes = tier.inputs.len().min(FANOUT) * segment_bytes / 2;
         Some(Merge {
             output: None,
             tier: tier.clone(),
-            scan: Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, segment_bytes / 2),
+            scan: Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes),
             writer: RunWriter::new(pager, has_filters),
             budget_bytes: 8 * segment_bytes,
             is_last: false,

@@ -2,7 +2,7 @@
 
 use super::block::Block;
 use super::head::{HASH_BYTES, Head};
-use super::{Entry, Run, Segment, Unread, read_all};
+use super::{Entry, Run, Segment, Sums, Unread, read_all};
 use crate::bytes;
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::cmp::Ordering;
@@ -10,15 +10,14 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::rc::Rc;
 
-/// The rows of one partition key may all be in a small run, so each run reads ahead for them in full, up to this size.
-const COLLECTION_AHEAD_BYTES: usize = 256 * 1024;
-
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
 pub struct Scan {
     /// Newest first.
     cursors: Vec<Cursor>,
     is_forward: bool,
+    /// A miss requests about so many bytes, of all runs together.
+    pub ahead_bytes: usize,
     /// The key of the last entry returned; empty before the first.
     last: Vec<u8>,
     /// Present if damaged blocks are skipped.
@@ -46,7 +45,6 @@ struct Cursor {
     range: KeyRange,
     /// Each with the positions of its unread entries. Holding them keeps them readable, whatever the cache evicts.
     blocks: VecDeque<(Rc<Block>, Range<usize>)>,
-    ahead_bytes: usize,
     /// The number of blocks that the last miss has requested.
     requested: usize,
     /// Whether its first entry was returned last.
@@ -54,23 +52,13 @@ struct Cursor {
 }
 
 impl Scan {
-    /// Scans runs, newest first, each within its own range. A miss requests about `ahead_bytes` of the largest run, and as many keys of the
-    /// others.
+    /// Scans runs, newest first, each within its own range.
     pub(super) fn new(runs: Vec<(Run, KeyRange)>, is_forward: bool, ahead_bytes: usize) -> Scan {
-        let largest = runs.iter().map(|(run, _)| run.bytes()).max().unwrap_or(0).max(1);
-        let cursors = runs.into_iter().enumerate().map(|(age, (run, range))| Cursor {
-            ahead_bytes: ((ahead_bytes as u64 * run.bytes().min(1 << 40) / largest) as usize)
-                .max(single_hash(&range).map_or(0, |_| ahead_bytes.min(COLLECTION_AHEAD_BYTES))),
-            run,
-            age,
-            range,
-            blocks: VecDeque::new(),
-            requested: 0,
-            is_consumed: false,
-        });
+        let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor::new(run, age, range));
         Scan {
             cursors: cursors.collect(),
             is_forward,
+            ahead_bytes,
             last: Vec::new(),
             gaps: None,
         }
@@ -106,6 +94,15 @@ impl Scan {
         Some(self.last.as_slice()).filter(|last| !last.is_empty())
     }
 
+    /// The size of the entries that all runs have for that key.
+    pub fn last_bytes(&self) -> usize {
+        let consumed = self.cursors.iter().filter(|cursor| cursor.is_consumed);
+        let entries = consumed.filter_map(|cursor| cursor.entry(self.is_forward));
+        entries
+            .map(|entry| entry.key.len() + entry.value.map_or(0, |value| value.bytes.len()))
+            .sum()
+    }
+
     /// The next key's newest value, with the size that its oldest entry replaces; `None` at the end.
     ///
     /// # Errors
@@ -119,10 +116,7 @@ impl Scan {
                 .map(|cursor| cursor.advance(is_forward, gaps.as_mut())),
         );
         if filled == Err(Unread::Miss) {
-            // Otherwise each run would stop the scan at a different key.
-            for cursor in &mut self.cursors {
-                cursor.read_ahead(is_forward);
-            }
+            self.read_ahead();
         }
         filled?;
         self.cursors.retain(|cursor| !cursor.blocks.is_empty());
@@ -148,6 +142,89 @@ impl Scan {
             ..newer
         }))
     }
+
+    /// Requests blocks in the order in which the scan needs them, so that all runs last until the same key, however unevenly their keys
+    /// are distributed. It stops at a head that is not in memory, and requests that.
+    #[inline(never)]
+    fn read_ahead(&mut self) {
+        let is_forward = self.is_forward;
+        // For each cursor: the keys that are not requested, and the size of the last block that is.
+        let mut plans = Vec::new();
+        for cursor in &mut self.cursors {
+            cursor.requested = 0;
+            plans.push((Cursor::new(cursor.run.clone(), 0, cursor.range.clone()), 0, cursor));
+        }
+        let mut bytes = 0;
+        loop {
+            let open = plans.iter_mut().filter(|plan| !plan.0.range.is_empty());
+            let next = open.reduce(|a, b| {
+                if starts_before(&b.0.range, &a.0.range, is_forward) {
+                    b
+                } else {
+                    a
+                }
+            });
+            let Some((ahead, last_bytes, cursor)) = next else {
+                return;
+            };
+            bytes += std::mem::take(last_bytes);
+            if bytes >= self.ahead_bytes {
+                return;
+            }
+            let passed = ahead.pass_block(is_forward, &mut |segment, head, at, _| {
+                segment.prefetch(head, at);
+                // The scan may start near the end of its first block.
+                let share = if cursor.requested == 0 { 4 } else { 1 };
+                *last_bytes = head.blocks.get(at).map_or(0, |block| block.range.len() / share);
+                cursor.requested += 1;
+                Ok(())
+            });
+            if passed.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+/// Whether a scan in this direction reaches `a` first.
+pub(super) fn starts_before(a: &KeyRange, b: &KeyRange, is_forward: bool) -> bool {
+    match is_forward {
+        true => a.from < b.from,
+        false => b.to.is_some() && (a.to.is_none() || a.to > b.to),
+    }
+}
+
+/// If a run continues with tombstones: the rest of `range` after their last whole block, and after the last of them. It reads one block.
+pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) -> Result<[Option<KeyRange>; 2], Unread> {
+    let only_deletes = |sums: Sums| sums.count.saturating_neg() == sums.entries;
+    let (mut cursor, mut rest, mut is_first) = (Cursor::new(run.clone(), 0, range.clone()), None, true);
+    while let Some((position, segment)) = cursor.segment(is_forward) {
+        let before = cursor.range.clone();
+        let mut is_deleted = only_deletes(segment.sums);
+        cursor.pass(position, None, is_forward);
+        if !is_deleted || cursor.range.is_empty() {
+            cursor.range = before;
+            cursor.pass_block(is_forward, &mut |_, head, at, _| {
+                is_deleted = head.blocks.get(at).is_some_and(|block| only_deletes(head.sums(block)));
+                Ok(())
+            })?;
+        }
+        // The values of the first block may all lie before the range.
+        if cursor.range.is_empty() || !is_deleted && !is_first {
+            break;
+        }
+        (rest, is_first) = (is_deleted.then(|| cursor.range.clone()), false);
+    }
+    cursor.range = rest.as_ref().unwrap_or(range).clone();
+    cursor.take_block(is_forward)?;
+    cursor.range = KeyRange::nothing();
+    let (narrow, mut exact) = (if is_forward { KeyRange::after } else { KeyRange::before }, None);
+    while let Some(entry) = cursor.entry(is_forward).filter(|entry| entry.value.is_none()) {
+        exact = Some(narrow(exact.unwrap_or_else(|| range.clone()), entry.key));
+        cursor.is_consumed = true;
+        cursor.advance(is_forward, None)?;
+    }
+    Ok([rest, exact])
 }
 
 /// Whether a key at or above `last` can be below `to`, apart from `last` itself.
@@ -161,7 +238,21 @@ fn single_hash(range: &KeyRange) -> Option<&[u8]> {
     range.to.as_ref()?.as_bytes().starts_with(hash).then_some(hash)
 }
 
+/// Gets the position of a block, and the keys that the cursor has yet to pass.
+type BlockVisitor<'v> = dyn FnMut(&Rc<Segment>, &Head, usize, &KeyRange) -> Result<(), Unread> + 'v;
+
 impl Cursor {
+    fn new(run: Run, age: usize, range: KeyRange) -> Cursor {
+        Cursor {
+            run,
+            age,
+            range,
+            blocks: VecDeque::new(),
+            requested: 0,
+            is_consumed: false,
+        }
+    }
+
     fn entry(&self, is_forward: bool) -> Option<Entry<'_>> {
         let (block, unread) = self.blocks.front()?;
         block.entry(if is_forward { unread.start } else { unread.end - 1 })
@@ -230,34 +321,47 @@ impl Cursor {
 
     /// Moves the keys of the next block from `range` to `blocks`.
     fn take_block(&mut self, is_forward: bool) -> Result<(), Unread> {
+        let mut taken = None;
+        self.pass_block(is_forward, &mut |segment, head, at, range| {
+            let block = segment.block(head, at)?;
+            let end = (range.to.as_ref()).map_or(block.len(), |to| block.position(to.as_bytes()));
+            let unread = block.position(range.from.as_bytes())..end;
+            taken = (!unread.is_empty()).then_some((block, unread));
+            Ok(())
+        })?;
+        taken.into_iter().for_each(|block| self.blocks.push_back(block));
+        Ok(())
+    }
+
+    /// Visits the next block, and removes its keys from `range`. A segment that its filter excludes is passed without a visit.
+    #[inline(never)]
+    fn pass_block(&mut self, is_forward: bool, visit: &mut BlockVisitor<'_>) -> Result<(), Unread> {
         let Some((position, segment)) = self.segment(is_forward) else {
             self.range = KeyRange::nothing();
             return Ok(());
         };
-        let head = segment.head()?;
-        let mut passed = 0..head.blocks.len();
+        let (head, mut boundary) = (segment.head()?, None);
         if !self.is_filtered(&head) {
             let at = self.block_position(&head, is_forward);
-            let block = segment.block(&head, at)?;
-            let end = (self.range.to.as_ref()).map_or(block.len(), |to| block.position(to.as_bytes()));
-            let unread = block.position(self.range.from.as_bytes())..end;
-            if !unread.is_empty() {
-                self.blocks.push_back((block, unread));
-            }
-            passed = at..at + 1;
+            visit(&segment, &head, at, &self.range)?;
+            boundary = head.blocks.get(at.wrapping_sub(usize::from(!is_forward)));
         }
-        let last_of = |at: usize| head.blocks.get(at).map(|block| head.last(block));
-        let range = std::mem::replace(&mut self.range, KeyRange::nothing());
-        if is_forward {
-            self.range = range.after(last_of(passed.end - 1).unwrap_or_default());
-            return Ok(());
-        }
-        let earlier_segment = position.checked_sub(1).and_then(|at| self.run.segments().get(at));
-        let earlier = passed.start.checked_sub(1).and_then(last_of);
-        if let Some(last) = earlier.or(earlier_segment.map(|segment| segment.last.as_bytes())) {
-            self.range = range.before(&[last, &[0]].concat());
-        }
+        self.pass(position, boundary.map(|block| head.last(block)), is_forward);
         Ok(())
+    }
+
+    /// Moves to the boundary after the key `last`, or without one past the segment at `position`.
+    #[inline(never)]
+    fn pass(&mut self, position: usize, last: Option<&[u8]>, is_forward: bool) {
+        let segment = self.run.segments().get(position.wrapping_sub(usize::from(!is_forward)));
+        let range = std::mem::replace(&mut self.range, KeyRange::nothing());
+        if let Some(last) = last.or(segment.map(|segment| segment.last.as_bytes())) {
+            self.range = if is_forward {
+                range.after(last)
+            } else {
+                range.before(&[last, &[0]].concat())
+            };
+        }
     }
 
     /// Passes the block or segment that [`Cursor::take_block`] has failed to read.
@@ -277,39 +381,5 @@ impl Cursor {
             age: self.age,
             head,
         })
-    }
-
-    /// Requests the next blocks, unless this cursor still holds many. It stops at a head that is not in memory, and requests that.
-    fn read_ahead(&mut self, is_forward: bool) {
-        let held: usize = self.blocks.iter().skip(1).map(|(block, _)| block.bytes.len()).sum();
-        let Some((mut position, _)) = self.segment(is_forward).filter(|_| 2 * held < self.ahead_bytes) else {
-            return;
-        };
-        let next = |at: usize| if is_forward { at + 1 } else { at.wrapping_sub(1) };
-        let is_passed = |last: &[u8]| !is_forward && last < self.range.from.as_bytes();
-        let mut bytes = 0;
-        self.requested = 0;
-        while let Some(segment) = self.run.segments().get(position)
-            && !is_passed(segment.last.as_bytes())
-            && let Some(head) = segment.head().ok().filter(|head| !self.is_filtered(head))
-        {
-            let mut at = self.block_position(&head, is_forward);
-            while let Some(block) = head.blocks.get(at) {
-                // The scan may start near the end of its first block.
-                let is_first = self.requested == 0;
-                bytes += block.range.len() / if is_first { 4 } else { 1 };
-                if is_passed(head.last(block)) || is_first && !self.blocks.is_empty() && bytes >= self.ahead_bytes {
-                    return;
-                }
-                segment.prefetch(&head, at);
-                self.requested += 1;
-                if bytes >= self.ahead_bytes || is_forward && !has_room_after(head.last(block), self.range.to.as_ref())
-                {
-                    return;
-                }
-                at = next(at);
-            }
-            position = next(position);
-        }
     }
 }

@@ -67,6 +67,10 @@ impl Store {
         let changes: BTreeMap<_, _> = (0..random.rand_range(1..120))
             .map(|_| (key(random), (random.rand_range(0..4) > 0).then(|| value(random))))
             .collect();
+        self.write(runs, model, changes);
+    }
+
+    fn write(&mut self, runs: &mut Runs, model: &mut Model, changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>) {
         let mut writer = RunWriter::new(&self.pager, true);
         let mut segments = Vec::new();
         for (key, value) in changes {
@@ -201,6 +205,36 @@ fn reads_match_a_map_during_merges_and_after_restarts() {
             "a full merge leaves no obsolete entry"
         );
     }
+}
+
+#[test]
+fn skipping_deleted_keys_passes_no_value() {
+    let mut skips = 0;
+    for seed in 0..10 * SEEDS {
+        let (random, mut store) = (&mut Rand32::new(seed), Store::new(0));
+        let (mut runs, mut model) = filled(&mut store, random);
+        let (is_forward, from) = (seed % 2 == 0, OrderedBytes::new(&key(random)));
+        let range = KeyRange { from, to: None };
+        for _ in 0..3 {
+            let mut keys: Vec<_> = model.keys().filter(|key| range.contains(key)).cloned().collect();
+            if !is_forward {
+                keys.reverse();
+            }
+            let deleted = keys.into_iter().take(30).filter(|_| random.rand_range(0..40) > 0);
+            store.write(&mut runs, &mut model, deleted.map(|key| (key, None)).collect());
+            if seed % 3 == 0 {
+                store.merge(&mut runs, false);
+            }
+            if let Some(rest) = store.read(|| runs.skip_deleted(&range, is_forward)).unwrap() {
+                assert!(
+                    model.keys().all(|key| rest.contains(key) == range.contains(key)),
+                    "seed {seed}"
+                );
+                skips += 1;
+            }
+        }
+    }
+    assert!(skips > SEEDS, "{skips}");
 }
 
 #[test]

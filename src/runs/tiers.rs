@@ -3,13 +3,14 @@
 //! Compaction is size-tiered: four adjacent runs of one size class become one. All runs are merged when a sixth of their content is
 //! obsolete, which bounds the stored size. A merge is incremental, and its position is stored, so it survives a restart.
 
+use super::scan::{after_tombstones, starts_before};
 use super::{Run, Scan, Segment, SegmentPool, Sums, Unread, Value, read_all};
 use crate::bytes;
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
-const FANOUT: usize = 4;
+pub(super) const FANOUT: usize = 4;
 /// All runs are merged once one in so many entries or bytes is obsolete.
 const OBSOLETE_SHARE: i64 = 6;
 
@@ -175,6 +176,34 @@ impl Runs {
         let tiers = self.tiers.iter().rev();
         let runs = tiers.flat_map(|tier| tier.unmerged(range).chain([(tier.output.clone(), range.clone())]));
         Scan::new(runs.collect(), is_forward, ahead_bytes)
+    }
+
+    /// A rest of `range` that has all of its values, but few of the deleted keys before them. Adjacent tombstones suggest where those end,
+    /// and equal counts prove that no value lies in between. So it reads a few blocks, however many keys it passes.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    #[inline(never)]
+    pub fn skip_deleted(&self, range: &KeyRange, is_forward: bool) -> Result<Option<KeyRange>, Unread> {
+        let count = |range: &KeyRange| {
+            let start = if is_forward {
+                Some(&range.from)
+            } else {
+                range.to.as_ref()
+            };
+            start.map_or(Ok(0), |key| Ok(self.sums_from(key.as_bytes())?.count))
+        };
+        let mut best = None;
+        read_all(self.runs().map(|run| {
+            read_all(after_tombstones(run, range, is_forward)?.iter().flatten().map(|rest| {
+                let after = count(rest);
+                if count(range)? == after? && starts_before(best.as_ref().unwrap_or(range), rest, is_forward) {
+                    best = Some(rest.clone());
+                }
+                Ok(())
+            }))
+        }))?;
+        Ok(best)
     }
 
     /// Starts the merges that are due, or one of all runs if `is_forced`. Returns the tier whose merge should continue: the newest, which is

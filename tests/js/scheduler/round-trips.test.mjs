@@ -3,7 +3,18 @@
 import assert from 'node:assert/strict';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
-import { COLLECTION_SIZE, itemOf, keyOf, NEW_INDEX, queryOf, range, TableName, TRIP_MS, testsOn } from './gated-database.mjs';
+import {
+  COLLECTION_SIZE,
+  itemOf,
+  keyOf,
+  NEW_INDEX,
+  putAll,
+  queryOf,
+  range,
+  TableName,
+  TRIP_MS,
+  testsOn,
+} from './gated-database.mjs';
 
 const ITEMS = 10_000;
 const test = await testsOn(
@@ -98,6 +109,20 @@ test('each page of a Scan: at most 3 round trips', async ({ doc, storage }) => {
   while (pages.at(-1).LastEvaluatedKey);
   assert.equal((await allItems(pages)).length, ITEMS);
   assert.ok(Math.max(...trips) <= 3, `${trips} round trips`);
+});
+
+test('a Scan page reads all runs ahead to the same key, however uneven they are', async ({ db, doc, storage }) => {
+  const { Items, LastEvaluatedKey } = await doc.scan({ TableName, Limit: 600 });
+  await putAll(
+    doc,
+    Items.map((item) => ({ ...item, version: 1 })),
+  );
+  // It evicts their blocks, and loads all heads.
+  for (let ExclusiveStartKey = LastEvaluatedKey; ExclusiveStartKey; await host.sleep(1_000))
+    ExclusiveStartKey = (await doc.scan({ TableName, ExclusiveStartKey, Limit: 300, Select: 'COUNT' })).LastEvaluatedKey;
+  assert.equal((await db.storageStats()).runs, 2);
+  storage.delayMs = TRIP_MS;
+  assert.ok((await tripsOf(() => doc.scan({ TableName }))) <= 2);
 });
 
 /** Closed-loop clients on random items outside the first collection. They start at different times. Returns the trips of each request. */
