@@ -24,13 +24,21 @@ const NEW_INDEX = {
   ],
 };
 
-/** It has a lock and reads ranges. `completed` counts the calls that were delayed. */
+/**
+ * It has a lock and reads ranges. `completed` counts the calls that were delayed. `trips` is the longest chain of them in which each began after
+ * the previous one had ended.
+ */
 function slowStorage() {
   const memory = new MemoryStorage();
-  const storage = { isExclusive: true, supportsGetRange: true, isSlow: false, completed: 0 };
+  const storage = { isExclusive: true, supportsGetRange: true, isSlow: false, completed: 0, trips: 0 };
   for (const name of ['get', 'getRange', 'put', 'delete', 'list', 'batch']) {
     storage[name] = async (...given) => {
-      if (storage.isSlow) await sleep(TRIP_MS).then(() => storage.completed++);
+      if (storage.isSlow) {
+        const trip = storage.trips + 1;
+        await sleep(TRIP_MS);
+        storage.completed += 1;
+        storage.trips = Math.max(storage.trips, trip);
+      }
       return memory[name](...given);
     };
   }
@@ -66,7 +74,7 @@ function requestsOf(doc, count) {
   };
 }
 
-async function measureRoundTrips({ batchGet, scan, get, query, overwrite }) {
+async function measureRoundTrips(storage, { batchGet, scan, get, query, overwrite }) {
   const rows = [];
   for (const [name, request, count, inFlight, share, target] of [
     ['BatchGetItem of 100', batchGet, 7, 1, 0.5, 2],
@@ -75,12 +83,20 @@ async function measureRoundTrips({ batchGet, scan, get, query, overwrite }) {
     ['Query of 20 items, 32 in flight', query, 1_000, 32, 0.5, 1.5],
     ['Overwrite, 32 in flight, p99', overwrite, 6_000, 32, 0.99, 4],
   ]) {
-    const ms = percentile(await latenciesOf(count, inFlight, request), share);
-    rows.push({ name, ms, trips: ms / TRIP_MS, target });
+    const trips = [];
+    const counted = async () => {
+      const before = storage.trips;
+      await request();
+      trips.push(storage.trips - before);
+    };
+    const ms = percentile(await latenciesOf(count, inFlight, counted), share);
+    // The median of small integers would hide a second trip in almost half of the requests.
+    const mean = trips.reduce((sum, one) => sum + one) / count;
+    rows.push({ name, ms, trips: share === 0.5 ? mean : percentile(trips, share), target });
   }
   printTable('Round trips', [
-    ['', 'Latency', 'Round trips'],
-    ...rows.map(({ name, ms, trips }) => [name, duration(ms * 1000), trips.toFixed(1)]),
+    ['', 'Latency', `Latency / ${TRIP_MS} ms`, 'Serial round trips'],
+    ...rows.map(({ name, ms, trips }) => [name, duration(ms * 1000), (ms / TRIP_MS).toFixed(1), trips.toFixed(1)]),
   ]);
   for (const { name, trips, target } of rows) printTarget(trips <= target, `${name}: target ${target}`);
 }
@@ -139,7 +155,7 @@ export async function measureSlowStorage({ scale }) {
   // Warms the compiler, and the cache with the segments' indexes.
   await runClients(count / 10, 32, requests.get);
   storage.isSlow = true;
-  await measureRoundTrips(requests);
+  await measureRoundTrips(storage, requests);
   await measureCachedGets(db, storage, requests);
   storage.isSlow = false;
   await db.close();
