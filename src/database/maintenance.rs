@@ -221,6 +221,7 @@ impl Maintenance {
     }
 
     pub fn reject_compaction(&mut self, out: &mut Outbox) {
+        self.merger.is_compaction_unfinished = false;
         if let Some((job, _)) = self.compaction.take() {
             out.emit(Event::Rejected { job });
         }

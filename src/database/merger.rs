@@ -44,6 +44,8 @@ pub(super) struct Merger {
     pub has_debt: bool,
     /// Whether a compaction merges all runs.
     is_forced: bool,
+    /// Whether the next forced flush continues a compaction.
+    pub is_compaction_unfinished: bool,
     /// Whether a tree has worked off its debt while a merge was due.
     is_cut_short: bool,
     /// Counts the flushes. It is the clock of the backoff.
@@ -83,6 +85,7 @@ impl Merger {
             debt.bytes += tree.bytes * DEBT_PER_BYTE;
             if is_forced {
                 debt.bytes = COMPACTED_SEGMENTS * self.segment_bytes;
+                debt.needs_full_merge |= !self.is_compaction_unfinished;
             }
             base.debt.set(debt);
             debt.bytes > 0 || debt.backoff.failures > 0
@@ -99,7 +102,11 @@ impl Merger {
     /// Records that a catalog has the progress so far. Returns whether merges are left.
     pub fn note_install(&mut self) -> bool {
         self.uninstalled = 0;
-        self.has_debt || self.is_cut_short
+        let is_unfinished = self.has_debt || self.is_cut_short;
+        if self.is_forced {
+            self.is_compaction_unfinished = is_unfinished;
+        }
+        is_unfinished
     }
 
     /// Drops the debt, and the progress that is not installed. The outcome of a read in flight is ignored.
@@ -216,20 +223,24 @@ impl Merger {
     }
 
     fn plan_tree(&mut self, base: &Base, has_filters: bool) -> bool {
-        let debt = base.debt.get();
+        let mut debt = base.debt.get();
         // The output of a backfill, which comes second, is still growing.
         let mut may_force = self.is_forced;
         base.edit_merged(&mut |runs| {
             if debt.bytes == 0 || self.merge.is_some() {
                 return;
             }
-            // Under steady writes there is always a new run. It does not justify rewriting a large tree.
-            let (oldest, all) = (
-                runs.runs().next().map_or(0, Run::bytes),
-                runs.runs().map(Run::bytes).sum::<u64>(),
-            );
-            let is_forced =
-                std::mem::take(&mut may_force) && (all <= debt.bytes || all - oldest > all / COMPACTED_SEGMENTS);
+            let is_forced = std::mem::take(&mut may_force) && {
+                let (oldest, all) = (
+                    runs.runs().next().map_or(0, Run::bytes),
+                    runs.runs().map(Run::bytes).sum::<u64>(),
+                );
+                let is_first = runs.merge_progress() == (0, 0) && std::mem::take(&mut debt.needs_full_merge);
+                // Under steady writes there is always a new run. It justifies rewriting a large tree only once, to erase deleted data.
+                is_first && runs.sums().entries > runs.sums().count
+                    || all <= debt.bytes
+                    || all - oldest > all / COMPACTED_SEGMENTS
+            };
             // A damaged block must not delay the merges of newer runs.
             let is_due = |tier: &usize| self.is_forced || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
             let tier = runs
@@ -239,8 +250,9 @@ impl Merger {
             self.patience_ms = PATIENCE_MS_PER_RUN * runs.runs().count() as u64;
         });
         if self.merge.is_none() {
-            base.debt.set(MergeDebt { bytes: 0, ..debt });
+            debt.bytes = 0;
         }
+        base.debt.set(debt);
         self.merge.is_some()
     }
 

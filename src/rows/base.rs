@@ -49,6 +49,8 @@ pub struct MergeDebt {
     pub backoff: Backoff,
     /// The position of the last merge that has failed.
     pub failed_tier: usize,
+    /// Whether a compaction has yet to begin the merge of all runs.
+    pub needs_full_merge: bool,
 }
 
 impl Base {
