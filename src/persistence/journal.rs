@@ -113,11 +113,11 @@ impl Journal {
                 .any(|(backup, rows)| is_new(backup.rows) && is_new(backup.table.id) && has_runs(rows))
     }
 
-    /// Whether backfills have produced enough for a checkpoint of its own.
+    /// Whether a checkpoint is needed to store the progress of backfills, or to free memory.
     pub fn has_backlog(region: &Region) -> bool {
         paging::pager(region.cluster()).is_some_and(|pager| {
             let share = if paging::is_building(region.cluster()) { 1 } else { 8 };
-            pager.backlog.get() >= pager.cache.sizes.segment_bytes / share
+            pager.wants_checkpoint.get() || pager.backlog.get() >= pager.cache.sizes.segment_bytes / share
         })
     }
 

@@ -26,6 +26,8 @@ const UNDO: u64 = 7;
 
 /// The input entries of one [`Build::advance`].
 const SLICE_ENTRIES: usize = 128;
+/// Progress is stored after so many segments of input, because a sparse index may never fill one with output.
+const UNSTORED_SEGMENTS: usize = 2;
 /// Restores of restores nest only while each is incomplete.
 const DEPTH_MAX: usize = 64;
 
@@ -69,6 +71,8 @@ struct State {
 struct Buffer {
     bytes: Vec<u8>,
     entries: Vec<Buffered>,
+    /// The input that it was computed from.
+    input_bytes: usize,
 }
 
 #[derive(Debug)]
@@ -225,9 +229,12 @@ impl Build {
         while !is_done && state.entries < SLICE_ENTRIES && state.buffer.bytes.len() < segment_bytes {
             is_done = !self.recipe.convert(scan.next_entry()?, &mut state.buffer)?;
             state.entries += 1;
+            state.buffer.input_bytes += scan.last_bytes();
         }
         state.entries = 0;
-        if is_done || state.buffer.bytes.len() >= segment_bytes {
+        let is_overdue = state.buffer.input_bytes >= UNSTORED_SEGMENTS * segment_bytes;
+        pager.wants_checkpoint.update(|wants| wants || is_overdue);
+        if is_done || is_overdue || state.buffer.bytes.len() >= segment_bytes {
             let is_hashed = !matches!(&self.recipe, Recipe::Index(derivation) if !derivation.is_hashed());
             let run = std::mem::take(&mut state.buffer).into_run(RunWriter::new(pager, is_hashed));
             pager.backlog.update(|bytes| bytes.saturating_add(run.bytes() as usize));

@@ -33,6 +33,8 @@ pub struct Pager {
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
+    /// Requests a checkpoint, however short the journal is.
+    pub wants_checkpoint: Cell<bool>,
 }
 
 /// Counters since the database was opened.
@@ -72,6 +74,7 @@ impl Pager {
             attempt: RefCell::default(),
             stats: Cell::default(),
             backlog: Cell::new(0),
+            wants_checkpoint: Cell::new(false),
         })
     }
 

@@ -213,6 +213,7 @@ impl Journal {
         });
         let tables = tables.collect::<Option<_>>().ok_or(Corrupt::Undecodable)?;
         pager.backlog.set(0);
+        pager.wants_checkpoint.set(false);
         Ok(Checkpoint {
             options,
             records,
