@@ -55,6 +55,22 @@ pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
     paging.rounds.take();
     let timers = suspended_messages(origin).filter(|envelope| envelope.from == envelope.to);
     cluster.runtime.deliver_first(timers.cloned().collect());
+    resume_sweeps(cluster);
+}
+
+/// Lets TTL sweeps continue, because their deletions so far are being stored.
+pub fn resume_sweeps(cluster: &mut Cluster) {
+    cluster.runtime.budget().swept_bytes = 0;
+}
+
+/// Stops TTL and auto scaling. Backfills complete in memory, because no checkpoint will store them.
+pub fn mark_read_only(cluster: &mut Cluster) {
+    cluster
+        .runtime
+        .paging
+        .iter_mut()
+        .for_each(|paging| paging.is_stored = false);
+    cluster.with_admin(|admin, out| admin.pause_expiry(true, out));
 }
 
 /// Lets an empty cluster hold the stored rows of `origin`, as a fork does. Their segments register misses with that pager.

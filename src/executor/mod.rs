@@ -375,6 +375,7 @@ impl Executor {
     pub fn mark_persisted(&mut self) {
         self.unpersisted_bytes = Some(0);
         fix_record_times(&mut self.cluster);
+        paging::resume_sweeps(&mut self.cluster);
     }
 
     /// Whether a journal stores the data.

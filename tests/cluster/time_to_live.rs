@@ -58,7 +58,10 @@ fn items_go_a_moment_after_they_have_expired() {
 
 #[test]
 fn sweeps_on_demand_delete_all_expired_items_and_leave_only_the_timer_that_is_needed() {
-    let mut door = Door::new(RegionOptions::default());
+    let mut door = Door::new(RegionOptions {
+        is_paced: true,
+        ..RegionOptions::default()
+    });
     door.ok(Operation::CreateTable, TABLE);
     door.ok(Operation::UpdateTimeToLive, ENABLE);
     let sweeps = |door: &mut Door| {
@@ -143,7 +146,7 @@ fn expiry_is_the_services_deletion_and_reaches_indexes_and_streams() {
 }
 
 #[test]
-fn more_items_than_one_sweep_takes_go_in_several() {
+fn sweeps_follow_each_other_until_no_item_is_overdue() {
     let mut door = Door::new(RegionOptions::default());
     door.ok(Operation::CreateTable, TABLE);
     for number in 0..2_500 {
@@ -151,10 +154,6 @@ fn more_items_than_one_sweep_takes_go_in_several() {
     }
     door.ok(Operation::UpdateTimeToLive, ENABLE);
     door.advance_ms(15_000);
-    assert_eq!(door.scan_count(None), 1_500);
-    door.advance_ms(5_000);
-    assert_eq!(door.scan_count(None), 500);
-    door.advance_ms(5_000);
     assert_eq!(door.scan_count(None), 0);
 }
 

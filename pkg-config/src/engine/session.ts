@@ -552,6 +552,8 @@ export class Session extends Backend implements EncodedResponse {
     // Readers see another state now. The tick updates the registers, which wakes stream subscriptions.
     if (hasChanged) this.tickInBackground();
     else this.notify();
+    // TTL sweeps may have paused for this commit.
+    if (this.rejection === undefined && this.engine.hasPostponed()) this.schedule();
   }
 
   /** The error for a write that could not be stored. */

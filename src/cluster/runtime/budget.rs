@@ -1,7 +1,7 @@
 //! Limits the background work of one call. A large table is backfilled in slices, so that no call blocks its thread for
 //! long and requests run in between.
 
-use crate::cluster::message::{ActorId, Envelope, Message};
+use crate::cluster::message::{ActorId, ControlMessage, Envelope, Message};
 
 /// Rows that a backfill copies regardless of the budget, so that small tables get their index synchronously.
 pub const UNBUDGETED_ROWS: usize = 4_096;
@@ -12,6 +12,10 @@ const ROWS_PER_REQUEST: usize = 128;
 
 /// Work that is postponed to a step also runs in one of so many other calls, because a host may have no timer.
 const CALLS_PER_SLICE: u8 = 16;
+/// TTL sweeps continue twice as often. Even transactions then write fewer items than they delete.
+const CALLS_PER_SWEEP: u8 = 8;
+/// Deleted rows stay in memory until a checkpoint, so sweeps pause when so many bytes of them are in no commit batch.
+pub const SWEPT_BYTES_MAX: usize = 4 << 20;
 
 /// Why the cluster was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +37,12 @@ pub struct WorkBudget {
     postponed_to_step: Vec<Envelope>,
     /// The calls since that last ran.
     calls: u8,
+    /// The sweepers that have more to delete.
+    sweepers: Vec<ActorId>,
+    /// The calls since they last ran.
+    sweep_calls: u8,
+    /// The size of the rows that they have deleted since the last commit batch.
+    pub swept_bytes: usize,
 }
 
 impl WorkBudget {
@@ -43,6 +53,9 @@ impl WorkBudget {
             postponed: Vec::new(),
             postponed_to_step: Vec::new(),
             calls: 0,
+            sweepers: Vec::new(),
+            sweep_calls: 0,
+            swept_bytes: 0,
         }
     }
 
@@ -61,7 +74,36 @@ impl WorkBudget {
             self.calls = 0;
             self.postponed.append(&mut self.postponed_to_step);
         }
+        if self.has_sweeps() {
+            self.continue_sweeps(kind);
+        }
         std::mem::take(&mut self.postponed)
+    }
+
+    #[cold]
+    fn continue_sweeps(&mut self, kind: CallKind) {
+        self.sweep_calls += 1;
+        if kind == CallKind::Step || self.sweep_calls == CALLS_PER_SWEEP {
+            self.sweep_calls = 0;
+            for sweeper in std::mem::take(&mut self.sweepers) {
+                self.postpone(sweeper, ControlMessage::Tick.into());
+            }
+        }
+    }
+
+    /// Sends a sweeper a tick in a later call, once [`WorkBudget::may_sweep`].
+    pub fn postpone_sweep(&mut self, sweeper: ActorId) {
+        if !self.sweepers.contains(&sweeper) {
+            self.sweepers.push(sweeper);
+        }
+    }
+
+    pub fn may_sweep(&self) -> bool {
+        !self.is_bounded || self.swept_bytes < SWEPT_BYTES_MAX
+    }
+
+    fn has_sweeps(&self) -> bool {
+        !self.sweepers.is_empty() && self.may_sweep()
     }
 
     /// Takes `rows` from the budget; false if it is insufficient.
@@ -93,7 +135,7 @@ impl WorkBudget {
     }
 
     pub fn has_postponed(&self) -> bool {
-        self.has_postponed_rows() || !self.postponed_to_step.is_empty()
+        self.has_postponed_rows() || !self.postponed_to_step.is_empty() || self.has_sweeps()
     }
 
     /// Whether a log consumer has yet to complete its backfill.

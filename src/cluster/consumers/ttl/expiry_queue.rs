@@ -16,8 +16,8 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 const EXPIRY_BYTES: usize = size_of::<u64>();
-/// Maximum deletions per sweep. The rest follow one interval later.
-const SWEEP_ROWS_MAX: usize = 1_000;
+/// Maximum deletions per sweep.
+pub(super) const SWEEP_ROWS_MAX: usize = 1_000;
 /// All partitions share the stored index, so a sweep also passes the entries of others.
 const EXAMINED_MAX: usize = 64 * SWEEP_ROWS_MAX;
 /// Each conversion takes memory. After the clock was set back, stored rows beyond these keep their stated expiry, which is the later one.
@@ -184,17 +184,19 @@ impl ExpiryQueue {
     ///
     /// # Errors
     /// [`Unread::Miss`]. Repeating the call continues the sweep. Entries in a damaged block wait for a later sweep.
-    pub fn due(&mut self, now: Time) -> Result<Vec<Due>, Unread> {
+    pub fn due(&mut self, now: Time, rows_max: usize) -> Result<Vec<Due>, Unread> {
         let is_backfilling = self.rows.base().is_some_and(|base| base.is_backfilling());
         let skips_stored = is_backfilling || self.floor.is_none();
         let stored = match skips_stored {
             true => Err(Unread::Failed),
-            false => self.convert().and_then(|()| self.scan(self.rows.clone(), now)),
+            false => self
+                .convert()
+                .and_then(|()| self.scan(self.rows.clone(), now, rows_max)),
         };
         self.is_unreadable = !skips_stored && matches!(stored, Err(Unread::Failed));
         let due = match stored {
             Err(Unread::Miss) => return Err(Unread::Miss),
-            Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now)?.0,
+            Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now, rows_max)?.0,
             Ok((due, next)) => {
                 let first = due.first().map(|entry| OrderedBytes::new(entry.key())).or(next);
                 let first = first.into_iter().chain(self.overlooked.take()).min();
@@ -216,7 +218,7 @@ impl ExpiryQueue {
     }
 
     /// The partition's entries that are due, and the key at which the scan has stopped.
-    fn scan(&mut self, rows: Rows, now: Time) -> Result<(Vec<Row>, Option<OrderedBytes>), Unread> {
+    fn scan(&mut self, rows: Rows, now: Time, rows_max: usize) -> Result<(Vec<Row>, Option<OrderedBytes>), Unread> {
         let mut sweep = self.sweep.take().unwrap_or_else(|| Sweep {
             rest: self
                 .first(now)
@@ -230,10 +232,7 @@ impl ExpiryQueue {
             true,
             sweep.examined.saturating_mul(64).min(READ_AHEAD_BYTES),
             |entry| {
-                if !split(entry.key()).0.is_due(now)
-                    || sweep.due.len() == SWEEP_ROWS_MAX
-                    || sweep.examined == EXAMINED_MAX
-                {
+                if !split(entry.key()).0.is_due(now) || sweep.due.len() >= rows_max || sweep.examined == EXAMINED_MAX {
                     next = Some(OrderedBytes::new(entry.key()));
                     return ControlFlow::Break(());
                 }

@@ -3,6 +3,8 @@
 //! It consumes the committed log into an expiry queue. It has one timer, for
 //! the earliest expiry, or none if nothing expires. It sweeps at multiples of [`SWEEP_STEP`], so an expired item stays
 //! readable for a short time, as on AWS. The leader rechecks the item, so one that was rewritten meanwhile survives.
+//!
+//! A sweep that reaches its limit is followed by the next as soon as it is complete, so deletions keep up with any rate of writes.
 
 mod expiry_queue;
 
@@ -10,6 +12,7 @@ use super::backfill::Backfill;
 use super::subscription::Subscription;
 use crate::cluster::message::{ActorId, ControlMessage, Message, RequestId, StreamMessage, SweeperId};
 use crate::cluster::runtime::Runtime;
+use crate::cluster::runtime::budget::SWEPT_BYTES_MAX;
 use crate::cluster::topology::{Route, TableOrIndex};
 use crate::error::Error;
 use crate::features::Feature;
@@ -20,7 +23,7 @@ use crate::request::plan::{Action, OnFailure, Write};
 use crate::rows::Rebase;
 use crate::table::{AttributeName, Table, TableId};
 use crate::time::{Span, Time};
-use expiry_queue::{Due, ExpiryQueue};
+use expiry_queue::{Due, ExpiryQueue, SWEEP_ROWS_MAX};
 use std::rc::Rc;
 
 /// Sweeps run at multiples of this interval.
@@ -57,6 +60,8 @@ pub struct Sweeper {
     has_failed: bool,
     /// Whether it has deleted anything.
     has_deleted: bool,
+    /// If it has reached its limit: the replies that the next sweep waits for.
+    awaited: usize,
 }
 
 impl Sweeper {
@@ -73,6 +78,7 @@ impl Sweeper {
             backoff: Backoff::default(),
             has_failed: false,
             has_deleted: false,
+            awaited: 0,
         }
     }
 
@@ -136,9 +142,11 @@ impl Sweeper {
                 self.deadline = None;
                 self.arm_timer(out);
             }
+            Message::Control(ControlMessage::Tick) if !out.budget().may_sweep() => out.budget().postpone_sweep(own),
             Message::Control(ControlMessage::Tick) => {
+                let rows_max = self.rows_max(out);
                 let cutoff = Time::from_micros(out.now().micros().saturating_sub(lag(out).micros()));
-                let Ok(due) = self.queue.due(cutoff) else {
+                let Ok(due) = self.queue.due(cutoff, rows_max) else {
                     return out.stall(own, own, message);
                 };
                 self.deadline = None;
@@ -151,14 +159,41 @@ impl Sweeper {
                 } else if due.is_empty() {
                     self.deleted = 0;
                 }
-                self.sweep(due, out);
+                let is_full = due.len() >= rows_max;
+                let sent = self.sweep(due, out);
+                self.awaited = if is_full { sent } else { 0 };
                 self.arm_timer(out);
             }
             other => other.unexpected(),
         }
     }
 
+    /// A sweep loads all of its stored rows at once, so it takes fewer if they are large.
+    fn rows_max(&self, out: &mut Runtime) -> usize {
+        let is_paced = out.budget().is_bounded();
+        let base = out.base(self.table.id).filter(|_| is_paced);
+        let sums = base.map(|base| base.parts().0.sums()).unwrap_or_default();
+        let row_bytes = (sums.bytes / sums.count.max(1)).max(1);
+        ((SWEPT_BYTES_MAX as i64 / row_bytes) as usize).clamp(1, SWEEP_ROWS_MAX)
+    }
+
+    /// Counts a reply to a sweep that has reached its limit. The last one starts the next sweep, unless this one has made no progress.
+    fn count_reply(&mut self, out: &mut Runtime) {
+        self.awaited -= 1;
+        if self.awaited > 0 || !self.has_deleted {
+            return;
+        }
+        let own = ActorId::Sweeper(self.id);
+        self.deadline = Some(out.now());
+        if out.budget().is_bounded() {
+            out.budget().postpone_sweep(own);
+        } else {
+            out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
+        }
+    }
+
     fn on_reply(&mut self, reply: Reply, out: &mut Runtime) {
+        let is_awaited = self.awaited > 0 && matches!(reply, Reply::Wrote { .. } | Reply::Failed { .. });
         let (now, clock) = (out.now(), out.callers_clock());
         match reply {
             Reply::Feed(Feed::Subscribed(subscribed)) if !self.subscription.awaits(&subscribed) => {}
@@ -182,6 +217,9 @@ impl Sweeper {
             // Only the log updates the queue, so the next sweep retries a failed deletion.
             Reply::Wrote { written, .. } if written.before.is_some() && written.after.is_none() => {
                 (self.deleted, self.has_deleted) = (self.deleted + 1, true);
+                if out.budget().is_bounded() && out.paging.as_ref().is_some_and(|paging| paging.is_stored) {
+                    out.budget().swept_bytes += written.before.as_ref().map_or(0, |item| item.size_bytes());
+                }
                 if Feature::Metrics.is_built() {
                     let counts = out
                         .metrics_mut()
@@ -192,6 +230,9 @@ impl Sweeper {
             Reply::Failed { error, .. } if matches!(*error, Error::Unreadable { .. }) => self.note_failure(now),
             Reply::Wrote { .. } | Reply::Failed { .. } | Reply::NotServed(_) => {}
             other => Message::Reply(other).unexpected(),
+        }
+        if is_awaited {
+            self.count_reply(out);
         }
         self.arm_timer(out);
     }
@@ -234,8 +275,8 @@ impl Sweeper {
         self.deadline
     }
 
-    /// Sends the leader deletions for the expired rows.
-    fn sweep(&mut self, due: Vec<Due>, out: &mut Runtime) {
+    /// Sends the leader deletions for the expired rows. Returns their number.
+    fn sweep(&mut self, due: Vec<Due>, out: &mut Runtime) -> usize {
         let mut writes = Vec::new();
         let filter = out.expiry_filter.as_ref().filter(|_| Feature::Spread.is_built());
         let may_delete = |row: &Due| filter.is_none_or(|filter| filter.may_delete(self.table.id, &row.key));
@@ -254,7 +295,8 @@ impl Sweeper {
             };
             writes.push((part, write));
         }
-        if !writes.is_empty() {
+        let count = writes.len();
+        if count > 0 {
             self.sweeps = self.sweeps.wrapping_add(1);
             let request = RequestId {
                 slot: 0,
@@ -267,6 +309,7 @@ impl Sweeper {
             };
             self.subscription.send(ActorId::Sweeper(self.id), write, out);
         }
+        count
     }
 
     /// Sets a timer for the earliest expiry, unless an earlier one is set.
