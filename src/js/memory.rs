@@ -32,6 +32,10 @@ const ISOLATE_RESERVE_BYTES: usize = 4 * 1024 * 1024;
 const EVICTION_MARGIN_BYTES: usize = 2 * 1024 * 1024;
 /// Room is looked for in pieces as large as an item, since what a full memory has left lies between items.
 const PIECE_BYTES: usize = 400 * 1024;
+/// A search that must not grow the memory much looks for so many adjacent parts of a buffer.
+const EXTENT_PARTS: usize = 16;
+/// The most that the allocator puts between adjacent allocations.
+const HEADER_BYTES: u64 = 32;
 
 /// What all databases of the process know of the memory that they share.
 #[derive(Debug)]
@@ -158,6 +162,11 @@ impl Memory {
         let whole = self.reserve_bytes();
         let (reserve, growth) = match need {
             MemoryEstimate::Grow(bytes) => (whole, bytes),
+            // A few small objects can fragment the memory of an idle database for good. So the first write of a batch accepts a reserve in
+            // pieces. The last reserve below the limit is still in one.
+            MemoryEstimate::GrowWithBuffer { growth, buffer } if buffer == growth && self.has_own_limit() => {
+                (buffer, whole.saturating_add(growth))
+            }
             MemoryEstimate::GrowWithBuffer { growth, buffer } => (whole.saturating_add(buffer), growth),
             MemoryEstimate::Delete => (whole / 2, 0),
             MemoryEstimate::Read => (whole / 4, 0),
@@ -179,10 +188,50 @@ impl Memory {
 
     /// Room that does not lie behind the limit. To look for it may make memory grow, so what lies in the last reserve counts as behind.
     fn take_within(&self, bytes: usize) -> Option<Vec<u8>> {
-        let room = take(bytes)?;
-        let end = room.as_ptr().addr() as u64 + bytes as u64 + self.reserve_bytes() as u64;
-        (self.limit_pages == PAGES_MAX || end <= bytes_of(self.limit_pages)).then_some(room)
+        if self.limit_pages == PAGES_MAX {
+            return take(bytes);
+        }
+        let limit = bytes_of(self.limit_pages);
+        let line = limit.saturating_sub(self.reserve_bytes() as u64);
+        // Memory never shrinks, so the search itself must not exceed the limit.
+        if bytes > PIECE_BYTES && size_bytes() + bytes as u64 > limit && !has_extent(bytes, line) {
+            return None;
+        }
+        take(bytes).filter(|room| address_of(room) + bytes as u64 <= line)
     }
+
+    /// Whether the configured limit is reached before the end of the host's memory.
+    fn has_own_limit(&self) -> bool {
+        self.limit_pages < SHARED.with(|shared| shared.end_pages.get())
+    }
+}
+
+fn address_of(room: &[u8]) -> u64 {
+    room.as_ptr().addr() as u64
+}
+
+/// Whether so many adjacent bytes are free below the address `line`. Memory grows at most one part beyond it.
+fn has_extent(bytes: usize, line: u64) -> bool {
+    let part = bytes.div_ceil(EXTENT_PARTS);
+    let (mut held, mut end, mut adjacent) = (Vec::new(), 0, 0);
+    if held
+        .try_reserve_exact((size_bytes().max(line) / part as u64) as usize)
+        .is_err()
+    {
+        return false;
+    }
+    while adjacent < EXTENT_PARTS {
+        let Some(room) = take(part) else { return false };
+        let is_adjacent = address_of(&room).wrapping_sub(end) <= HEADER_BYTES;
+        end = address_of(&room) + part as u64;
+        // The allocator uses the end of memory last.
+        if end > line && end + (part + PAGE_BYTES) as u64 > size_bytes() {
+            return false;
+        }
+        adjacent = usize::from(end <= line) * (usize::from(is_adjacent) * adjacent + 1);
+        held.push(room);
+    }
+    true
 }
 
 impl HostMemory for Memory {
