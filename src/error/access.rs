@@ -3,6 +3,9 @@
 use super::key::KeyFault;
 use std::fmt;
 
+/// The message of [`AccessFault::ReadOnly`], which a build without access control also needs.
+pub(super) const READ_ONLY: &str = "The database is read-only: it was opened with the option readOnly";
+
 /// Why a principal may not do something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
@@ -18,6 +21,8 @@ pub enum Refusal {
 pub enum AccessFault {
     /// What is named belongs to another account, or to none.
     Denied,
+    /// The database was opened with `readOnly`.
+    ReadOnly,
     /// A principal may not do what it asks for.
     NotAuthorized {
         /// Who asks.
@@ -128,6 +133,7 @@ pub enum ScopeFault {
 impl fmt::Display for AccessFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            AccessFault::ReadOnly => f.write_str(READ_ONLY),
             AccessFault::Denied => f.write_str("Access is denied"),
             AccessFault::Key(fault) => fault.fmt(f),
             AccessFault::NotAuthorized {

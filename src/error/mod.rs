@@ -183,6 +183,7 @@ impl Error {
             Error::UnknownOperationException | Error::RequestEntityTooLargeException | Error::InternalFailure => {
                 return None;
             }
+            Error::AccessDeniedException(AccessFault::ReadOnly) => access::READ_ONLY.into(),
             Error::AccessDeniedException(fault)
             | Error::MissingAuthenticationTokenException(fault)
             | Error::IncompleteSignatureException(fault)

@@ -23,14 +23,15 @@ pub use request::{CallResult, Caller, Completed, Freshness, OwnedRequest, Reques
 pub use snapshot_query::{QueryProgress, SnapshotQuery};
 
 use crate::cluster::backup::jobs;
-use crate::cluster::{Cluster, Committed, Completion, Ticket, fix_record_times, paging};
-use crate::error::{Error, Unavailable};
-use crate::request::plan::{Plan, Work};
+use crate::cluster::{Cluster, Committed, Completion, ImageVersion, Ticket, fix_record_times, paging};
+use crate::error::{AccessFault, Error, Unavailable};
+use crate::request::plan::{Control, Plan, TableAsk, Work};
 use crate::request::respond::respond;
 use crate::table::{Catalog, IndexName, Origin, TableName};
 use crate::time::{Span, Time};
 use pending::InFlight;
 use planner::Planner;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -52,8 +53,11 @@ pub struct Executor {
     /// See [`Executor::next_report`].
     reports: VecDeque<Completion>,
     write_rejection: Option<String>,
+    is_read_only: bool,
     /// The estimated size of the journal's next commit batch; `None` without a journal.
     unpersisted_bytes: Option<usize>,
+    /// The state in which a request was last rejected for lack of memory.
+    exhausted: Cell<ImageVersion>,
 }
 
 impl Executor {
@@ -70,7 +74,9 @@ impl Executor {
             planner: Planner::default(),
             reports: VecDeque::new(),
             write_rejection: None,
+            is_read_only: false,
             unpersisted_bytes: None,
+            exhausted: Cell::default(),
         }
     }
 
@@ -190,7 +196,7 @@ impl Executor {
         let estimate = MemoryEstimate::of(&work, &self.cluster);
         let is_write = estimate != MemoryEstimate::Read;
         let meter = RequestMeter::start(&self.cluster, now, request.operation, &work);
-        if let Err(error) = self.admit(estimate) {
+        if let Err(error) = self.admit_work(&work, estimate) {
             meter.fail(&mut self.cluster.counters(), now, &error);
             return CallResult {
                 response: Response::Failed(error),
@@ -356,8 +362,42 @@ impl Executor {
                 let reason = reason.clone();
                 Err(Error::ServiceUnavailable(Unavailable::Storage { reason }))
             }
-            _ => self.memory.check(estimate.with_journal(self.unpersisted_bytes)),
+            _ => {
+                (self.memory.check(estimate.with_journal(self.unpersisted_bytes))).inspect_err(|_| self.request_flush())
+            }
         }
+    }
+
+    /// A checkpoint frees the overlays, and without writes nothing else would start one. Each state needs only one.
+    #[cold]
+    #[inline(never)]
+    fn request_flush(&self) {
+        let version = self.cluster.image_version();
+        if let Some(pager) = paging::pager(&self.cluster)
+            && self.has_journal()
+            && self.exhausted.replace(version) != version
+        {
+            pager.wants_checkpoint.set(true);
+        }
+    }
+
+    /// Like [`Executor::admit`], for the work of a request.
+    ///
+    /// # Errors
+    /// Also AccessDeniedException, for a write to a read-only database.
+    #[inline]
+    pub fn admit_work(&self, work: &Work, estimate: MemoryEstimate) -> Result<(), Error> {
+        let is_export = || matches!(work, Work::Control(Control::Of(_, TableAsk::Export(_))));
+        if self.is_read_only && estimate != MemoryEstimate::Read && !is_export() {
+            return Err(Error::AccessDeniedException(AccessFault::ReadOnly));
+        }
+        self.admit(estimate)
+    }
+
+    /// Rejects all writes but exports for good, and stops TTL and auto scaling. A fork is writable.
+    pub fn make_read_only(&mut self) {
+        self.is_read_only = true;
+        paging::mark_read_only(&mut self.cluster);
     }
 
     /// Rejects writes because they cannot be stored, or accepts them again if `reason` is `None`.

@@ -246,7 +246,7 @@ fn plan(executor: &Executor, operation: &str, request: &[u8], sharing: Sharing) 
         origin: executor.origin(),
     };
     let Plan { work, .. } = dispatch(operation, request, context)?;
-    executor.admit(MemoryEstimate::of(&work, &executor.cluster))?;
+    executor.admit_work(&work, MemoryEstimate::of(&work, &executor.cluster))?;
     match work {
         Work::Control(Control::Of(table, ask)) => {
             let shared = SharedAsk { table, ask, sharing };

@@ -156,6 +156,12 @@ impl Engine {
         }
     }
 
+    /// See [`Executor::make_read_only`].
+    #[wasm_bindgen(js_name = makeReadOnly)]
+    pub fn make_read_only(&mut self) {
+        self.database.region.executor.make_read_only();
+    }
+
     /// Whether a backfill of stored rows is in progress.
     #[wasm_bindgen(js_name = isBackfilling)]
     pub fn is_backfilling(&self) -> bool {

@@ -96,6 +96,13 @@ impl Region {
             self.scheduler.is_caught_up = true;
         }
         let planned = self.executor.plan(request);
+        let estimate = match &planned {
+            Ok(plan) => MemoryEstimate::of(&plan.work, self.cluster()),
+            Err(_) => MemoryEstimate::Grow(request.tree.len()),
+        };
+        if let Err(error) = self.executor.memory().check(estimate) {
+            return CallResult::rejected(error);
+        }
         let queued = self.queued(now, Some(request), None);
         // An earlier request may create its table.
         let may_write = self.is_write(&planned) || planned.is_err() && !request.operation.is_read();
@@ -153,7 +160,10 @@ impl Region {
             return Some(self.serve_stored(pager, now, request, Ok(plan)));
         }
         // The queue takes memory too, and a write that is going to be rejected need not load.
-        if let Err(error) = self.executor.admit(MemoryEstimate::of(&plan.work, self.cluster())) {
+        if let Err(error) = self
+            .executor
+            .admit_work(&plan.work, MemoryEstimate::of(&plan.work, self.cluster()))
+        {
             return Some(self.serve(now, request, Err(error)));
         }
         let queued = self.queued(now, Some(request), ticket);
