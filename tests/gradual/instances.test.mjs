@@ -44,6 +44,12 @@ for (const [first, second] of ORDERS) {
       }
     });
 
+    test('both read a long log in which only some slots have copies', async (t) => {
+      const { both, join } = await instances(t);
+      for (const n of range(100)) await put(both[Math.floor(n / 23) % 2], `${n}`);
+      for (const release of [first, second]) assert.equal((await ids(await join(release))).length, 100);
+    });
+
     test('an idle instance catches up with checkpoints and a new index', async (t) => {
       const { both, join } = await instances(t);
       const [idle] = both;

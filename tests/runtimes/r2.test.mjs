@@ -64,6 +64,10 @@ test('concurrent requests of both Workers, from their first on, lose no incremen
   assert.equal((await get('a', 'counter')).n, 160);
 });
 
+test('concurrent requests share an opening', async () => {
+  for (const worker of ['a', 'b']) assert.deepEqual(await times(4, () => send(worker, 'openJointly', worker, 4)), [1, 1, 1, 1]);
+});
+
 test('checkpoints, cache misses and a backfill need no background work, and survive a restart', async () => {
   const itemOf = (n) => ({ id: `item ${n}`, group: `group ${n % 4}`, text: `${n}`.padEnd(30_000, 'x') });
   await times(8, async (client) => {

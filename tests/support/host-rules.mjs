@@ -9,14 +9,6 @@ const RULES = [
   'isolateMemory',
   // A write to a full Durable Object fails with SQLITE_FULL, and resets the object.
   'objectStorageLimit',
-  // On the free plan, an invocation of a Worker has 50 subrequests, and 1,000 to Cloudflare's services.
-  'workerSubrequests',
-  // R2's limit of one write per second to a key also covers conditional writes that fail.
-  'r2WriteRate',
-  // A request has a budget of S3 calls.
-  's3CallBudget',
-  // Lambda may never thaw a process that has responded.
-  'lambdaFrozenForGood',
 ];
 
 function checked(rule) {

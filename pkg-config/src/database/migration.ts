@@ -30,7 +30,7 @@ export async function readTemplate({ template, region, account = '000000000000' 
 
 /** The caller excludes other upgrades. @throws what `upgrade` throws; StorageError `newer`; Error if the template cannot be applied */
 export async function migrate(
-  { db, opened: { backend } }: DatabaseHandle,
+  { db, opened: { backend, shared } }: DatabaseHandle,
   { name, version, upgrade }: Settings,
   tables: readonly TableDefinition[],
 ): Promise<void> {
@@ -39,14 +39,17 @@ export async function migrate(
     if (rejections.length > 0) throw new Error(`The template cannot be applied: ${rejections.join('; ')}`);
     for (const conflict of conflicts) console.warn(`snowglobe: a table differs from the template: ${conflict}`);
   };
-  if (version === undefined) return applyTemplate();
+  const whileOpening = <Result>(work: () => Promise<Result>) => shared?.whileOpening(work) ?? work();
+  if (version === undefined) return whileOpening(applyTemplate);
   // A follower only gets the version. Its tab has checked the target.
-  const fromVersion = await backend.control('database.version', [], (session) => {
-    const stored = session.use(schemaState);
-    if (stored.target > version) throw newerVersionError(name, stored, version);
-    return stored.version;
-  });
-  if (fromVersion === version) return applyTemplate();
+  const readVersion = async () =>
+    backend.control('database.version', [], (session) => {
+      const stored = session.use(schemaState);
+      if (stored.target > version) throw newerVersionError(name, stored, version);
+      return stored.version;
+    });
+  const fromVersion = await whileOpening(readVersion);
+  if (fromVersion === version) return whileOpening(applyTemplate);
   if (upgrade !== undefined) {
     // The upgrade may resolve what is rejected here, for example by deleting an index that the template redefines.
     await upgradeTables(targetOf(backend), tables);

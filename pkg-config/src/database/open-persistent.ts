@@ -19,6 +19,7 @@ import { type Found, recover, survey, warnOfFallback } from '../persistence/reco
 import { borrow, isInUse, release, share } from '../persistence/sharing.js';
 import { SitePersistence } from '../persistence/site-persistence.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
+import { openJointly } from '../shared/joint-opening.js';
 import { hasConditionalWrites, openShared } from '../shared/open.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
@@ -44,6 +45,7 @@ export { connect } from '../remote/connection.js';
 export { provideLazyModules } from './lazy-modules.js';
 export { deleteDatabase, openMigrated, register } from './life-cycle.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
+export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
 
 /** The writers of a database: one engine in memory, the leader among tabs, a Durable Object, any number of instances, or one owner. */
 type DeploymentKind = 'memory' | 'tabs' | 'object' | 'shared' | 'single';

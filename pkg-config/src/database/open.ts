@@ -10,6 +10,7 @@ import { changeKeyOf, type LocalDatabase } from '../persistence/local-database.j
 import { StorageEvents } from '../persistence/storage-events.js';
 import type { VersionChangeSignal } from '../persistence/version-change.js';
 import type { Served } from '../remote/server.js';
+import type { SharedBackend } from '../shared/backend.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { lazyModule } from './lazy-modules.js';
 import type { StorageProblem, StorageStats } from './maintenance.js';
@@ -19,6 +20,8 @@ import type { ControlObjects } from './missing-controls.js';
 export interface OpenDatabase {
   readonly backend: Backend;
   readonly events: StorageEvents;
+  /** The same backend, if it is on a shared store. */
+  readonly shared?: SharedBackend;
   /** Set where other threads may upgrade or delete the database. */
   readonly versionChange?: VersionChangeSignal;
   /** Whether another tab has taken over during an upgrade. */

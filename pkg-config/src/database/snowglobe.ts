@@ -2,9 +2,10 @@
 
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, isVirtual } from '../base/clock.js';
-import { isCore } from '../base/edition.js';
+import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
+import { isWorkerd } from '../base/workerd.js';
 import { type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
@@ -184,7 +185,9 @@ export class Snowglobe {
   static async open(options?: OpenOptions): Promise<Snowglobe> {
     const settings = settingsOf(options);
     const open = async () => new Snowglobe(await openDatabase(settings, options?.seed), settings);
-    return isInMemory(settings) && !hasSchema(settings) ? open() : Snowglobe.migrated(settings, open, false);
+    if (isInMemory(settings) && !hasSchema(settings)) return open();
+    const migrated = () => Snowglobe.migrated(settings, open, false);
+    return !isPageBuild && isWorkerd ? (await lazyModule('storing')).openInWorker(settings, options, migrated) : migrated();
   }
 
   private static async migrated(settings: Settings, open: () => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {

@@ -1,6 +1,6 @@
 // The anchor holds the id of a shared database. Every database of a name has it under the same key, so a late request of a deleted one can
 // remove or replace it. A successor therefore derives its id from the tombstone, and also records it in a key's name.
-import { StorageError } from '../base/storage-error.js';
+import { fromStore, StorageError } from '../base/storage-error.js';
 import { hasSuccessor } from '../persistence/deletion.js';
 import type { SharedStorage } from '../storage/adapter.js';
 import { deletedTerm, hex, termPrefix } from '../storage/keys.js';
@@ -59,6 +59,13 @@ export class Anchor {
     if (stored !== undefined) await storage.delete(this.#key);
     await this.#store(id);
     return id;
+  }
+
+  /** Whether the storage rejects a second creation of the anchor. An id of an earlier release is not tried, since a late one would count. */
+  async isProtected(): Promise<boolean> {
+    const id = await this.#read();
+    if (!id?.startsWith(ID_PREFIX)) return false;
+    return (await fromStore('the storage', Promise.resolve(this.#store(id)))) === false;
   }
 
   /** The keys of the database's slots. It has some if and only if it is converted. */

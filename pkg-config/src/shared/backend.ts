@@ -13,7 +13,7 @@ import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
-import { RequestDriver } from './request-driver.js';
+import { RequestDriver, type SharedWork } from './request-driver.js';
 import { type Doubt, Rounds, type Tasks } from './rounds.js';
 
 /** How long, and how often, a write is at least retried while other instances take its slots. A slow store alone must not throttle it. */
@@ -52,6 +52,14 @@ export class SharedBackend extends SwitchingBackend {
   #interruption: Interruption = {};
   readonly #losses = new WeakMap<Task, { readonly since: number; readonly count: number; readonly outages: number }>();
   readonly #driver: RequestDriver | undefined;
+  readonly #work: SharedWork = {
+    drive: (isDone) =>
+      this.#rounds.drive(
+        () => !isDone(),
+        () => !isDone() || this.#running.size > 0,
+      ),
+    takeOver: () => this.#takeOver(),
+  };
   /** On workerd: when the request of a task was last known to be alive. */
   readonly #aliveAt = new WeakMap<Task, number>();
   /** Resolves when the latest long read has its engine. Later tasks wait for that, or it would see their writes. */
@@ -73,12 +81,7 @@ export class SharedBackend extends SwitchingBackend {
     if (isWorkerd) {
       // A timer would fire in a request that is not the working one. Every request processes what is due.
       this.clock.onIdleDeadline = () => {};
-      const drive = (isDone: () => boolean) =>
-        this.#rounds.drive(
-          () => !isDone(),
-          () => !isDone() || this.#running.size > 0,
-        );
-      this.#driver = new RequestDriver({ drive, takeOver: () => this.#takeOver() });
+      this.#driver = new RequestDriver();
     }
     this.#rounds.use(first);
   }
@@ -147,7 +150,7 @@ export class SharedBackend extends SwitchingBackend {
     caller.onCancel = () => this.#withoutReads(() => pending.cancel(undefined));
     const onAlive = () => this.#aliveAt.set(submitted, elapsedMs());
     this.#submit(submitted);
-    void driver.attend(() => isSettled || this.#rounds.isStopped, onAlive).then(() => caller.adopt(() => pending));
+    void driver.attend(this.#work, () => isSettled || this.#rounds.isStopped, onAlive).then(() => caller.adopt(() => pending));
   }
 
   #submit(task: Task): void {
@@ -247,7 +250,7 @@ export class SharedBackend extends SwitchingBackend {
     if (waits && this.#driver !== undefined) {
       this.rejection ??= new DatabaseClosedError();
       const isIdle = () => [...this.#queue, ...this.#running.keys()].every(({ kind }) => kind !== 'request');
-      await this.#driver.attend(() => this.#rounds.isStopped || isIdle());
+      await this.#driver.attend(this.#work, () => this.#rounds.isStopped || isIdle());
     }
     return super.drain(waits);
   }
@@ -281,6 +284,16 @@ export class SharedBackend extends SwitchingBackend {
 
   #refresh(): Promise<void> {
     return this.#task(this.#confirm);
+  }
+
+  /** Runs the requests of `open()` itself, for which the log that it has read is current enough. */
+  async whileOpening<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#rounds.isOpening = this.#rounds.store.log.root !== undefined;
+    try {
+      return await work();
+    } finally {
+      this.#rounds.isOpening = false;
+    }
   }
 
   /** @throws StorageError `taken` if the database was deleted. To be called within a task. */
@@ -417,7 +430,7 @@ export class SharedBackend extends SwitchingBackend {
       this.#rounds.isSaved &&
       [...this.#queue, ...this.#running.keys()].every((task) => task.kind === 'control' && task.run === this.#confirm);
     if (!isIdle()) await this.#saved();
-    await driver?.attend(() => !driver.isDriving || isIdle());
+    await driver?.attend(this.#work, () => !driver.isDriving || isIdle());
     const rounds = this.#rounds;
     while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;
     if (isIdle()) rounds.store.deadline.close();

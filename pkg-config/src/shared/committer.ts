@@ -27,6 +27,10 @@ export class Committer {
   /** The drivers that have not stopped. */
   readonly #drivers = new Map<Driver, LoadedEngine>();
   #commits = 0;
+  /** Whether the last commit is this instance's first, and follows a root. */
+  #isFirstCommit = false;
+  /** Whether the last commit was free to start a checkpoint that nothing had requested. */
+  #mayHaveStarted = false;
 
   constructor(
     private readonly store: SharedStore,
@@ -68,6 +72,15 @@ export class Committer {
     return this.running !== undefined && loaded.engine.hasBackpressure();
   }
 
+  /**
+   * The checkpoint that the responses of the last commit wait for. A host may freeze an instance for good after a response, so one continues
+   * in the background only if the instance has outlived an earlier commit, and earlier checkpoints were completed.
+   */
+  awaitedCheckpoint(loaded: LoadedEngine): Promise<void> | undefined {
+    if (this.running === undefined || !this.#mayHaveStarted) return undefined;
+    return this.#isFirstCommit || this.store.log.hasGarbage || this.mustWait(loaded) ? this.running : undefined;
+  }
+
   /** Resolves with whether the engine had everything that was committed before the call. */
   async confirm(loaded: LoadedEngine): Promise<boolean> {
     const { log } = this.store;
@@ -87,6 +100,8 @@ export class Committer {
     if (loaded.engine.isSaved() && !isCheckpointDue && !converts) return undefined;
     loaded.driver ??= this.#driverOf(loaded);
     const { driver } = loaded;
+    this.#isFirstCommit = this.#commits === 0 && loaded.origin === undefined;
+    this.#mayHaveStarted = this.running === undefined && !isCheckpointDue;
     this.#served = isCheckpointDue ? this.#requests[0] : undefined;
     if (isCheckpointDue) void driver.request(this.#served?.mode === 'compact' ? 'compact' : 'checkpoint');
     const [committed, commits] = [driver.request(converts ? 'rewrite' : 'commit')!, this.#commits];

@@ -164,7 +164,7 @@ export class EngineFactory {
       checked(database, () => job.catalogue(catalogue));
       root.catalogue = catalogue;
       checked(database, () => {
-        for (const [at, group] of groups.entries()) job.journal(GROUP_TERM, first + 1 + at, group.value);
+        for (const [at, group] of groups.entries()) job.journal(GROUP_TERM, first + 1 + at, group.payload);
         while (job.replay() === undefined);
       });
       const loader = new Loader(job, source);
@@ -200,7 +200,7 @@ export class EngineFactory {
       rootBatch: group - groups.length,
       hasNewerRoot: false,
       batch: group,
-      journalBytes: groups.reduce((sum, { value }) => sum + value.length, 0),
+      journalBytes: groups.reduce((sum, { payload }) => sum + payload.length, 0),
       journalValues: groups.length,
     });
     return loaded;

@@ -7,12 +7,13 @@ import { StorageError } from '../base/storage-error.js';
 import { deletedError } from '../persistence/fencing.js';
 import type { SharedStorage } from '../storage/adapter.js';
 import type { Anchor } from './anchor.js';
+import type { Group } from './copies.js';
 import { anchorKey, LogKeys, PLACEHOLDER, randomId } from './keys.js';
-import { type RootFields, type Slot, Slots, type WriterEntry } from './slots.js';
+import { CONCURRENT_SLOTS, type RootFields, type Slot, Slots, type WriterEntry } from './slots.js';
 import { Turns } from './turns.js';
 
-/** Slots are read in windows that grow up to this size. */
-const WINDOW_MAX = 32;
+/** Slots are read in windows that double. At this size, a listing finds the end of the log instead. */
+const LISTING_WINDOW = 8;
 /** How often a read starts over because checkpoints have overtaken it. */
 const READS_MAX = 10;
 /** How often a conditional write is sent while the storage fails. */
@@ -52,7 +53,7 @@ export class SharedLog {
   /** Undefined until the first checkpoint is committed. */
   root: Root | undefined;
   /** The groups after the root. */
-  groups: { readonly slot: number; readonly value: Uint8Array }[] = [];
+  groups: Group[] = [];
   /** The last slot. */
   position = 0;
   /** The pointers of the last listing, oldest first. */
@@ -92,6 +93,11 @@ export class SharedLog {
   /** The number of the last group. */
   get group(): number {
     return (this.root?.group ?? 0) + this.groups.length;
+  }
+
+  /** Whether the writer of the root has not yet published it, or not deleted what it supersedes. */
+  get hasGarbage(): boolean {
+    return (this.pointers[0]?.generation ?? 0) < this.generation - 1;
   }
 
   /** Whether a call is in flight. */
@@ -168,7 +174,7 @@ export class SharedLog {
     for (let sent = 1; ; sent += 1) {
       const startedAt = elapsedMs();
       let failure: { error: unknown } | undefined;
-      const isCreated = await slots.create(number, slot).catch((error) => {
+      const isCreated = await slots.create(number, slot, this.groups).catch((error) => {
         failure = { error };
       });
       if (isCreated === true) {
@@ -196,7 +202,7 @@ export class SharedLog {
   async #sync(window: number): Promise<void> {
     const startedAt = elapsedMs();
     if (this.#slots !== undefined) await this.#catchUp(window);
-    else if (await this.#findAnchor()) await this.#catchUp(WINDOW_MAX / 4);
+    else if (await this.#findAnchor()) await this.#catchUp(LISTING_WINDOW);
     this.confirmedAt = startedAt;
   }
 
@@ -228,26 +234,30 @@ export class SharedLog {
 
   /** Reads the slots after a root's checkpoint, or after the last known one. */
   async #read(start: Pointer | undefined, firstWindow: number): Promise<{ rootSlot: Slot | undefined; slots: Slot[] }> {
-    const rootSlot = start && (await this.#slots!.read(start.slot));
-    if (start !== undefined && rootSlot?.root?.generation !== start.generation) throw this.#missing(start.slot);
+    const source = this.#slots!;
+    const [rootSlot, listed] = start ? await Promise.all([source.read(start.slot), source.last()]) : [];
+    if (start !== undefined && rootSlot?.root?.generation !== start.generation) throw source.missing(start.slot);
     const first = (rootSlot?.root ?? this).position + 1;
     const slots: Slot[] = [];
     let last = this.pointers.at(-1)?.slot ?? 0;
-    for (let window = start ? WINDOW_MAX / 4 : firstWindow; ; window = Math.min(2 * window, WINDOW_MAX)) {
+    let hasListed = false;
+    for (let window = start ? LISTING_WINDOW : firstWindow; ; window = Math.min(2 * window, CONCURRENT_SLOTS)) {
+      if (window === LISTING_WINDOW && !hasListed) {
+        const known = new Map(start ? [[start.slot, rootSlot!]] : []);
+        for (const slot of await source.readRange(first + slots.length, listed ?? (await source.last()), known))
+          slots.push(slot);
+        [hasListed, window] = [true, 1];
+      }
       const next = first + slots.length;
-      const found = await Promise.all(Array.from({ length: window }, (_, at) => this.#slots!.read(next + at)));
+      const found = await Promise.all(Array.from({ length: window }, (_, at) => source.read(next + at)));
       const gap = found.indexOf(undefined);
       slots.push(...(found.slice(0, gap < 0 ? window : gap) as Slot[]));
       if (gap < 0) continue;
       // A later slot was known to exist before this one was read.
-      if (next + gap <= last) throw this.#missing(next + gap);
+      if (next + gap <= last) throw source.missing(next + gap);
       if (found.slice(gap).every((slot) => slot === undefined)) return { rootSlot, slots };
       last = next + gap;
     }
-  }
-
-  #missing(number: number): StorageError {
-    return new StorageError('damaged', `the value "${this.keys!.key('slot', number)}" is missing`);
   }
 
   #restart({ writer, attempt, root, payload }: Slot, slot: number): void {
@@ -264,7 +274,7 @@ export class SharedLog {
     const slot = ++this.position;
     // After a restart, the root has recorded the writers up to its own slot.
     if (slot > (this.root?.slot ?? 0)) this.#noteWriter(writer, attempt, slot);
-    if (root === undefined) this.groups.push({ slot, value: payload });
+    if (root === undefined) this.groups.push({ slot, writer, attempt, payload });
     else if (root.generation > this.generation) {
       const { generation, position, group } = root;
       this.root = { generation, position, group, slot, value: payload };

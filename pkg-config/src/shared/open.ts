@@ -15,13 +15,14 @@ import type { SharedStorage, StorageAdapter } from '../storage/adapter.js';
 import { DenoKvStorage } from '../storage/deno-kv.js';
 import type { EncryptedStorage, MasterKey, Survey } from '../storage/encryption/encrypted-storage.js';
 import { deletionKey, sharedMarkerKey } from '../storage/keys.js';
+import { R2Storage } from '../storage/r2.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { getValue } from '../storage/values.js';
 import { Anchor } from './anchor.js';
 import { SharedBackend } from './backend.js';
 import { Conversion } from './conversion.js';
 import { EngineFactory } from './engines.js';
-import { probeKey, randomId } from './keys.js';
+import { anchorKey, probeKey, randomId } from './keys.js';
 import { SharedLog } from './log.js';
 
 /**
@@ -32,6 +33,7 @@ import { SharedLog } from './log.js';
 export async function hasConditionalWrites(adapter: StorageAdapter, settings: Settings): Promise<boolean> {
   const [storage, database] = [new ReadDeadline(settings).around(adapter), settings.name];
   if (typeof storage.create !== 'function' || storage.isExclusive === true) return false;
+  if (await wasProbed(adapter, storage as SharedStorage, database)) return true;
   const key = probeKey(database);
   const [first, second] = [randomId(), randomId()].map((id) => new TextEncoder().encode(String(id)));
   const results: unknown[] = [];
@@ -62,6 +64,12 @@ export async function hasConditionalWrites(adapter: StorageAdapter, settings: Se
     'failed',
     'the storage ignores conditional writes: create() did not reject a key that exists. Instances would overwrite each other. An S3-compatible store must support PutObject with If-None-Match',
   );
+}
+
+/** A database gets its anchor after a probe. Unless it is in R2, it may since have been copied to a store that ignores conditions. */
+async function wasProbed(adapter: StorageAdapter, storage: SharedStorage, database: string): Promise<boolean> {
+  if (adapter instanceof R2Storage) return (await getValue(storage, anchorKey(database))) !== undefined;
+  return new Anchor(storage, database).isProtected();
 }
 
 /** After a deletion, late requests can remove or replace the marker of a shared database. Its last slot shows whether it is encrypted. */
@@ -125,6 +133,7 @@ export async function openShared(
     return {
       backend,
       events,
+      shared,
       isCloseCancellable: isWorkerd,
       onRewind(listener: () => void): void {
         shared.onRewind = listener;

@@ -33,40 +33,38 @@ export interface SharedWork {
   /** Works until `isDone`, and until nothing that it has started is in progress. */
   drive(isDone: () => boolean): Promise<void>;
   /** Continues without what a cancelled request has started. It must be safe even if that request is only slow. */
-  takeOver(): void;
+  takeOver?(): void;
 }
 
 export class RequestDriver {
   /** The working request's last heartbeat. All waiters add to one count, because each may be cancelled before the limit. */
   #heartbeat: { missedPolls: number } | undefined;
 
-  constructor(private readonly work: SharedWork) {}
-
   get isDriving(): boolean {
     return this.#heartbeat !== undefined;
   }
 
   /** Resolves, in the caller's request, once `isDone`. Until then it calls `onAlive` regularly, unless that request is cancelled. */
-  async attend(isDone: () => boolean, onAlive?: () => void): Promise<void> {
+  async attend(work: SharedWork, isDone: () => boolean, onAlive?: () => void): Promise<void> {
     // Calls in the same turn share a commit.
     await undefined;
     while (!isDone()) {
       onAlive?.();
-      await (this.#heartbeat === undefined ? this.#drive(isDone, onAlive) : this.#poll(this.#heartbeat));
+      await (this.#heartbeat === undefined ? this.#drive(work, isDone, onAlive) : this.#poll(work, this.#heartbeat));
     }
   }
 
-  async #poll(heartbeat: { missedPolls: number }): Promise<void> {
+  async #poll(work: SharedWork, heartbeat: { missedPolls: number }): Promise<void> {
     const missedPolls = heartbeat.missedPolls + 1;
     await delay(POLL_MS);
     heartbeat.missedPolls = Math.max(heartbeat.missedPolls, missedPolls);
     if (heartbeat !== this.#heartbeat || missedPolls < MISSED_POLLS_MAX) return;
     this.#heartbeat = undefined;
-    this.work.takeOver();
+    work.takeOver?.();
   }
 
   /** It also returns if another request has taken over. */
-  async #drive(isDone: () => boolean, onAlive: (() => void) | undefined): Promise<void> {
+  async #drive(work: SharedWork, isDone: () => boolean, onAlive: (() => void) | undefined): Promise<void> {
     const replaced = deferred();
     let own = this.#heartbeat;
     let timer: ReturnType<typeof hostTimeout> | undefined;
@@ -78,7 +76,7 @@ export class RequestDriver {
     };
     beat();
     try {
-      await Promise.race([this.work.drive(isDone), replaced.promise]);
+      await Promise.race([work.drive(isDone), replaced.promise]);
     } finally {
       clearHostTimeout(timer);
       if (own === this.#heartbeat) this.#heartbeat = undefined;

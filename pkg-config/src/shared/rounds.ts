@@ -46,6 +46,8 @@ export interface Doubt {
 
 export class Rounds {
   readonly committer: Committer;
+  /** Set while all tasks belong to the `open()` that has read the log, so that they need no check. */
+  isOpening = false;
   #loaded!: LoadedEngine;
   #persistence!: SessionPersistence;
   #progress = new SessionProgress();
@@ -217,7 +219,7 @@ export class Rounds {
 
   #hold(isStored: boolean, mustBeCurrent: boolean, order = Number.POSITIVE_INFINITY): Promise<void> | undefined {
     if (this.#rejection !== undefined) return failed(this.#rejection.error);
-    const isChecked = this.tasks.lastStarted <= this.#confirmedThrough || order <= this.#progress.confirmed;
+    const isChecked = this.isOpening || this.tasks.lastStarted <= this.#confirmedThrough || order <= this.#progress.confirmed;
     const isConfirmed = isChecked && !this.committer.needsConversion(this.#loaded);
     const needsCheck = mustBeCurrent && !isConfirmed;
     // An outdated engine may have failed to read segments that are deleted.
@@ -334,6 +336,10 @@ export class Rounds {
       this.#confirmedThrough = arrived;
       this.#failedAt = Number.NEGATIVE_INFINITY;
       if (isConfirmed && isCommit) this.#saved();
+      // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
+      const checkpoint =
+        isConfirmed && isCommit && !isWorkerd && !this.#isStopped ? committer.awaitedCheckpoint(loaded) : undefined;
+      if (checkpoint !== undefined) await checkpoint;
       if (isConfirmed) return round?.resolve();
       await this.#reload();
       round?.reject(this.state().error);

@@ -152,8 +152,9 @@ export class SlotLog implements CommitLog {
     if (previousPosition === undefined) return;
     const slots = log.keys!.parse('slot', await storedKeys(storage, database, log.keys!.prefix('slot')));
     const old = [
-      ...log.pointers.filter((pointer) => pointer.generation < generation - 1),
       ...slots.filter(({ numbers }) => numbers[0]! < previousPosition),
+      // Last, so that they show an interrupted cleanup.
+      ...log.pointers.filter((pointer) => pointer.generation < generation - 1),
     ];
     await deleteKeys(
       storage,

@@ -23,6 +23,21 @@ export function objectName(key: string): string {
   throw new StorageError('failed', sentence);
 }
 
+/** A binding or a `fetch`, and the place that is reached through it. */
+type Identity = readonly [client: object, place: string];
+
+const identities = new WeakMap<StorageAdapter, Identity>();
+
+export function setStoreIdentity(adapter: StorageAdapter, identity: Identity): void {
+  identities.set(adapter, identity);
+}
+
+/** Adapters with equal identities are interchangeable. One whose methods were replaced may have other data, such as that of a tenant. */
+export function storeIdentity(adapter: StorageAdapter): Identity {
+  const isModified = Object.values(adapter).some((member) => typeof member === 'function');
+  return (isModified ? undefined : identities.get(adapter)) ?? [adapter, ''];
+}
+
 /** The keys of listed objects, sorted. */
 export const keysOf = (names: readonly string[]): string[] =>
   names.map((name) => name.replace(/~([0-9a-f]{4})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 16)))).sort();

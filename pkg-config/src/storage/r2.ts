@@ -1,6 +1,6 @@
 import { fromStore } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
-import { applyEach, keysOf, objectName, withRetries } from './object-store.js';
+import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
 
 /** The part of `R2Bucket` that is used here; no Cloudflare types are needed to compile. */
 export interface R2BucketLike {
@@ -18,6 +18,7 @@ export interface R2BucketLike {
 }
 
 const STORE = 'the R2 bucket';
+const PROBE_KEY = /\/probe\/\w+$/;
 
 /** Internal errors, interrupted uploads, unavailability, and the limit of one write per second to a key: see R2's "Error codes". */
 const TRANSIENT_CODES = /\((?:10001|10013|10043|10054|10058)\)/;
@@ -49,6 +50,7 @@ export class R2Storage implements StorageAdapter {
       throw new TypeError('R2Storage expects an R2 bucket binding, such as `env.BUCKET`');
     }
     this.#bucket = bucket;
+    if (new.target === R2Storage) setStoreIdentity(this, [bucket, '']);
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
@@ -75,8 +77,17 @@ export class R2Storage implements StorageAdapter {
     await call(() => this.#bucket.put(objectName(key), value));
   }
 
-  async create(key: string, value: Uint8Array): Promise<boolean> {
-    return (await call(() => this.#bucket.put(objectName(key), value, { onlyIf: { etagDoesNotMatch: '*' } }))) !== null;
+  create(key: string, value: Uint8Array): Promise<boolean> {
+    return call(async () => {
+      const name = objectName(key);
+      try {
+        return (await this.#bucket.put(name, value, { onlyIf: { etagDoesNotMatch: '*' } })) !== null;
+      } catch (error) {
+        // The write that has used up the key's rate has usually created it. A probe has to see the condition itself fail.
+        if (isRateLimited(error) && !PROBE_KEY.test(key) && (await this.#bucket.head(name)) !== null) return false;
+        throw error;
+      }
+    });
   }
 
   delete(key: string): Promise<void> {

@@ -1,7 +1,9 @@
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
+import { crc32 } from '../base/checksum.js';
+import { elapsedMs } from '../base/host-timers.js';
 import { fromStore, StorageError } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
-import { applyEach, keysOf, objectName, withRetries } from './object-store.js';
+import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
 import { abortRead } from './read-deadline.js';
 
 /** The options of {@link S3Storage}. */
@@ -19,9 +21,12 @@ interface Reply {
 
 const STORE = 'the S3 bucket';
 const TIMEOUT_MS = 30_000;
+const BULK_RETRY_MS = 60_000;
 /** 409 is a conflict between concurrent conditional writes. */
 const TRANSIENT_STATUSES = [408, 409, 429];
 const NOT_IMPLEMENTED = 501;
+/** The sizes of the batches that use DeleteObjects. */
+const BULK_KEYS = { min: 16, max: 1_000 };
 /** Interrupted uploads, which have the status 400. */
 const TRANSIENT_CODES = ['RequestTimeout', 'IncompleteBody', 'ClientDisconnect'];
 /** S3 reserves these suffixes for directory buckets and their access points. */
@@ -82,6 +87,8 @@ export class S3Storage implements StorageAdapter {
   readonly supportsGetRange = true;
   readonly #url: string;
   readonly #fetch: NonNullable<S3StorageOptions['fetch']>;
+  /** No DeleteObjects is sent before this time, after one has failed. */
+  #bulkRetryAt = 0;
 
   /** @throws TypeError for invalid options */
   constructor(options: S3StorageOptions) {
@@ -94,6 +101,7 @@ export class S3Storage implements StorageAdapter {
     expect(typeof send === 'function', 'fetch', send, 'a function');
     this.#url = String(url).replace(/\/$/, '');
     this.#fetch = send;
+    if (new.target === S3Storage) setStoreIdentity(this, [options.fetch ?? S3Storage, this.#url]);
   }
 
   /** @throws StorageError unless the status is a success, or one of `expected` */
@@ -178,7 +186,29 @@ export class S3Storage implements StorageAdapter {
   }
 
   /** It is not atomic. */
-  batch(operations: readonly StorageOperation[]): Promise<void> {
-    return applyEach(this, operations);
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    const { length } = operations;
+    const isBulk = length >= BULK_KEYS.min && length <= BULK_KEYS.max && operations.every(({ value }) => value === undefined);
+    // A subclass may map the keys in its `delete`.
+    if (isBulk && this.delete === S3Storage.prototype.delete && elapsedMs() >= this.#bulkRetryAt) {
+      if (await this.#deleteObjects(operations).catch(() => false)) return;
+      this.#bulkRetryAt = elapsedMs() + BULK_RETRY_MS;
+    }
+    await applyEach(this, operations);
+  }
+
+  /** Resolves with whether all objects are deleted. Some compatible stores lack this operation, or its checksum. */
+  async #deleteObjects(operations: readonly StorageOperation[]): Promise<boolean> {
+    // The names have no characters that XML escapes.
+    const objects = operations.map(({ key }) => `<Object><Key>${objectName(key)}</Key></Object>`).join('');
+    const body = new TextEncoder().encode(`<Delete><Quiet>true</Quiet>${objects}</Delete>`);
+    const sum = crc32(body);
+    const headers = {
+      'content-type': 'application/xml',
+      'x-amz-sdk-checksum-algorithm': 'CRC32',
+      'x-amz-checksum-crc32': btoa(String.fromCharCode(...[24, 16, 8, 0].map((shift) => (sum >>> shift) & 0xff))),
+    };
+    const text = new TextDecoder().decode((await this.#send('?delete=', { method: 'POST', headers, body })).body);
+    return /<\/DeleteResult>|<DeleteResult[^>]*\/>/.test(text) && !text.includes('<Error>');
   }
 }

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { enforce } from '../../support/host-rules.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
@@ -90,7 +89,7 @@ simulate('R2 and S3 are rejected if they ignore conditions', async (store) => {
   for (const storage of [r2, s3]) await assert.rejects(open(storage), /ignores conditional writes/);
 });
 
-simulate('a Worker request has six connections and limited subrequests, and cannot wait for another', async (store, t) => {
+simulate('a Worker request has six connections and limited subrequests, and cannot wait for another', async (store) => {
   const [isolate, bucket, fetch] = [new Isolate(), r2Binding(store.connect()), s3Fetch(store.connect())];
   const [fromR2, fromS3] = [() => bucket.get('a'), () => fetch(`${S3_URL}/a`, { method: 'GET' })];
   const call = (count, send) => isolate.invoke(() => times(count, send));
@@ -102,22 +101,47 @@ simulate('a Worker request has six connections and limited subrequests, and cann
     isolate.invoke(() => host.sleep(1)),
     /never generate a response/,
   );
-  enforce(t, 'workerSubrequests');
+  isolate.isFreePlan = true;
   await Promise.all([call(50, fromS3), call(51, fromR2)]);
   await assert.rejects(call(51, fromS3), /Too many subrequests/);
   await assert.rejects(call(1_001, fromR2), /Too many subrequests/);
 });
 
-simulate('R2 takes one write per second to a key', async (store, t) => {
+simulate('R2 takes one write per second to a key', async (store) => {
   const bucket = r2Binding(store.connect());
   await bucket.put('a', BYTE);
   await assert.rejects(bucket.put('a', BYTE), /10058/);
   let calls = 0;
   store.faultOf = () => (++calls === 4 ? 'lost' : undefined);
   await ADAPTERS.R2(store).put('a', BYTE);
-  enforce(t, 'r2WriteRate');
   await assert.rejects(bucket.put('a', BYTE, { onlyIf: { etagDoesNotMatch: '*' } }), /10058/);
+  const start = host.elapsed;
   assert.equal(await ADAPTERS.R2(store).create('a', BYTE), false);
+  assert.ok(host.elapsed - start < 10, 'it has waited for the rate limit');
+  await bucket.delete('a');
+  assert.equal(await ADAPTERS.R2(store).create('a', BYTE), true);
+});
+
+simulate('S3 deletes many keys with one request, or one by one if that fails', async (store, t) => {
+  const operations = Array.from({ length: 20 }, (_, at) => ({ key: `key-${at}` }));
+  const partial = '<DeleteResult><Error><Code>InternalError</Code></Error></DeleteResult>';
+  for (const reply of [undefined, new Response('', { status: 501 }), new Response(partial), new Response('<DeleteResult>')]) {
+    const send = s3Fetch(store.connect());
+    const fetch = t.mock.fn((url, init) => (init.method === 'POST' && reply) || send(url, init));
+    for (const { key } of operations) store.set(key, BYTE);
+    await new S3Storage({ url: S3_URL, fetch }).batch(operations);
+    assert.deepEqual([store.keys(), fetch.mock.callCount()], [[], reply ? 21 : 1]);
+  }
+});
+
+simulate('a database is probed once, and rejected in a store that ignores conditions', async (store) => {
+  await (await open(ADAPTERS.R2(store))).close();
+  const written = new Map(store.writtenAt);
+  for (const adapterOf of Object.values(ADAPTERS)) await (await open(adapterOf(store))).close();
+  assert.deepEqual(store.writtenAt, written);
+  const fetch = s3Fetch(store.connect());
+  const careless = new S3Storage({ url: S3_URL, fetch: (url, init) => fetch(url, { ...init, headers: {} }) });
+  await assert.rejects(open(careless), /ignores conditional writes/);
 });
 
 simulate('Lambda freezes after each response, perhaps for good, and a request has a budget of S3 calls', async (store, t) => {
@@ -126,11 +150,10 @@ simulate('Lambda freezes after each response, perhaps for good, and a request ha
   await lambda.invoke(() => setTimeout(timer, 1));
   await host.sleep(1_000);
   assert.equal(timer.mock.callCount(), 0);
-  enforce(t, 's3CallBudget');
+  lambda.hasCallBudget = true;
   await lambda.invoke(call(50));
   assert.equal(timer.mock.callCount(), 1);
   await assert.rejects(lambda.invoke(call(51)), /more than 50 calls/);
-  enforce(t, 'lambdaFrozenForGood');
   const shortLived = new Lambda({ isShortLived: true });
   await shortLived.invoke(call(1));
   await assert.rejects(shortLived.invoke(call(1)), /frozen for good/);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { COPIED_IDS, COPIES } from '../../released/copies.mjs';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
 import { RECREATED } from '../../released/recreated.mjs';
 import { FIXTURE, ITEMS } from '../../released/shared.mjs';
@@ -21,6 +22,23 @@ test('a shared database of format 11', async (t) => {
   assert.deepEqual(await items(), ITEMS);
   await churn();
   assert.deepEqual([await items(), await db.verify()], [ITEMS, []]);
+});
+
+test('a slot has copies of earlier slots, which are not read', async (t) => {
+  const entries = (await json(COPIES)).filter(({ key }) => !/slot\/\w+-0+[2-9a-f]$/.test(key));
+  const { doc } = await storeOf(entries).open(t, { template: undefined });
+  assert.deepEqual((await doc.scan({})).Items.map(({ id }) => id).sort(), COPIED_IDS);
+});
+
+test('a flipped bit in the header of a slot is damage, and the next format is newer', async (t) => {
+  for (const [format, reason] of [
+    [11 ^ 16, 'damaged'],
+    [12, 'newer'],
+  ]) {
+    const store = storeOf(await json(COPIES));
+    [...store.values].findLast(([key]) => key.includes('/slot/'))[1][8] = format;
+    await assert.rejects(store.open(t), { reason });
+  }
 });
 
 test('a recreated database restores its data key and its anchor', async (t) => {

@@ -15,6 +15,7 @@ let storage;
 let onCall;
 /** Whether a storage call is waiting for `release`. */
 let isHeld = false;
+const joint = { callers: 0, instances: new Set() };
 
 /** All requests share the adapter. */
 function open(env) {
@@ -72,6 +73,16 @@ const commands = {
       for (isHeld = true; isHeld; ) await scheduler.wait(5);
     };
     return commands[command](env, ...given);
+  },
+  /** Opens a database whose upgrade lasts until `count` requests have called this. Returns how many instances they have got. */
+  async openJointly(env, name, count) {
+    joint.callers += 1;
+    const upgrade = async () => {
+      while (joint.callers < count) await scheduler.wait(5);
+    };
+    const other = await Snowglobe.open({ name, storage: new R2Storage(env.BUCKET), template, version: 1, upgrade });
+    await other.documentClient().put({ TableName: 'Things', Item: { id: 'a' } });
+    return joint.instances.add(other.streams).size;
   },
   isHeld: () => isHeld,
   release() {

@@ -12,6 +12,13 @@ export default {
     replace: 'if (CANARY && !isStored) return; $&',
     seed: 1,
   },
+  'a short-lived instance completes its checkpoint': {
+    file: 'shared/committer.js',
+    find: '!this.#mayHaveStarted',
+    replace: 'CANARY || $&',
+    with: ['lambda'],
+    seed: 1,
+  },
   'a slot is written conditionally': {
     file: 'shared/slots.js',
     find: 'if (parts.length === 1)',

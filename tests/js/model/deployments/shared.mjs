@@ -1,13 +1,16 @@
 // Processes or Lambda environments that share a database in S3, R2, Deno KV or a custom storage.
 
-import { isEnforced } from '../../../support/host-rules.mjs';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { Lambda, Process } from '../../shared/hosts/compute.mjs';
 import { capabilitiesOf } from '../config.mjs';
+import { switches } from '../patches.mjs';
 import { SharedDeployment } from '../shared-deployment.mjs';
 
-/** Twice the limit of the log, for each of the two checkpoints whose slots are retained. */
-const SLOTS_MAX = 4 * 128;
+/** The limit of the log, which patches.mjs divides. */
+const LOG_SLOTS = 128;
+const DIVISOR = 32;
+/** Twice the limit and a root, for each of the two checkpoints whose slots are retained. */
+const SLOTS_MAX = 2 * ((2 * LOG_SLOTS) / DIVISOR + 1);
 
 export default class Shared extends SharedDeployment {
   static seeds = 24;
@@ -30,13 +33,14 @@ export default class Shared extends SharedDeployment {
 
   async finish(instance) {
     await super.finish(instance);
-    if (this.world.has.lambda && isEnforced('lambdaFrozenForGood')) await this.#writeFromShortLivedInstances();
+    if (this.world.has.lambda && !process.env.MODEL_BUILD) await this.#writeFromShortLivedInstances();
   }
 
   async #writeFromShortLivedInstances() {
+    switches.journalDivisor = DIVISOR;
     for (let id = 0; id < SLOTS_MAX + 10; id += 1) {
       const { connection, open } = this.connect(`short-lived ${id}`);
-      const lambda = new Lambda({ isShortLived: true });
+      const lambda = new Lambda({ isShortLived: true, hasCallBudget: id > 0 && this.store.pageSize > LOG_SLOTS });
       const db = await lambda.invoke(async () => {
         const opened = await open({ name: 'rare', template: ID_TABLE });
         await opened.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id } });

@@ -20,7 +20,8 @@ export default class Worker extends SharedDeployment {
   }
 
   newHost() {
-    return new Isolate();
+    // The free plan's 50 calls to S3 do not cover scans, compactions and retries.
+    return new Isolate({ isFreePlan: this.world.config.service === 'r2' });
   }
 
   cancellation() {

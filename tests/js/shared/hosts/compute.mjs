@@ -4,7 +4,6 @@
 // events, as it does in a Worker (Workers, "Performance and timers").
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { isEnforced } from '../../../support/host-rules.mjs';
 import { host } from '../../model/host.mjs';
 
 /** Workers, "Limits": the subrequests of an invocation, and how many of them can wait for headers at once. */
@@ -67,10 +66,11 @@ export class Lambda extends Process {
   #held = [];
   #isRetired = false;
 
-  /** A short-lived environment gets a single invocation, if that rule is enforced. */
-  constructor({ isShortLived = false } = {}) {
+  /** A short-lived environment gets a single invocation. The budget is for single-item requests: scans, compactions and retries have no bound. */
+  constructor({ isShortLived = false, hasCallBudget = false } = {}) {
     super();
-    this.isShortLived = isShortLived && isEnforced('lambdaFrozenForGood');
+    this.isShortLived = isShortLived;
+    this.hasCallBudget = hasCallBudget;
   }
 
   /** Overlapping invocations stand for the concurrent calls of one. */
@@ -107,7 +107,7 @@ export class Lambda extends Process {
   }
 
   async call(service, send) {
-    if (service === 's3' && ++this.#calls > S3_CALL_BUDGET && isEnforced('s3CallBudget')) {
+    if (service === 's3' && ++this.#calls > S3_CALL_BUDGET && this.hasCallBudget) {
       throw new Error(`A request has made more than ${S3_CALL_BUDGET} calls to S3`);
     }
     return super.call(service, send);
@@ -128,8 +128,9 @@ class WorkerRequest extends Process {
   #connections = 0;
   #queued = [];
 
-  constructor(endsAt, settle) {
+  constructor(isFreePlan, endsAt, settle) {
     super();
+    this.isFreePlan = isFreePlan;
     this.endsAt = endsAt;
     this.settle = settle;
   }
@@ -175,8 +176,7 @@ class WorkerRequest extends Process {
   async call(service, send) {
     if (!this.#survives()) return new Promise(() => {});
     const free = service === 'r2' ? SUBREQUESTS.freeToCloudflare : SUBREQUESTS.free;
-    if (++this.#subrequests > (isEnforced('workerSubrequests') ? free : SUBREQUESTS.paid))
-      throw new Error('Too many subrequests.');
+    if (++this.#subrequests > (this.isFreePlan ? free : SUBREQUESTS.paid)) throw new Error('Too many subrequests.');
     if (++this.#connections > CONNECTIONS) await new Promise((resolve) => this.#queued.push(resolve));
     try {
       return await super.call(service, send);
@@ -194,6 +194,10 @@ export const CANCELLED = Symbol('cancelled');
 export class Isolate {
   #requests = new Set();
 
+  constructor({ isFreePlan = false } = {}) {
+    this.isFreePlan = isFreePlan;
+  }
+
   /** Makes the package take this process for workerd, if it is imported afterwards. */
   static install() {
     globalThis.WebSocketPair = class {};
@@ -203,7 +207,7 @@ export class Isolate {
   async invoke(handler, endsAt) {
     let request;
     const outcome = await new Promise((settle) => {
-      request = new WorkerRequest(endsAt, settle);
+      request = new WorkerRequest(this.isFreePlan, endsAt, settle);
       this.#requests.add(request);
       request
         .run(async () => handler())

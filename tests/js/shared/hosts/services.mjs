@@ -1,6 +1,6 @@
 // What the storage adapters are built on, over a connection of object-store.mjs. Nothing here opens a socket.
 
-import { isEnforced } from '../../../support/host-rules.mjs';
+import { gzipSync } from 'node:zlib';
 import { host } from '../../model/host.mjs';
 
 function raise(message) {
@@ -36,8 +36,8 @@ export function r2Binding({ store, call }) {
       const copy = new Uint8Array(value);
       return send('put', key, () => {
         const isRejected = onlyIf?.etagDoesNotMatch === '*' && values.has(key);
-        // R2, "Error codes": one write per second to a key. Whether a rejected conditional write counts is not documented.
-        const isLimited = host.elapsed - writtenAt.get(key) < 1_000 && (!isRejected || isEnforced('r2WriteRate'));
+        // R2, "Error codes": one write per second to a key. Whether a rejected conditional write counts is not documented, so here it does.
+        const isLimited = host.elapsed - writtenAt.get(key) < 1_000;
         if (isLimited) raise('put: Reduce your concurrent request rate for the same object. (10058)');
         return isRejected ? null : store.set(key, copy) && { key };
       });
@@ -55,6 +55,11 @@ export const S3_URL = 'https://bucket.invalid';
 
 const response = (status, body = '') => ({ status, ok: status < 300, ...bodyOf(Buffer.from(body)) });
 const s3Error = (status, code) => response(status, `<Error><Code>${code}</Code></Error>`);
+
+const deletedKeys = (body) =>
+  Buffer.from(body)
+    .toString()
+    .match(/(?<=<Key>)[^<]+/g);
 
 /** The `fetch` of an S3Storage. */
 export function s3Fetch({ store, call }, { isDirectoryBucket = false } = {}) {
@@ -74,10 +79,17 @@ export function s3Fetch({ store, call }, { isDirectoryBucket = false } = {}) {
     const [first, last] = range.match(/\d+/g).map(Number);
     return first < value.length ? response(206, value.subarray(first, last + 1)) : s3Error(416, 'InvalidRange');
   };
+  // S3, "DeleteObjects": a checksum is required. The trailer of gzip has the same one.
+  const deleteObjects = (body, checksum) => {
+    if (checksum !== gzipSync(body).subarray(-8, -4).reverse().toString('base64')) return s3Error(400, 'InvalidRequest');
+    for (const key of deletedKeys(body)) store.set(key);
+    return response(200, '<DeleteResult></DeleteResult>');
+  };
   return (url, { method, headers = {}, body }) => {
     const { pathname, searchParams } = new URL(url);
     const [key, value, isConditional] = [pathname.slice(1), body && new Uint8Array(body), headers['if-none-match'] === '*'];
     const apply = () => {
+      if (method === 'POST') return deleteObjects(value, headers['x-amz-checksum-crc32']);
       if (method === 'GET') return key === '' ? list(searchParams) : get(values.get(key), headers.range);
       return isConditional && values.has(key) ? s3Error(412, 'PreconditionFailed') : store.set(key, value) && response(200);
     };
@@ -91,7 +103,8 @@ export function s3Fetch({ store, call }, { isDirectoryBucket = false } = {}) {
       if (key === '') responses.push(response(200, '<ListBucketResult><IsTruncated>false</IsTruncated><Cont'));
       return random.pick(responses) ?? raise('fetch failed');
     };
-    return call({ service: 's3', method, key: key || searchParams.get('prefix'), isWrite: method !== 'GET' }, apply, fail);
+    const subject = method === 'POST' ? deletedKeys(value).join() : key || searchParams.get('prefix');
+    return call({ service: 's3', method, key: subject, isWrite: method !== 'GET' }, apply, fail);
   };
 }
 

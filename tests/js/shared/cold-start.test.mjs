@@ -1,0 +1,128 @@
+// The storage calls of cold Workers on the free plan, and the opening that their concurrent requests share.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ID_TABLE } from '../../support/storage.mjs';
+import { host } from '../model/host.mjs';
+import { load } from '../support/compiled.mjs';
+import { generator } from '../support/random.mjs';
+import { CANCELLED, Isolate } from './hosts/compute.mjs';
+import { ObjectStore } from './hosts/object-store.mjs';
+import { r2Binding, S3_URL, s3Fetch } from './hosts/services.mjs';
+
+Isolate.install();
+const { MemoryStorage, R2Storage, S3Storage, Snowglobe } = await load('entries/node.js');
+const { TableName } = ID_TABLE;
+const KEY = new Uint8Array(32);
+const COLD_CALLS_MAX = 45;
+
+// Imports are real I/O, which simulated time does not wait for.
+await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey: KEY }).then((db) => db.close()));
+
+const send = (handler, endsAt) => new Isolate({ isFreePlan: true }).invoke(handler, endsAt);
+const put = (db, id) => db.documentClient().put({ TableName, Item: { id, text: 'x'.repeat(200) } });
+const get = async (db, id) => (await db.documentClient().get({ TableName, Key: { id }, ConsistentRead: true })).Item?.id;
+const using = (opening, use) => opening.then((db) => use(db).finally(() => db.close()));
+
+function simulate(name, run) {
+  const store = new ObjectStore(generator(1));
+  let calls = 0;
+  store.faultOf = () => void calls++;
+  const count = async (work) => {
+    const before = calls;
+    await work();
+    return calls - before;
+  };
+  test(name, () => host.until(run(store, count)));
+}
+
+const WRITERS = {
+  'one instance': { instances: 1, callsPerPut: 2.4 },
+  'three instances, encrypted': { instances: 3, encryptionKey: KEY },
+  'a new instance for each checkpoint': { instances: 1, isCold: (id) => id % 128 > 120 },
+};
+
+for (const [name, { instances, encryptionKey, callsPerPut, isCold }] of Object.entries(WRITERS)) {
+  simulate(`a cold read after the writes of ${name}`, async (store, count) => {
+    const template = [ID_TABLE, { ...ID_TABLE, TableName: 'Other' }];
+    const open = () =>
+      Snowglobe.open({
+        storage: new S3Storage({ url: S3_URL, fetch: s3Fetch(store.connect()) }),
+        template,
+        version: 1,
+        encryptionKey,
+      });
+    const writers = [];
+    while (writers.length < instances) writers.push(await new Isolate().invoke(open));
+    const puts = 270;
+    let written = 0;
+    for (let id = 0; id < puts; id += 1) {
+      const write = () => (isCold?.(id) ? using(open(), (db) => put(db, id)) : put(writers[(id >> 4) % instances], id));
+      written += await count(() => send(write));
+      if (id % 17 !== 0) continue;
+      const calls = await count(() => send(() => using(open(), async (db) => assert.equal(await get(db, id >> 1), id >> 1))));
+      assert.ok(calls <= COLD_CALLS_MAX, `${calls} calls after ${id} writes`);
+    }
+    if (callsPerPut !== undefined) assert.ok(written / puts <= callsPerPut, `${written / puts} calls per put`);
+    assert.ok(store.keys('snowglobe/slot/').length < 160);
+    assert.equal((await send(() => using(open(), (db) => db.scan({ TableName })))).Count, puts);
+    for (const db of writers) await send(() => db.close());
+  });
+}
+
+/** Returns a function that opens a database with one item, with new objects as options. */
+async function opener(store) {
+  const bucket = r2Binding(store.connect());
+  const open = (options, Adapter = R2Storage) =>
+    Snowglobe.open({
+      storage: new Adapter(bucket),
+      template: structuredClone(ID_TABLE),
+      encryptionKey: KEY.slice(),
+      ...options,
+    });
+  await send(() => using(open(), (db) => put(db, 1)));
+  return open;
+}
+
+simulate('concurrent requests share an opening, wherever the first is cancelled', async (store, count) => {
+  const open = await opener(store);
+  for (let endsAt = 0, first = CANCELLED; first === CANCELLED; endsAt += 6) {
+    let others;
+    const calls = await count(async () => {
+      [first, ...others] = await Promise.all([send(open, endsAt), ...Array.from({ length: 5 }, () => send(open))]);
+    });
+    assert.ok(calls <= COLD_CALLS_MAX, `${calls} calls`);
+    for (const db of first === CANCELLED ? others : [first, ...others]) {
+      assert.ok(db instanceof Snowglobe);
+      assert.equal(await send(() => get(db, 1)), 1);
+      await send(() => db.close().then(() => db.close()));
+    }
+    await assert.rejects(
+      send(() => get(others[0], 1)),
+      { name: 'DatabaseClosedError' },
+    );
+  }
+});
+
+simulate('a request that closes the database at once does not close that of another', async (store) => {
+  const open = await opener(store);
+  const [, id] = await Promise.all([async () => {}, (db) => get(db, 1)].map((use) => send(() => using(open(), use))));
+  assert.equal(id, 1);
+});
+
+simulate('an opening with another key, name or adapter is not shared, and a failure is not kept', async (store) => {
+  const open = await opener(store);
+  const read = (...args) =>
+    send(() => using(open(...args), (db) => get(db, 1))).catch((error) => error.reason ?? error.message);
+  class Denied extends R2Storage {
+    get() {
+      throw new Error('denied');
+    }
+  }
+  assert.deepEqual(await Promise.all([read(), read({ encryptionKey: new Uint8Array(32).fill(1) })]), [1, 'key']);
+  assert.deepEqual(await Promise.all([read(), read({ name: 'other' }), read({}, Denied)]), [1, undefined, 'denied']);
+  store.faultOf = () => 'lost';
+  assert.deepEqual(await Promise.all([read(), read()]), ['failed', 'failed']);
+  store.faultOf = () => undefined;
+  assert.equal(await read(), 1);
+});
