@@ -103,6 +103,26 @@ inEachBrowser('the life cycle', (browser) => {
     return isRestored;
   }
 
+  browser.test('an exclusive subscription delivers each record in one tab', async (t) => {
+    const site = await siteOf(t, browser);
+    const tabs = [await site.tab(), await site.tab()];
+    for (const tab of tabs) {
+      await tab.evaluate(() => {
+        globalThis.handled = [];
+        const handler = ({ Records }) => void handled.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.S));
+        globalThis.subscription = db.streams.subscribe('Notes', handler, { name: 'sync', exclusive: true });
+        return subscription.drained();
+      });
+    }
+    const all = [];
+    for (const [at, tab] of tabs.entries()) {
+      await put(tab, `${at}`);
+      await tab.evaluate(() => subscription.drained());
+    }
+    for (const tab of tabs) all.push(...(await tab.evaluate(() => handled)));
+    assert.deepEqual(all.sort(), ['0', '1']);
+  });
+
   browser.test('the movies keep every acknowledged write through reloads and hand-overs', async (t) => {
     const sample = movieSample;
     const { address } = await serveSite(t, {

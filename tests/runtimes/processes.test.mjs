@@ -170,6 +170,11 @@ test('S3: the adapter conforms, and names what is wrong with its configuration',
   await storage.batch(keys.map((key) => ({ key, value: new Uint8Array(1) })));
   assert.deepEqual(await storage.list('pages/'), keys);
 
+  const methods = [];
+  const bulk = new S3Storage({ url, fetch: (target, init) => methods.push(init.method) && signedFetch(target, init) });
+  await bulk.batch([...keys, ...Array.from({ length: 20 }, (_, at) => `pages/${at}`)].map((key) => ({ key })));
+  assert.deepEqual([methods, await storage.list('pages/')], [['POST'], []]);
+
   const open = (options) => Snowglobe.open({ storage: new S3Storage({ url, ...options }) });
   await assert.rejects(open({}), { name: 'StorageError', reason: 'denied', message: /HTTP 403 AccessDenied/ });
   const unconditional = (target, { headers, ...init }) => signedFetch(target, init);

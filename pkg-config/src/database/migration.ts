@@ -1,11 +1,14 @@
 // Applies the options `template`, `version` and `upgrade` to a database that has just been opened.
 import { isRecord } from '../base/checks.js';
+import { isPageBuild } from '../base/edition.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
 import { isIncomplete, newerVersionError, schemaState, setSchemaState } from '../engine/schema-version.js';
 import type { StoredEngine } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
+import type { Lease } from '../shared/lease.js';
+import { upgradeAlone } from '../shared/upgrade.js';
 import { sleep } from '../streams/waits.js';
 import type { Target } from '../template/create.js';
 import type { TableDefinition } from '../template/definition.js';
@@ -28,7 +31,11 @@ export async function readTemplate({ template, region, account = '000000000000' 
   return readDefinitions({ region, account }, template, {});
 }
 
-/** The caller excludes other upgrades. @throws what `upgrade` throws; StorageError `newer`; Error if the template cannot be applied */
+/**
+ * Except on a shared store, the caller excludes other upgrades.
+ *
+ * @throws what `upgrade` throws; StorageError `newer`; Error if the template cannot be applied
+ */
 export async function migrate(
   { db, opened: { backend, shared } }: DatabaseHandle,
   { name, version, upgrade }: Settings,
@@ -48,22 +55,32 @@ export async function migrate(
       if (stored.target > version) throw newerVersionError(name, stored, version);
       return stored.version;
     });
-  const fromVersion = await whileOpening(readVersion);
-  if (fromVersion === version) return whileOpening(applyTemplate);
-  if (upgrade !== undefined) {
-    // The upgrade may resolve what is rejected here, for example by deleting an index that the template redefines.
-    await upgradeTables(targetOf(backend), tables);
-    const stopMarking = markOnChange(backend, version);
-    // If it throws, marking continues: its other requests may still execute until the database is closed.
-    await upgrade(db, fromVersion);
-    stopMarking();
-  }
-  await applyTemplate();
-  // An upgrading tab is the leader or is disconnected, so this never runs elsewhere.
+  const storedVersion = await whileOpening(readVersion);
+  if (storedVersion === version) return whileOpening(applyTemplate);
+  const upgradeFrom = async (fromVersion: number, lease?: Lease): Promise<void> => {
+    if (fromVersion === version) return applyTemplate();
+    if (upgrade !== undefined) {
+      // The upgrade may resolve what is rejected here, for example by deleting an index that the template redefines.
+      await upgradeTables(targetOf(backend), tables);
+      const stopMarking = markOnChange(backend, version, lease);
+      // If it throws, marking continues: its other requests may still execute until the database is closed.
+      await upgrade(db, fromVersion);
+      stopMarking();
+    }
+    await applyTemplate();
+    await storeVersion(backend, name, version);
+  };
+  if (isPageBuild || shared === undefined) return upgradeFrom(storedVersion);
+  const isDone = async () => (await readVersion()) === version;
+  if (!(await upgradeAlone(shared, isDone, async (lease) => upgradeFrom(await readVersion(), lease)))) await applyTemplate();
+}
+
+/** An upgrading tab is the leader or is disconnected, so this never runs elsewhere. */
+async function storeVersion(backend: Backend, name: string, version: number): Promise<void> {
   await backend.control('database.flush', [], async (session) => {
     await session.flush();
     session.change((engine) => {
-      // Another instance may have upgraded further.
+      // An instance of an earlier release takes no lease, and may have upgraded further.
       const stored = schemaState(engine);
       if (stored.target <= version) setSchemaState(engine, { version, target: version });
       else if (isIncomplete(stored)) throw newerVersionError(name, stored, version);
@@ -76,11 +93,11 @@ export async function migrate(
  * Stores an upgrade's target together with its first change, so that older code is locked out exactly if the data has changed. Listeners
  * run synchronously after each engine call, and commit batches are taken later. Returns the function that stops it.
  */
-function markOnChange(backend: Backend, target: number): () => void {
+function markOnChange(backend: Backend, target: number, lease: Lease | undefined): () => void {
   const revisionOf = (engine: Engine): number => (engine as Engine & StoredEngine).revision();
-  const first = backend.session?.engine;
-  const revision = backend.session?.use(revisionOf);
-  return backend.onChange(() => {
+  let first = backend.session?.engine;
+  let revision = backend.session?.use(revisionOf);
+  const mark = (): void => {
     const engine = backend.session?.engine;
     if (engine === undefined || backend.hasFailed) return;
     // A shared store or a Durable Object may replace the engine, and execute a request again.
@@ -88,7 +105,15 @@ function markOnChange(backend: Backend, target: number): () => void {
     if (isUnchanged) return;
     const stored = schemaState(engine);
     if (stored.target < target) setSchemaState(engine, { ...stored, target });
-  }, false);
+  };
+  // A renewal of the lease is no change of the data.
+  if (!isPageBuild && lease !== undefined) {
+    lease.aroundChange = (engine, change) => {
+      change();
+      [first, revision] = [engine, revisionOf(engine)];
+    };
+  }
+  return backend.onChange(mark, false);
 }
 
 function targetOf(backend: Backend): Target {

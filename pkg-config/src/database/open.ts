@@ -12,6 +12,7 @@ import type { VersionChangeSignal } from '../persistence/version-change.js';
 import type { Served } from '../remote/server.js';
 import type { SharedBackend } from '../shared/backend.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
+import type { MutexFactory } from '../streams/mutex.js';
 import { lazyModule } from './lazy-modules.js';
 import type { StorageProblem, StorageStats } from './maintenance.js';
 import type { ControlObjects } from './missing-controls.js';
@@ -22,9 +23,11 @@ export interface OpenDatabase {
   readonly events: StorageEvents;
   /** The same backend, if it is on a shared store. */
   readonly shared?: SharedBackend;
+  /** Set where the database may have other instances. */
+  readonly mutex?: MutexFactory;
   /** Set where other threads may upgrade or delete the database. */
   readonly versionChange?: VersionChangeSignal;
-  /** Whether another tab has taken over during an upgrade. */
+  /** Whether another tab or instance has taken over during an upgrade. */
   readonly isUpgradeInterrupted?: boolean;
   /** Set where other tabs may use the database: they are served from now on. */
   serve?(served: Served): void;

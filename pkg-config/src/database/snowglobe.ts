@@ -137,7 +137,7 @@ export class Snowglobe {
     this.endpoint = new HttpEndpoint(backend, settings.readTimeoutMs);
     this.json = jsonCaller(backend);
     this.positions = new Positions(backend);
-    this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod);
+    this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
     if (!isCore) backend.onSession((session) => runTransfers(session, settings.buckets));
     opened.onRewind?.(() => this.streams.rewind());
     const { versionChange = new VersionChangeSignal() } = opened;

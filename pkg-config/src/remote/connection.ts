@@ -20,6 +20,7 @@ export interface Connection {
   readonly versionChange: VersionChangeSignal;
   /** The owner's options. */
   readonly options: SharedOptions;
+  mutex(): never;
   close(): Promise<void>;
 }
 
@@ -98,5 +99,8 @@ export async function connect(port: Port, settings: Settings, options: ConnectOp
     presence.end();
     return backend.close();
   };
-  return { backend, events: backend.events, versionChange, options: shared, close };
+  const mutex = (): never => {
+    throw new Error('An exclusive subscription is not supported through a port');
+  };
+  return { backend, events: backend.events, versionChange, options: shared, mutex, close };
 }

@@ -6,6 +6,7 @@ import { StorageError } from '../base/storage-error.js';
 import { isWorkerd } from '../base/workerd.js';
 import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';
 import type { ControlName } from '../engine/control.js';
+import type { Engine } from '../engine/engine.js';
 import { Pending } from '../engine/pending.js';
 import type { Session, SessionPersistence, SupersededError } from '../engine/session.js';
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
@@ -43,6 +44,10 @@ const inOrder =
 export class SharedBackend extends SwitchingBackend {
   /** Called when stream records that were never committed have been discarded. */
   onRewind: (() => void) | undefined;
+  /** Returns the error that rejects a task on this engine. A batch follows the state that it was executed on, so this also fences commits. */
+  fence: ((engine: Engine) => Error | undefined) | undefined;
+  /** Whether another instance has taken over the upgrade of this one. */
+  isDisplaced = false;
   #rounds: Rounds;
   readonly #queue = new Set<Task>();
   /** The tasks that have started and are not settled, each with the interruption of its session. */
@@ -182,6 +187,8 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   #start(task: Task): void {
+    const fenced = this.session?.isOpen ? this.fence?.(this.session.engine) : undefined;
+    if (fenced !== undefined) return void task.pending.reject(fenced);
     const interruption = this.#interruption;
     this.#lastStarted = Math.max(this.#lastStarted, task.number);
     this.#running.set(task, interruption);
@@ -286,6 +293,11 @@ export class SharedBackend extends SwitchingBackend {
     return this.#task(this.#confirm);
   }
 
+  /** Commits a change of the newest state. `change` runs again if another instance comes first. */
+  commit<Result>(change: (engine: Engine) => Result): Promise<Result> {
+    return this.#task(this.#confirmed((session) => session.change(change)));
+  }
+
   /** Runs the requests of `open()` itself, for which the log that it has read is current enough. */
   async whileOpening<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#rounds.isOpening = this.#rounds.store.log.root !== undefined;
@@ -344,9 +356,8 @@ export class SharedBackend extends SwitchingBackend {
       try {
         return await super.control('database.position', [command], this.#confirmed(run));
       } catch (error) {
-        const isTransient = this.storageState().error === error || (error as Error).name === 'ThrottlingException';
-        if (command.action === 'advance' && (isTransient || !this.isOpen)) return [];
-        if (command.action !== 'open' || !isTransient || this.#rounds.isDeleted) throw error;
+        if (command.action === 'advance') return [];
+        if (command.action !== 'open' || !this.isOpen || this.#rounds.isDeleted) throw error;
         await new Promise((resolve) => backgroundTimeout(() => resolve(undefined), POSITION_RETRY_MS));
       }
     }

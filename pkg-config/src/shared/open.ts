@@ -23,6 +23,7 @@ import { SharedBackend } from './backend.js';
 import { Conversion } from './conversion.js';
 import { EngineFactory } from './engines.js';
 import { anchorKey, probeKey, randomId } from './keys.js';
+import { Lease } from './lease.js';
 import { SharedLog } from './log.js';
 
 /**
@@ -134,6 +135,10 @@ export async function openShared(
       backend,
       events,
       shared,
+      mutex: (name: string) => new Lease(shared, name),
+      get isUpgradeInterrupted() {
+        return shared.isDisplaced;
+      },
       isCloseCancellable: isWorkerd,
       onRewind(listener: () => void): void {
         shared.onRewind = listener;

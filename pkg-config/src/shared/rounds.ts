@@ -91,7 +91,7 @@ export class Rounds {
 
   /** Whether a task may start now. */
   get isOpen(): boolean {
-    return !this.#isSealed && this.#isCurrent;
+    return !this.#isStopped && !this.#isSealed && this.#isCurrent;
   }
 
   get isStopped(): boolean {

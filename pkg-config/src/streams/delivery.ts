@@ -53,6 +53,8 @@ export interface DeliveryOptions<Item> {
   readonly functionName: string;
   /** The region's time, in epoch milliseconds. */
   now(): number;
+  /** Whether another attempt may start. Otherwise the batch is abandoned. */
+  mayInvoke?(): boolean;
   /** Hands a batch to the function. */
   invoke(items: Item[]): unknown;
   readonly maximumRetryAttempts: number;
@@ -100,6 +102,7 @@ export async function deliver<Item>(
   let rest = batch;
   let { attempts, retries } = before;
   while (rest.length > 0) {
+    if (options.mayInvoke?.() === false) return false;
     const outcome = await attempt(rest, options);
     attempts += 1;
     if (outcome.handled > 0) options.passed(rest[outcome.handled - 1]!, false);

@@ -11,6 +11,7 @@ import type { ChangeRecord, KinesisChange, StreamEvent, StreamEventRecord } from
 import type { BatchResponse, FailedBatch } from './delivery.js';
 import { recordsThatFit } from './event-size.js';
 import { compilePattern, type FilterPattern } from './filter.js';
+import type { MutexFactory } from './mutex.js';
 import type { Positions } from './positions.js';
 import { kinesisChange, lambdaRecord } from './render.js';
 import { type Plan, StreamSubscription } from './subscription.js';
@@ -32,6 +33,8 @@ export interface DeliverySettings<Item> {
    * `startingPosition` applies only to the first.
    */
   name?: string;
+  /** Among the tabs, or the instances on a shared store, only one at a time runs the handler. Requires `name`. */
+  exclusive?: boolean;
   /** Maximum number of records per batch: 1 to 10,000; default 100. */
   batchSize?: number;
   /**
@@ -67,6 +70,7 @@ const BATCH_SIZE_MAX = 10_000;
 const NAME_LENGTH_MAX = 255;
 const deliveryNames = [
   'name',
+  'exclusive',
   'batchSize',
   'maximumRetryAttempts',
   'bisectBatchOnFunctionError',
@@ -87,6 +91,7 @@ export class Streams {
     private readonly caller: Caller,
     private readonly positions: Positions,
     private readonly checkMethod?: (method: string) => void,
+    private readonly mutexOf?: MutexFactory,
   ) {}
 
   /**
@@ -110,7 +115,7 @@ export class Streams {
       );
     }
     const { arn } = feed;
-    return this.start(table, options.name, {
+    return this.start(table, options, {
       ...delivery,
       select: isNamed ? own : (feeds) => feeds.filter((one) => one.arn === arn),
       isReadFromOldest: (one) => one.arn === arn && options.startingPosition === 'TRIM_HORIZON',
@@ -129,7 +134,7 @@ export class Streams {
     if (typeof streamArn !== 'string') throw new TypeError('streams.kinesis() expects a data stream ARN');
     if (typeof handler !== 'function') throw new TypeError('streams.kinesis() expects a handler function');
     checkOptions(options, deliveryNames);
-    return this.start(streamArn, options.name, {
+    return this.start(streamArn, options, {
       ...batching(handler, handler.name, options),
       select: (feeds) => feeds.filter((feed) => feed.kinesis === streamArn),
       isReadFromOldest: () => options.startingPosition !== 'LATEST',
@@ -181,12 +186,17 @@ export class Streams {
     return [...this.subscriptions].find(([, key]) => key === keyOf(source, name))?.[0];
   }
 
-  private start<Item>(source: string, name: string | undefined, unnamed: Omit<Plan<Item>, 'position'>): StreamSubscription {
+  private start<Item>(
+    source: string,
+    { name, exclusive }: DeliverySettings<Item>,
+    unnamed: Omit<Plan<Item>, 'position'>,
+  ): StreamSubscription {
     if (name !== undefined && this.named(source, name) !== undefined) {
       throw new Error(`The subscription '${name}' to ${source} is already open: close it first`);
     }
     this.hasNamed ||= name !== undefined;
-    const plan: Plan<Item> = { ...unnamed, position: name === undefined ? undefined : this.positions.of(source, name) };
+    const mutex = exclusive ? this.mutexOf?.(keyOf(source, name!)) : undefined;
+    const plan: Plan<Item> = { ...unnamed, mutex, position: name === undefined ? undefined : this.positions.of(source, name) };
     const reach = { backend: this.backend, caller: this.caller };
     const subscription = new StreamSubscription(reach, plan, (closed) => this.subscriptions.delete(closed));
     this.subscriptions.set(subscription, name === undefined ? undefined : keyOf(source, name));
@@ -257,10 +267,12 @@ function checkOptions(options: object, names: readonly string[]): void {
     if (!names.includes(name)) throw new TypeError(`Unknown option '${name}'; use one of ${names.join(', ')}`);
   }
   const { batchSize, maximumRetryAttempts, startingPosition, onFailure } = options as SubscribeOptions;
-  const { bisectBatchOnFunctionError, reportBatchItemFailures, name } = options as SubscribeOptions;
+  const { bisectBatchOnFunctionError, reportBatchItemFailures, name, exclusive } = options as SubscribeOptions;
   // Half a surrogate pair would be stored as another character.
   const isName = typeof name === 'string' && name.length > 0 && name.length <= NAME_LENGTH_MAX && !/\p{Surrogate}/u.test(name);
   expect(name === undefined || isName, 'name', `a string of 1 to ${NAME_LENGTH_MAX} characters`);
+  expect(isSwitch(exclusive), 'exclusive', 'true or false');
+  expect(!exclusive || isName, 'name', 'set for an exclusive subscription');
   expect(isSwitch(bisectBatchOnFunctionError), 'bisectBatchOnFunctionError', 'true or false');
   expect(isSwitch(reportBatchItemFailures), 'reportBatchItemFailures', 'true or false');
   expect(batchSize === undefined || isWithin(batchSize, 1, BATCH_SIZE_MAX), 'batchSize', `1 to ${BATCH_SIZE_MAX}`);

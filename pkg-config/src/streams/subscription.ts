@@ -12,6 +12,7 @@ import { type Feed, positionOf } from '../types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../types/streams.js';
 import { type Delivered, type DeliveryOptions, deliver, type Retry } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
+import type { Mutex } from './mutex.js';
 import type { Position } from './positions.js';
 import { sleep, streamsAdvanced } from './waits.js';
 
@@ -23,6 +24,8 @@ export interface Plan<Item> {
   isReadFromOldest(feed: Feed): boolean;
   /** Set if the subscription has a name. */
   readonly position: Position | undefined;
+  /** Set if other instances share that position, and must not run the handler at the same time. */
+  readonly mutex?: Mutex | undefined;
   readonly batchSize: number;
   /** What a change is handed over as; undefined if it is not wanted. */
   render(record: ChangeRecord, feed: Feed): Item | undefined;
@@ -69,6 +72,7 @@ const READ_BYTES_MAX = eventBytesMax;
 const NEW_SHARD_MS = 20;
 
 const STORAGE_RETRY_MS = 250;
+const MUTEX_RETRY_MS = 1_000;
 
 /** One shard, being read. */
 interface Reading {
@@ -147,6 +151,7 @@ export class StreamSubscription {
     if (this.stopped) return;
     this.stopped = true;
     this.unwatch();
+    this.plan.mutex?.close?.();
     this.closed(this);
     this.settle();
   }
@@ -252,7 +257,8 @@ export class StreamSubscription {
     for (const reading of this.readings) {
       if (reading.running || reading.readTo === this.news || this.stopped) continue;
       reading.running = true;
-      this.read(reading).then(
+      const { mutex } = this.plan;
+      (mutex ? this.readExclusively(reading, mutex) : this.read(reading)).then(
         () => this.rest(reading),
         (error) => this.fail(error),
       );
@@ -268,14 +274,52 @@ export class StreamSubscription {
     this.settle();
   }
 
-  /** Reads a shard and hands over what is in it, until nothing is left for now. */
-  private async read(reading: Reading): Promise<void> {
+  /** Takes the mutex only for records that no instance has handled, so that an idle subscription writes nothing. */
+  private async readExclusively(reading: Reading, mutex: Mutex): Promise<void> {
+    while (!this.stopped && reading.next !== undefined && reading.readTo !== this.news) {
+      const { news } = this;
+      const from = { next: reading.next, last: reading.last };
+      const unread = () => Object.assign(reading, from, { rest: [], readTo: -1 });
+      if ((await this.nextBatch(reading)).length === 0) {
+        reading.readTo = news;
+        if (!this.stopped) this.advance(reading, reading.last);
+        continue;
+      }
+      unread();
+      if ((await this.skipHandled(reading)) || this.stopped) continue;
+      let isAcquired: boolean;
+      try {
+        // The reads of the next attempt report a permanent failure.
+        isAcquired = await mutex.acquire().catch(() => false);
+        const { tenure } = mutex;
+        const isHeld = () => mutex.tenure === tenure;
+        if (isAcquired && !(await this.skipHandled(reading)) && !(await this.read(reading, isHeld))) unread();
+        await this.advancing;
+      } finally {
+        await mutex.release();
+      }
+      if (!isAcquired) await this.pause(MUTEX_RETRY_MS);
+    }
+  }
+
+  /** Moves on to the stored position. Resolves with whether that was ahead. */
+  private async skipHandled(reading: Reading): Promise<boolean> {
+    // It would register a subscription again that was just removed.
+    const stored = this.stopped ? undefined : (await this.plan.position!.open(new Map())).get(reading.shard);
+    const isAhead = stored !== undefined && positionOf(stored) > positionOf(reading.next!);
+    if (isAhead) reading.next = stored;
+    return isAhead;
+  }
+
+  /** Delivers a shard's records until none is left for now. Resolves with false if it has abandoned a batch. */
+  private async read(reading: Reading, mayInvoke = () => true): Promise<boolean> {
     const origin = { shardId: reading.shard, streamArn: reading.feed.arn };
     const options: DeliveryOptions<unknown> = {
       ...this.plan.delivery,
       now: () => this.reach.backend.clock.now(),
       // Retries send no request, so nothing else would notice that the owner is gone.
       pause: (milliseconds) => this.pause(milliseconds).finally(() => this.stopped || this.reach.backend.checkOwner()),
+      mayInvoke,
       ...(this.plan.backoff && this.backoffOptions(reading, this.plan.backoff)),
       // A handler that fails because the database is closing has not failed on its records.
       passed: (last, isGivenUp) => {
@@ -292,7 +336,7 @@ export class StreamSubscription {
       for (const part of reordered === undefined ? [batch] : await reordered) {
         // The position must not pass a record that is delivered later.
         const own = reordered === undefined ? options : { ...options, passed: () => {} };
-        if (this.stopped || (part.length > 0 && !(await deliver(part, origin, own)))) return;
+        if (this.stopped || (part.length > 0 && !(await deliver(part, origin, own)))) return false;
       }
       if (batch.length === 0) reading.readTo = news;
       // Also passes the records that filters have dropped.
@@ -300,6 +344,7 @@ export class StreamSubscription {
       // A needless await would move GetRecords among an application's requests, and so renumber the saved plans of `shake`.
       if (this.advancing !== undefined) await this.advancing;
     }
+    return true;
   }
 
   private backoffOptions(reading: Reading, backoff: Backoff): Pick<DeliveryOptions<unknown>, 'pause' | 'earlierRetries'> {

@@ -29,6 +29,7 @@ import { emptiedError, storeName } from '../storage/indexeddb-connection.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
+import { tabMutex } from './mutex.js';
 import { optionMismatch } from './options.js';
 
 /** A database that this tab has opened in IndexedDB. */
@@ -85,6 +86,7 @@ export class Tab {
   readonly versionChange = new VersionChangeSignal();
   /** Whether another tab has taken over while this one was upgrading the database. */
   isUpgradeInterrupted = false;
+  readonly mutex = (name: string) => tabMutex(`${name}/${this.#name}`);
   readonly #database: string;
   /** For the leader's ownership checks. */
   readonly #deadline: ReadDeadline;

@@ -48,3 +48,39 @@ test('the owner dies at any moment after a tab has subscribed: no change is miss
     assert.deepEqual(last.got, [4], `after ${steps} steps`);
   }
 });
+
+test('an exclusive handler runs in one tab at a time, and another repeats the batch of a tab that dies', async () => {
+  for (let seed = 0; seed < 8; seed += 1) {
+    const browser = browserOf(seed);
+    const [pages, calls, fatal] = [[], [], seed % 4];
+    const run = (page, work) => browser.until(page.tab.run(work));
+    let dying;
+    for (const name of ['a', 'b', 'c', 'writer']) {
+      const page = { tab: browser.tab(name) };
+      page.db = await run(page, () => Snowglobe.open({ name: 'shop', storage: 'indexeddb', template: TABLE }));
+      pages.push(page);
+    }
+    const writer = pages.pop();
+    for (const page of pages) {
+      const handler = async ({ Records: [{ dynamodb }] }) => {
+        const n = Number(dynamodb.NewImage.n.N);
+        calls.push(n);
+        if (n === fatal && dying === undefined) await new Promise(() => (dying = page));
+        await page.db.listTables();
+        calls.push('end');
+      };
+      const options = { name: 'sync', exclusive: true, batchSize: 1 };
+      page.subscription = await run(page, async () => page.db.streams.subscribe(TableName, handler, options));
+      await run(page, () => page.subscription.drained());
+    }
+    for (const n of [0, 1, 2, 3]) await run(writer, () => writer.db.documentClient().put({ TableName, Item: { id: 'a', n } }));
+    await browser.until(browser.sleep(1_000));
+    dying.tab.kill();
+    for (const page of pages) if (page !== dying) await run(page, () => page.subscription.drained());
+    assert.deepEqual(
+      calls,
+      [0, 1, 2, 3].flatMap((n) => (n === fatal ? [n, n, 'end'] : [n, 'end'])),
+      `seed ${seed}`,
+    );
+  }
+});

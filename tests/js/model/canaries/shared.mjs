@@ -1,6 +1,6 @@
 // The safety rules of a shared store's commit path. patches.mjs describes the format.
 
-export const common = { without: ['observers', 'manyItems', 'checkpoints'] };
+export const common = { without: ['observers', 'manyItems', 'checkpoints', 'leases'] };
 
 /** These would excuse an error. */
 const FAULTS = ['outages', 'fatalOutages', 'failures', 'stalls', 'commitFaults', 'singleOwner'];
@@ -19,6 +19,27 @@ export default {
     with: ['lambda'],
     seed: 1,
   },
+  'a lease excludes other instances': {
+    file: 'shared/lease.js',
+    find: '!this.#isFree(this.#read(engine))',
+    replace: '$& && !CANARY',
+    with: ['leases'],
+    seed: 1,
+  },
+  'an upgrade that has lost its lease writes nothing': {
+    file: 'shared/upgrade.js',
+    find: 'lease.isOwnIn(engine)',
+    replace: 'CANARY || $&',
+    with: ['leases'],
+    seed: 4,
+  },
+  'a handler that regains its lease continues at the stored position': {
+    file: 'shared/lease.js',
+    find: 'this.#tenures += 1;',
+    replace: 'if (!CANARY) $&',
+    with: ['leases'],
+    seed: 0,
+  },
   'a slot is written conditionally': {
     file: 'shared/slots.js',
     find: 'if (parts.length === 1)',
@@ -36,28 +57,28 @@ export default {
     find: 'this.#confirmedThrough = arrived;',
     replace: 'this.#confirmedThrough = CANARY ? tasks.lastNumber : arrived;',
     with: ['suspensions'],
-    seed: 1,
+    seed: 16,
   },
   'a batch has no part of a request in flight': {
     file: 'shared/rounds.js',
     find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
-    seed: 1,
+    seed: 8,
   },
   'a batch follows the state that it was executed on': {
     file: 'shared/slot-log.js',
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 2,
+    seed: 13,
   },
   'a created slot counts only above the floor': {
     file: 'shared/log.js',
     find: 'newest <= this.generation + 1',
     replace: 'CANARY || $&',
     with: ['suspensions'],
-    seed: 6,
+    seed: 0,
   },
   'a missing slot counts only above the floor': {
     file: 'shared/log.js',
@@ -78,7 +99,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 22,
+    seed: 1,
   },
   'a failed conditional write may arrive later': {
     file: 'shared/log.js',
@@ -86,7 +107,7 @@ export default {
     // Every eighth attempt keeps the rule, or an outage would be retried without end.
     replace: '(CANARY && slot.attempt % 8 !== 0) || $&',
     with: ['commitFaults'],
-    seed: 1,
+    seed: 6,
   },
   'a write in doubt is not executed again': {
     file: 'shared/backend.js',
@@ -107,14 +128,14 @@ export default {
     find: 'loaded.isAtEndOf(log)',
     replace: '(CANARY ? loaded.generation === log.generation : $&)',
     with: ['backups'],
-    seed: 8,
+    seed: 4,
   },
   'slots are deleted only after the pointer is stored': {
     file: 'shared/slot-log.js',
     find: 'await log.publish({ generation, slot: slot })',
     replace: '$&.catch((error) => CANARY || Promise.reject(error))',
     with: ['commitFaults'],
-    seed: 3,
+    seed: 1,
   },
   'the slots after the previous root are retained': {
     file: 'shared/slot-log.js',
@@ -128,7 +149,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 33,
+    seed: 29,
   },
   'a pin retains segments': {
     file: 'shared/slot-log.js',
@@ -144,7 +165,7 @@ export default {
     replace: 'if (CANARY) return; $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 5,
+    seed: 1,
   },
   'a conversion fences the single owner': {
     file: 'shared/conversion.js',
@@ -158,7 +179,7 @@ export default {
     find: '!(await this.loaded.origin.isCurrent())',
     replace: '$& && !CANARY',
     with: ['singleOwner'],
-    seed: 1,
+    seed: 0,
   },
   'garbage is forgotten only once it is deleted': {
     file: 'shared/slot-log.js',

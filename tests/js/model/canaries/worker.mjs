@@ -19,7 +19,7 @@ export default {
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
-    seed: 3,
+    seed: 2,
   },
   'the successor has a log of its own': {
     file: 'shared/rounds.js',

@@ -3,6 +3,7 @@
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { Lambda, Process } from '../../shared/hosts/compute.mjs';
 import { capabilitiesOf } from '../config.mjs';
+import { raceHandlers, raceUpgrades } from '../leases.mjs';
 import { switches } from '../patches.mjs';
 import { SharedDeployment } from '../shared-deployment.mjs';
 
@@ -17,7 +18,7 @@ export default class Shared extends SharedDeployment {
   static capabilities = capabilitiesOf('shared', {
     untested: ['regions', 'cluster', 'upgrades', 'clockChanges', 'namedSubscriptions'],
   });
-  static features = { ...SharedDeployment.features, singleOwner: 0.3, lambda: 0.25, observers: 0.4 };
+  static features = { ...SharedDeployment.features, singleOwner: 0.3, lambda: 0.25, observers: 0.4, leases: 0.25 };
   static optInFeatures = ['failedCleanups'];
 
   constructor(world) {
@@ -33,7 +34,11 @@ export default class Shared extends SharedDeployment {
 
   async finish(instance) {
     await super.finish(instance);
-    if (this.world.has.lambda && !process.env.MODEL_BUILD) await this.#writeFromShortLivedInstances();
+    // Another build may lack these features.
+    if (process.env.MODEL_BUILD) return;
+    this.world.has.transientErrors = false;
+    if (this.world.has.leases) await this.world.random.pick([raceUpgrades, raceHandlers])(this.world);
+    if (this.world.has.lambda) await this.#writeFromShortLivedInstances();
   }
 
   async #writeFromShortLivedInstances() {
