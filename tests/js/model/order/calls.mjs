@@ -83,7 +83,11 @@ async function contentsOf(copy) {
 /** A split that misses stalls the region, in the middle of concurrent requests. */
 async function split({ db }, { at }) {
   const partitions = db.cluster.describe().partitions.filter(({ table }) => table === 'Side');
-  if (partitions.length > 0) db.cluster.split(partitions[at % partitions.length].id);
+  try {
+    if (partitions.length > 0) db.cluster.split(partitions[at % partitions.length].id);
+  } catch (error) {
+    if (!/fewer than two distinct partition keys/.test(error.message)) throw error;
+  }
 }
 
 /** Reads that show the whole state. No backfill may be in progress. */
