@@ -57,7 +57,7 @@ export type {
 export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
 export { NumberValue, type NumberValueInput } from './codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
-export type { StorageJob, StorageProblem, StorageStats } from './database/maintenance.js';
+export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './database/maintenance.js';
 export { Regions } from './database/regions.js';
 export {
   type ConnectedSnowglobe,
@@ -68,6 +68,7 @@ export {
 } from './database/snowglobe.js';
 export { type ModuleAddresses, provideFiles } from './engine/module-files.js';
 export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './engine/module-source.js';
+export type { Loss as SalvageLoss } from './engine/stored-format.js';
 export type { AutoscaleOptions, Autoscaling, CapacityTarget, KnownTarget } from './metrics/autoscale.js';
 export {
   type HeatMinute,

@@ -113,6 +113,30 @@ inEachBrowser('upgrades and deletion', (browser) => {
     },
   );
 
+  browser.test('readOnly and salvage leave the owner alone, and do not block a deletion', async (t) => {
+    const tab = await open(await browser.open((await serveSite(t)).address), { version: 1 });
+    const seen = await tab.evaluate(async () => {
+      const reader = (name) => Snowglobe.open({ name, readOnly: true });
+      const count = async (from) => (await from.scan({ TableName: 'Notes' })).Count;
+      await db.compact();
+      const [warm, cold] = [await reader('shop'), await reader('shop')];
+      await put('later');
+      await Snowglobe.salvage({ name: 'shop' }, { name: 'copy' });
+      const counts = [await count(warm), await count(await reader('copy')), await count(db)];
+      await Snowglobe.delete({ name: 'shop' });
+      cold.on('storage', () => {});
+      const reasons = [
+        await count(cold).catch(({ cause }) => cause.reason),
+        await reader('shop').catch(({ reason }) => reason),
+      ];
+      return [counts, reasons];
+    });
+    assert.deepEqual(seen, [
+      [1, 2, 2],
+      ['taken', 'failed'],
+    ]);
+  });
+
   // The other browsers keep a page with an open database out of the back/forward cache.
   if (browser.name !== 'WebKit') return;
   browser.test('a page that comes back after a deletion does not write to the new database', async (t) => {

@@ -14,7 +14,8 @@ interface Capability {
 export const CAPABILITIES = {
   backups: { missingIn: ['spread', 'core'], methods: ['at'], options: ['history'] },
   snapshots: { missingIn: ['spread'], methods: ['snapshot', 'snapshotStream', 'fork'] },
-  salvage: { missingIn: ['browser', 'object', 'spread', 'shared', 'worker'] },
+  salvage: { missingIn: ['spread', 'core'] },
+  readOnly: { missingIn: ['object', 'spread'] },
   keyChanges: { missingIn: ['spread'], methods: ['changeKey'] },
   upgrades: { missingIn: ['object', 'spread'], methods: ['version'] },
   relaxed: { missingIn: ['object', 'spread', 'shared', 'worker'] },

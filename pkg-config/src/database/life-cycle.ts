@@ -31,7 +31,7 @@ export function openMigrated(settings: Settings, open: () => Promise<DatabaseHan
   return Location.use(settings, hasSchema(settings), async (location) => {
     const tables = await readTemplate(settings);
     if (isCore) rejectMissingFeatures(tables);
-    if (version !== undefined && !isRestore) await location?.closeOutdated(version);
+    if (version !== undefined && !isRestore && !settings.readOnly) await location?.closeOutdated(version);
     for (let mayRetry = !isRestore; ; mayRetry = false) {
       const handle = await open();
       closeWhenCleared(settings, handle);

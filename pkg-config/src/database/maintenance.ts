@@ -1,5 +1,6 @@
 // Verification, compaction and statistics of a session's stored data.
 import type { Session } from '../engine/session.js';
+import type { Loss } from '../engine/stored-format.js';
 
 /** A fault that `db.verify()` has found. */
 export interface StorageProblem {
@@ -7,6 +8,16 @@ export interface StorageProblem {
   /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
   readonly part: string;
   readonly message: string;
+}
+
+/** The result of `Snowglobe.salvage()`. Nothing was lost if it has no `losses` and no `damagedJournal`. */
+export interface SalvageReport {
+  /** What was in damaged blocks. */
+  readonly losses: readonly Loss[];
+  /** The storage key at which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
+  readonly damagedJournal?: string;
+  /** The values that could not be read or decrypted. If a failure was temporary, another salvage loses less. */
+  readonly skipped: readonly { readonly key: string; readonly error: unknown }[];
 }
 
 /** An incomplete background job. */

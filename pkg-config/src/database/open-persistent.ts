@@ -1,7 +1,7 @@
 // Opens the storage that an option selects on this host, and the database in it. `open.ts` imports this on first use.
 
 import { isCore, isPageBuild } from '../base/edition.js';
-import { isTrap } from '../base/errors.js';
+import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { StorageError } from '../base/storage-error.js';
 import { GuardedStorage } from '../durable-object/guarded-storage.js';
@@ -16,7 +16,7 @@ import { hasRivalClaim } from '../persistence/claims.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
 import { type Found, recover, survey, warnOfFallback } from '../persistence/recovery.js';
-import { borrow, isInUse, release, share } from '../persistence/sharing.js';
+import { borrow, isInUse, release, share, withShared } from '../persistence/sharing.js';
 import { SitePersistence } from '../persistence/site-persistence.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import { openJointly } from '../shared/joint-opening.js';
@@ -36,8 +36,12 @@ import type { HeldLock } from '../storage/web-lock.js';
 import { sharedOptions } from '../tabs/options.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
 import { lazyModule } from './lazy-modules.js';
+import { compact, type SalvageReport } from './maintenance.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
+import { openReadOnly } from './read-only.js';
+import { copySegments, recoverPrefix, SALVAGE_CACHE_BYTES } from './salvage.js';
 import { readSnapshot, type SnapshotSource } from './snapshot-reader.js';
+import { type Format, Source } from './source.js';
 import { hasGlobalTables, isNamedAsRegion } from './stored-region.js';
 
 export { connect } from '../remote/connection.js';
@@ -89,6 +93,11 @@ async function isRegion(settings: Settings, storage: StorageAdapter, isRestore: 
 
 /** @throws Error if this host has no storage of the requested kind, or if the stored data cannot be read */
 export async function openStored(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {
+  if (settings.readOnly) {
+    if (isPageBuild) throw missingFeature('readOnly in its build for browsers');
+    const module = await engineModule();
+    return openReadOnly(module, formatOf(module), settings);
+  }
   const deployment = await deploymentOf(settings, false);
   if (deployment === 'tabs') return openTab(settings, seed);
   if (!isPageBuild && deployment === 'object')
@@ -271,12 +280,7 @@ async function intoStorage(
   const openEmpty = async () => {
     adapter = await open();
     storage = withDeadline(adapter, settings);
-    const { liveKeys, empty, ...surveyed } = await survey(format, storage, settings.name);
-    if (liveKeys.length > 0) {
-      throw new Error(
-        `a database named "${settings.name}" already exists in this storage: restore under another name or into another storage`,
-      );
-    }
+    const { empty, ...surveyed } = await surveyEmpty(format, storage, settings.name, 'restore');
     // Without a lock, another process may be using the same data key.
     if (settings.encryptionKey && storage.isExclusive === true)
       ownsKey = (await getValue(storage, cipherKey(settings.name))) === undefined;
@@ -301,6 +305,61 @@ async function intoStorage(
     if (!isTrap(error)) engine?.free();
     throw error;
   }
+}
+
+/** The copy is committed like a restore, by a single root. */
+export async function salvageDatabase(from: Settings, to: Settings): Promise<SalvageReport> {
+  if (isCore) throw missingFeature('salvage');
+  return withShared(to.storage, async () => {
+    const format = formatOf(await engineModule());
+    // A resident database would load its segments in each trial recovery.
+    const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined });
+    const report = await storeReadable(format, source, to).finally(() => source.close());
+    // The damaged segments are garbage only for the next owner.
+    const copy = withSession(await openAlone(to), to);
+    try {
+      await withIndexes(copy, to);
+      await compact(copy.backend.session!);
+    } finally {
+      await copy.backend.drain(false);
+      await copy.close();
+    }
+    return report;
+  });
+}
+
+async function storeReadable(format: Format, source: Source, to: Settings): Promise<SalvageReport> {
+  const found = await recoverPrefix(source);
+  const { engine, damagedJournal } = found;
+  let storage: StorageAdapter | undefined;
+  let persistence: StoredDatabase['persistence'] | undefined;
+  let hasTrapped = false;
+  try {
+    const adapter = await openStorage(to);
+    storage = withDeadline(adapter, to);
+    const { empty, ...surveyed } = await surveyEmpty(format, storage, to.name, 'salvage');
+    if (to.encryptionKey) storage = await encrypted(to.name, to.encryptionKey, storage, surveyed);
+    const skipped = await copySegments(source, found, storage, to.name);
+    // With a later epoch, no new segment has the name of a copied one.
+    const start = { ...empty, term: Math.max(empty.term, found.term), isSnapshot: true, refused: [] };
+    persistence = persist(format, to, adapter, storage, await backfilled(engine), start, () => {});
+    return { losses: await persistence.salvage(), skipped, ...(damagedJournal !== undefined && { damagedJournal }) };
+  } catch (error) {
+    hasTrapped = isTrap(error);
+    throw error;
+  } finally {
+    await (persistence?.abandon(new DatabaseClosedError()) ?? (storage && release(storage)));
+    if (!hasTrapped) engine.free();
+  }
+}
+
+/** @throws Error if the storage has a database of that name */
+async function surveyEmpty(format: Format, storage: StorageAdapter, name: string, action: 'restore' | 'salvage') {
+  const { liveKeys, ...surveyed } = await survey(format, storage, name);
+  if (liveKeys.length === 0) return surveyed;
+  throw new Error(
+    `a database named "${name}" already exists in this storage: ${action} under another name or into another storage`,
+  );
 }
 
 function formatOf(module: EngineModule): StoredFormat<Engine & StoredEngine> {

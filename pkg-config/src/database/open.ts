@@ -65,7 +65,7 @@ export const isInMemory = ({ storage }: Settings): boolean =>
 
 /** @throws Error if this host has no storage of the requested kind, or if the stored data cannot be read */
 export async function openDatabase(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {
-  if (isInMemory(settings)) return withSession(await openInMemory(settings), settings);
+  if (isInMemory(settings) && !settings.readOnly) return withSession(await openInMemory(settings), settings);
   const { openStored } = await lazyModule('storing');
   return openStored(settings, seed);
 }

@@ -3,7 +3,6 @@
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { isCore, isPageBuild } from '../base/edition.js';
-import { DatabaseClosedError } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { isWorkerd } from '../base/workerd.js';
 import { type Caller, jsonCaller } from '../client/caller.js';
@@ -20,7 +19,6 @@ import { binaryBytes } from '../codec/binary.js';
 import type { Backend } from '../engine/backend.js';
 import type { Controls } from '../engine/control.js';
 import { type Engine, engineModule } from '../engine/engine.js';
-import { salvage } from '../engine/salvage-hook.js';
 import { schemaVersion } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import type { StoredEngine } from '../engine/stored-format.js';
@@ -52,7 +50,7 @@ import type { Parameters } from '../template/open-names.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
 import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
 import { lazyModule } from './lazy-modules.js';
-import { compact, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
+import { compact, type SalvageReport, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
 import { coreControls } from './missing-controls.js';
 import {
   type AllShards,
@@ -183,7 +181,7 @@ export class Snowglobe {
    * @throws TypeError for invalid options; StorageError; what `upgrade` throws
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
-    const settings = settingsOf(options);
+    const settings = settingsOf(options, true);
     const open = async () => new Snowglobe(await openDatabase(settings, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
@@ -248,6 +246,25 @@ export class Snowglobe {
     const { restoreDatabase } = await lazyModule('storing');
     const restore = async () => new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
     return Snowglobe.migrated(settings, restore, true);
+  }
+
+  /**
+   * Copies the readable data of a damaged database into a new one, and reports what is lost. The original is not changed. `source` has the
+   * options that open it, and `target` another `name`, another `storage` or both.
+   *
+   * @throws TypeError for invalid options; StorageError `damaged` if no state can be recovered; Error if the target exists
+   */
+  static async salvage(source: OpenOptions, target: Pick<OpenOptions, 'name' | 'storage'>): Promise<SalvageReport> {
+    if (isCore) throw missingFeature('Snowglobe.salvage()');
+    const from = settingsOf(source, true);
+    expect(isRecord(target), 'target', target, 'an object with name or storage');
+    rejectUnknown('target option', target, ['name', 'storage']);
+    const { name = from.name, storage = from.storage } = target;
+    const to = settingsOf({ ...source, name, storage, readOnly: false });
+    if (isInMemory(from) || isInMemory(to))
+      throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
+    const { salvageDatabase } = await lazyModule('storing');
+    return salvageDatabase(from, to);
   }
 
   /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
@@ -495,19 +512,6 @@ export class Snowglobe {
   /** Returns the size of the stored data and the counters of the block cache. They are all 0 for a database in memory. */
   async storageStats(): Promise<StorageStats> {
     return this.shards?.storageStats() ?? this.backend.control('database.storageStats', [], storageStats);
-  }
-
-  /** For `snowglobe salvage`, which calls it on a copy. */
-  async [salvage](): Promise<unknown> {
-    if (isCore) throw missingFeature('salvage');
-    const { persistence } = this.session;
-    try {
-      return (await persistence?.salvage()) ?? [];
-    } finally {
-      // The engine's state no longer follows from the stored one.
-      await persistence?.abandon(new DatabaseClosedError());
-      await this.close();
-    }
   }
 
   /** Resolves when every acknowledged write is stored. */

@@ -20,6 +20,8 @@ export interface SegmentSource {
   read(read: Float64Array): Promise<Uint8Array>;
   /** The error for a read that returned wrong bytes. Its `segment` is the storage key. */
   damage(read: Float64Array): Error;
+  /** Called before wrong bytes count as damage. It rejects if they have another cause. */
+  confirmDamage?(): Promise<void>;
 }
 
 const READ_FIGURES = 7;
@@ -111,20 +113,28 @@ export class Loader {
       if (this.#stopped !== undefined) throw this.#stopped;
       const figures = round.reads();
       const reads = Array.from({ length: figures.length / READ_FIGURES }, (_, at) =>
-        this.#read(figures.subarray(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
+        this.#read(figures.slice(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
       );
       const settled = Promise.allSettled(reads.map(({ bytes }) => bytes));
       // A storage that reads synchronously must not block the event loop for a long scan.
       await this.#breathe(ROUND_BYTES);
       const results = await settled;
       if (this.#stopped !== undefined) throw this.#stopped;
-      this.#outage = results.find((result) => result.status === 'rejected');
+      let outage = results.find((result) => result.status === 'rejected');
+      let failure: unknown;
       results.forEach((result, at) => {
         const { read, isShared } = reads[at]!;
         const isRead = result.status === 'fulfilled';
         if (!round.supply(at, isRead ? result.value : NO_BYTES, isShared))
-          this.failure ??= isRead ? this.source.damage(read) : result.reason;
+          failure ??= isRead ? this.source.damage(read) : result.reason;
       });
+      if (failure !== undefined && this.source.confirmDamage !== undefined) {
+        outage ??= (await Promise.allSettled([this.source.confirmDamage()])).find((result) => result.status === 'rejected');
+        failure = outage?.reason ?? failure;
+        if (this.#stopped !== undefined) throw this.#stopped;
+      }
+      this.#outage = outage;
+      this.failure = failure;
       this.latestFailure = this.failure ?? this.latestFailure;
       this.#rounds.delete(round);
       this.#isRetrying = true;

@@ -30,7 +30,7 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
-import type { Loss, StoredEngine } from './stored-format.js';
+import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
 
 /** The origin of a response: a request that may have changed something, any other request, or a reader of the state such as a live query. */
@@ -51,8 +51,6 @@ export interface SessionPersistence {
   save(): Promise<void>;
   /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */
   compact(): Promise<void>;
-  /** Replaces the stored data by what is readable of it. The engine must be abandoned afterwards. */
-  salvage(): Promise<Loss[]>;
   close(): Promise<void>;
   /** Releases the storage without writing. */
   abandon(failure: Error): Promise<void>;

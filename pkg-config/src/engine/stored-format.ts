@@ -98,6 +98,8 @@ export interface StoredEngine {
   keptAnswer(sender: number, number: number): number | undefined;
   /** Permanently rejects writes with this reason, and serves reads from the stored state if there is a fallback. */
   refuseWrites(reason: string): void;
+  /** Permanently denies writes other than exports, and stops TTL. For an engine that is never attached. */
+  makeReadOnly(): void;
   /** Permanently rejects every request with this reason. */
   refuseRequests(reason: string): void;
 }

@@ -88,6 +88,11 @@ export interface DatabaseOptions {
    * a crash may lose the last 0.1 seconds of writes.
    */
   durability?: 'strict' | 'relaxed';
+  /**
+   * Opens an existing database without a lock, and writes nothing to its storage. Writes fail with `AccessDeniedException`. Beside a writer,
+   * it serves the state that it opened, or fails with the reason `taken`. Only `Snowglobe.open()` accepts it.
+   */
+  readOnly?: boolean;
   /** Asks the browser not to evict the site's data, with `navigator.storage.persist()`. It has no effect in workers and on other hosts. */
   persistentStorage?: boolean;
   /** The region in ARNs; default `'local-1'`. HTTP requests use the region in their signature. */
@@ -172,6 +177,7 @@ export interface Settings {
   readonly name: string;
   readonly storage: StorageOption;
   readonly durability: 'strict' | 'relaxed';
+  readonly readOnly: boolean;
   readonly region: string;
   readonly account: string | undefined;
   readonly seed: number;
@@ -200,6 +206,7 @@ const OPTION_NAMES = [
   'name',
   'storage',
   'durability',
+  'readOnly',
   'region',
   'account',
   'seed',
@@ -232,7 +239,7 @@ const HISTORY_DAYS_MAX = 35;
  *
  * @throws TypeError with the option's name, its value and what is expected
  */
-export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {}): Settings {
+export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {}, mayBeReadOnly = false): Settings {
   expect(isRecord(options), 'options', options, 'an object');
   rejectUnknown('option', options, OPTION_NAMES);
   const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
@@ -263,12 +270,15 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {})
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
   if (missing) throw missingFeature(`the option ${missing}`);
-  const { persistentStorage = false } = options;
+  const { persistentStorage = false, readOnly = false } = options;
+  expect(typeof readOnly === 'boolean', 'readOnly', readOnly, 'true or false');
+  expect(mayBeReadOnly || !readOnly, 'readOnly', readOnly, 'false except in Snowglobe.open()');
   expect(typeof persistentStorage === 'boolean', 'persistentStorage', persistentStorage, 'true or false');
   return {
     name,
     storage: storageOf(options.storage),
     durability,
+    readOnly,
     region,
     account,
     seed,

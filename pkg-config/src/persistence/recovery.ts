@@ -232,7 +232,7 @@ function voidTerms(values: readonly JournalValue[]): (term: number) => boolean {
   return isVoid;
 }
 
-const isDamage = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'damaged';
+export const isDamage = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'damaged';
 
 function unreadable(database: string, cause: StorageError): StorageError {
   return new StorageError('damaged', `the stored data of the database "${database}" cannot be read: ${cause.message}`, {

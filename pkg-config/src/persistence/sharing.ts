@@ -1,5 +1,5 @@
 // One storage may hold several databases, all open through the same object. It is closed with the last of them.
-import type { StorageAdapter } from '../storage/adapter.js';
+import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 
 const users = new WeakMap<StorageAdapter, number>();
 
@@ -16,6 +16,13 @@ export async function release(storage: StorageAdapter): Promise<void> {
   const left = (users.get(storage) ?? 1) - 1;
   users.set(storage, left);
   if (left === 0) await storage.close?.();
+}
+
+/** If `storage` is an adapter, keeps it open between the databases that `work` opens and closes. */
+export function withShared<Result>(storage: unknown, work: () => Promise<Result>): Promise<Result> {
+  if (!isStorageAdapter(storage)) return work();
+  share(storage);
+  return work().finally(() => release(storage));
 }
 
 /** Keeps a storage open during `work` and afterwards, even if its last database is closed meanwhile. */

@@ -3,7 +3,6 @@
 import { StorageError } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, SessionPersistence } from '../engine/session.js';
-import type { Loss } from '../engine/stored-format.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
@@ -63,10 +62,6 @@ class FencedPersistence implements SessionPersistence {
 
   compact(): Promise<void> {
     return this.local.persistence.compact();
-  }
-
-  salvage(): Promise<Loss[]> {
-    return this.local.persistence.salvage();
   }
 
   save(): Promise<void> {

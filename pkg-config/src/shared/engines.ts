@@ -22,7 +22,7 @@ import type { Root, SharedLog } from './log.js';
 import { ReadCache } from './read-cache.js';
 
 /** The writer epoch in the checksums of all groups. The slots order them, so no epoch has to. */
-const GROUP_TERM = 1;
+export const GROUP_TERM = 1;
 
 /** A shared database's storage, and what reads it. */
 export interface SharedStore {

@@ -167,7 +167,6 @@ export class Rounds {
       state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
       save: async () => this.#hold(!this.#hasChanges, false),
       compact: unsupported,
-      salvage: unsupported,
       close: async () => {},
       abandon: async (failure) => {
         loaded.hasFailed = true;

@@ -61,6 +61,9 @@ export interface StorageAdapter {
 /** A storage with conditional writes. */
 export type SharedStorage = StorageAdapter & Required<Pick<StorageAdapter, 'create'>>;
 
+/** A storage that is only read. */
+export type StorageReader = Pick<StorageAdapter, 'get' | 'list' | 'isExclusive' | 'supportsGetRange' | 'getRange' | 'close'>;
+
 /** Validates the arguments of `getRange`. */
 export function checkRange(offset: number, length: number): void {
   if (Number.isSafeInteger(offset) && offset >= 0 && Number.isSafeInteger(length) && length >= 0) return;

@@ -11,7 +11,7 @@ const LENGTH_MAX = 254;
 const percent = (character: string): string => `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
 
 /** The name that earlier releases gave a text. */
-const plainNameOf = (text: string): string =>
+export const plainNameOf = (text: string): string =>
   text === '' ? '%' : encodeURIComponent(text).replaceAll('.', '%2E').replaceAll('~', '%7E');
 
 /** The name for a text: no separators, no `.` or `..`, no `~`, no capitals but in what stands for other characters. */

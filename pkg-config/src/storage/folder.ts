@@ -5,18 +5,12 @@ import { checkRange, type StorageAdapter, type StorageOperation } from './adapte
 import { AppendFile } from './append-file.js';
 import { readInto } from './direct-read.js';
 import { ENTRIES, nameOf, textOf } from './file-names.js';
+import { type BatchJournal, JOURNAL, listEntries } from './folder-entries.js';
 import { codeOf, type FolderHost, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
 import { FolderLock, named } from './folder-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
 import { OpenFiles } from './open-files.js';
 import { revocableLock } from './revocable-lock.js';
-
-const JOURNAL = 'JOURNAL';
-
-interface Journal {
-  readonly put: readonly string[];
-  readonly delete: readonly string[];
-}
 
 /**
  * What a `DirectoryStorage` does. Each value is a file. It is written and flushed under another name, then renamed, so a crash
@@ -36,7 +30,7 @@ export class Folder implements StorageAdapter {
   readonly #paths: FolderHost['paths'];
   readonly #root: string;
   /** A batch that is written, and not carried out yet. */
-  #unfinished: Journal | undefined;
+  #unfinished: BatchJournal | undefined;
   readonly #lock: FolderLock;
   readonly #staging: Staging;
   /** Resolves when the puts, deletes and batches so far have ended. */
@@ -129,7 +123,7 @@ export class Folder implements StorageAdapter {
   }
 
   list(prefix: string): Promise<string[]> {
-    return this.#confirmedRead(this.#keys(prefix));
+    return this.#confirmedRead(listEntries(this.#host, prefix, (key) => this.#place(key)));
   }
 
   batch(operations: readonly StorageOperation[]): Promise<void> {
@@ -239,7 +233,7 @@ export class Folder implements StorageAdapter {
       this.#files.readFile(this.#paths.join(this.#root, JOURNAL), 'utf8').catch(ignoreAbsent),
       this.#files.readFile(this.#draft, 'utf8').catch(ignoreAbsent),
     ]);
-    if (committed !== undefined) await this.#apply(JSON.parse(committed) as Journal);
+    if (committed !== undefined) await this.#apply(JSON.parse(committed) as BatchJournal);
     if (draft !== undefined) await this.#rollBack(keysInDraft(draft));
     for (const half of halves) await this.#staging.remove(half);
   }
@@ -279,13 +273,6 @@ export class Folder implements StorageAdapter {
 
   #foldersOf(keys: readonly string[]): Set<string> {
     return new Set(keys.map((key) => this.#paths.dirname(this.#place(key))));
-  }
-
-  async #keys(prefix: string): Promise<string[]> {
-    const keys: string[] = [];
-    const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1);
-    await this.#collect(this.#paths.dirname(this.#place(`${folder}any`)), folder, keys, prefix.slice(folder.length));
-    return keys.sort();
   }
 
   async #writeAll(operations: readonly StorageOperation[]): Promise<void> {
@@ -329,7 +316,7 @@ export class Folder implements StorageAdapter {
     return this.#paths.join(this.#root, `${JOURNAL}.new`);
   }
 
-  async #apply(journal: Journal): Promise<void> {
+  async #apply(journal: BatchJournal): Promise<void> {
     for (const key of journal.put) {
       await this.#lock.confirm();
       // Absent when a crash came after this rename: then it is done already.
@@ -354,21 +341,6 @@ export class Folder implements StorageAdapter {
       if (!['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'ENOENT'].includes(codeOf(error))) throw error;
     } finally {
       await handle?.close();
-    }
-  }
-
-  /** Adds the keys in and below `folder`. Only its entries whose names begin with `start` are visited. */
-  async #collect(folder: string, prefix: string, keys: string[], start = ''): Promise<void> {
-    const entries = await this.#files.readdir(folder, { withFileTypes: true }).catch((error: unknown) => {
-      if (isAbsent(error)) return [];
-      throw error;
-    });
-    for (const entry of entries) {
-      // Nothing for a file that is being written: its name ends in `~`.
-      const text = textOf(entry.name);
-      if (text === undefined || !text.startsWith(start)) continue;
-      if (entry.isDirectory()) await this.#collect(this.#paths.join(folder, entry.name), `${prefix}${text}/`, keys);
-      else keys.push(prefix + text);
     }
   }
 
@@ -422,7 +394,7 @@ function isOutdated(name: string): boolean {
 /** The keys that a draft puts. A torn draft has no temporary files yet. */
 function keysInDraft(text: string): readonly string[] {
   try {
-    return [...(JSON.parse(text) as Journal).put];
+    return [...(JSON.parse(text) as BatchJournal).put];
   } catch {
     return [];
   }

@@ -27,7 +27,9 @@ export const termKey = (database: string, term: number, owner: number): string =
   `${termPrefix(database)}${hex(term, 8)}-${hex(owner, 8)}`;
 export const pageKey = (database: string, term: number, number: number): string =>
   `${pagePrefix(database)}${hex(term, 8)}-${hex(number, 12)}`;
-export const segmentPrefix = (database: string, checkpoint: number): string => `${database}/segment/${hex(checkpoint, 8)}-`;
+export const allSegmentsPrefix = (database: string): string => `${database}/segment/`;
+export const segmentPrefix = (database: string, checkpoint: number): string =>
+  `${allSegmentsPrefix(database)}${hex(checkpoint, 8)}-`;
 export const segmentKey = (database: string, checkpoint: number, term: number, number: number): string =>
   `${segmentPrefix(database, checkpoint)}${hex(term, 8)}-${hex(number, 8)}`;
 

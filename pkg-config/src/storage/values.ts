@@ -1,7 +1,7 @@
 // Splits and joins values for storages with a size limit, and validates the results of third-party adapters.
 import { joined } from '../base/bytes.js';
 import { binaryBytes } from '../codec/binary.js';
-import type { StorageAdapter } from './adapter.js';
+import type { StorageAdapter, StorageReader } from './adapter.js';
 import { DELETED_TOGETHER, isKeyOf, partKey } from './keys.js';
 
 /** The part size for a storage without a limit. It is bounded because each part is in memory twice while it is written. */
@@ -56,9 +56,9 @@ export type RangeReader = (key: string, offset: number, length: number) => Promi
  * An adapter may have an unrelated method of that name, as lmdb does, so it has to opt in. A subclass or proxy of a built-in adapter
  * inherits the opt-in. If it overrides only `get`, for example to decompress values, the inherited `getRange` would bypass it.
  */
-export function rangeReader(storage: StorageAdapter): RangeReader | undefined {
+export function rangeReader(storage: StorageReader): RangeReader | undefined {
   if (storage.supportsGetRange !== true || typeof storage.getRange !== 'function') return undefined;
-  let owner: StorageAdapter | null = storage;
+  let owner: StorageReader | null = storage;
   while (owner !== null && !Object.hasOwn(owner, 'getRange')) owner = Object.getPrototypeOf(owner);
   if (owner?.get !== storage.get) return undefined;
   return async (key, offset, length) => storedBytes(await storage.getRange!(key, offset, length), 'getRange', key);
@@ -80,7 +80,7 @@ export async function deleteKeys(storage: StorageAdapter, keys: readonly string[
 }
 
 /** Lists a database's keys that begin with `prefix`, sorted. Others may too, such as those of a database named `NAME/journal`. */
-export async function storedKeys(storage: StorageAdapter, database: string, prefix: string): Promise<string[]> {
+export async function storedKeys(storage: StorageReader, database: string, prefix: string): Promise<string[]> {
   const keys: unknown = await storage.list(prefix);
   if (!Array.isArray(keys))
     throw new TypeError(`the storage's list() returned a value of type ${typeof keys}; expected an array of keys`);

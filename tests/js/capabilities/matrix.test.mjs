@@ -24,7 +24,8 @@ const RESETS = { browser: 'reset on failover', object: 'reset on eviction', ...i
 const ROWS = {
   backups: ['[Backups, PITR](backups.md)'],
   snapshots: ['[Snapshots](storage.md#snapshots), forks'],
-  salvage: ['[`snowglobe salvage`](options.md#snowglobe-verify-and-snowglobe-salvage)'],
+  salvage: ['[Salvage](storage.md#salvage)', { core: 'use the CLI' }],
+  readOnly: ['[`readOnly`](storage.md#read-only-databases)', { browser: 'in IndexedDB', core: 'except in browsers' }],
   keyChanges: ['[Key rotation](storage.md#encryption)'],
   upgrades: ['[`version`, `upgrade`](web.md#upgrades)', inStores('may run concurrently')],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],

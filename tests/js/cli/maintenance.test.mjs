@@ -168,3 +168,17 @@ test('a missing database is an error, and is not created', async (t) => {
   assert.match((await cli('verify', '--data', data, '--name', 'other')).stderr, /has no database named "other"/);
   assert.deepEqual([(await cli('verify')).code, (await cli('salvage', '--data', data)).code], [2, 2]);
 });
+
+test('serve --read-only and verify need no lock', async (t) => {
+  const { data } = await filled(t);
+  const owner = await DirectoryStorage.open(data);
+  const server = await startServer('--data', data, '--read-only');
+  t.after(() => server.stop());
+  const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
+  const client = new DynamoDB({ endpoint: server.endpoint, region: 'local-1', credentials });
+  await assert.rejects(client.deleteTable({ TableName }), { name: 'AccessDeniedException' });
+  assert.equal((await client.scan({ TableName, Select: 'COUNT' })).Count, ITEMS + 1);
+  assert.equal((await cli('verify', '--data', data)).code, 0);
+  assert.match((await cli('serve', '--read-only')).stderr, /--read-only requires --data/);
+  await owner.close();
+});

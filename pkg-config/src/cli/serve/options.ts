@@ -19,6 +19,7 @@ Serve a database and its console over HTTP.
   --host HOST             address to listen on (default 127.0.0.1)
   --data DIR              persist the database in this directory
   --name NAME             database name within the directory (default snowglobe)
+  --read-only             serve the database in --data without locking or changing it
   --cache-bytes N         size of the block cache with --data (default 33554432)
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
@@ -50,6 +51,9 @@ ${emulatorHelp}`;
 
 const EXCLUSIVE = [
   ['memory', 'data'],
+  ['read-only', 'regions'],
+  ['read-only', 'separate-databases'],
+  ['read-only', 'optimizeDbBeforeStartup'],
   ['region', 'regions'],
   ['separate-databases', 'regions'],
   ['separate-databases', 'sharedDb'],
@@ -104,6 +108,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       host: { type: 'string', default: '127.0.0.1' },
       data: { type: 'string' },
       name: { type: 'string' },
+      'read-only': { type: 'boolean', default: false },
       'read-timeout-ms': { type: 'string' },
       'cache-bytes': { type: 'string' },
       memory: { type: 'boolean', default: false },
@@ -143,6 +148,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
   }
   checkDynaliteOptions(values);
   if (values.data === '') throw new UsageError('--data requires a directory');
+  if (values['read-only'] && values.data === undefined) throw new UsageError('--read-only requires --data');
   if (values.name === '') throw new UsageError('--name requires a database name');
   if (values.parameter.length > 0 && values.template.length === 0) throw new UsageError('--parameter requires --template');
   if (values['max-forks'] !== undefined && !values.control) throw new UsageError('--max-forks requires --control');
@@ -150,6 +156,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
     region: values.region ?? 'local-1',
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
+  if (values['read-only']) open.readOnly = true;
   if (values.name !== undefined) open.name = values.name;
   if (values['read-timeout-ms'] !== undefined)
     open.readTimeoutMs = integer('--read-timeout-ms', values['read-timeout-ms'], Number.MAX_SAFE_INTEGER, 1);

@@ -1,0 +1,126 @@
+// Recovers a stored database of any layout without a lock and without a write, for `readOnly` and for salvage.
+import { StorageError } from '../base/storage-error.js';
+import type { Engine } from '../engine/engine.js';
+import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import { instantiate } from '../engine/wasm.js';
+import { type Settings, storedEngineOptions } from '../options/options.js';
+import type { OpenedState } from '../persistence/read-only-persistence.js';
+import { ReadSet } from '../persistence/read-set.js';
+import { type Found, recover, stateKeys, survey } from '../persistence/recovery.js';
+import { release, share } from '../persistence/sharing.js';
+import { LogReader } from '../shared/log-reader.js';
+import {
+  isStorageAdapter,
+  type SharedStorage,
+  type StorageAdapter,
+  type StorageOperation,
+  type StorageReader,
+} from '../storage/adapter.js';
+import type { Survey } from '../storage/encryption/encrypted-storage.js';
+import { FolderReader } from '../storage/folder-reader.js';
+import { noIndexedDb } from '../storage/indexeddb-connection.js';
+import { indexedDbReader } from '../storage/indexeddb-reader.js';
+import { cipherKey, isKeyVersion, keyVersionPrefix, manifestKey, sharedMarkerKey } from '../storage/keys.js';
+import { OpfsStorage } from '../storage/opfs.js';
+import { Overlay } from '../storage/overlay.js';
+import { ReadDeadline } from '../storage/read-deadline.js';
+import { lazyModule } from './lazy-modules.js';
+
+export type Format = StoredFormat<Engine & StoredEngine>;
+export type Recovered = Found<unknown> & { readonly engine: Engine & StoredEngine };
+
+async function readerOf({ storage, name }: Settings): Promise<StorageReader> {
+  if (isStorageAdapter(storage)) return storage;
+  if (typeof storage === 'object') return FolderReader.open(storage.directory);
+  if (storage === 'opfs') return OpfsStorage.open(name, instantiate);
+  if ('indexedDB' in globalThis) return indexedDbReader(name);
+  throw noIndexedDb();
+}
+
+export function missingDatabase({ storage, name }: Settings): StorageError {
+  const place = typeof storage === 'object' && !isStorageAdapter(storage) ? storage.directory : 'the storage';
+  return new StorageError('failed', `${place} has no database named "${name}"`);
+}
+
+/** One reading of a database. A writer may invalidate it at any time, so its results count only once they are validated. */
+export class Source implements OpenedState {
+  readonly reads: ReadSet;
+  segments: StorageAdapter;
+  /** The log of the last recovery. */
+  log: LogReader | undefined;
+  #isShared = false;
+
+  private constructor(
+    private readonly format: Format,
+    readonly settings: Settings,
+    private readonly storage: StorageAdapter,
+  ) {
+    this.reads = new ReadSet(storage, settings.name, format.manifestPrefix(settings.name));
+    this.segments = storage;
+  }
+
+  static async open(format: Format, settings: Settings): Promise<Source> {
+    // All writes end in an overlay, so the missing methods are never called.
+    const reader = share((await readerOf(settings)) as StorageAdapter);
+    return new Source(
+      format,
+      settings,
+      new ReadDeadline(settings).around(reader, () => release(reader)),
+    );
+  }
+
+  /** Recovers the database as if `edits` had been stored. Returns undefined if there is none. */
+  async recover(edits: readonly StorageOperation[] = []): Promise<Recovered | undefined> {
+    const { format, settings } = this;
+    const { name } = settings;
+    const plain = new Overlay(this.reads);
+    await plain.batch(edits);
+    const surveyed = await survey(format, plain, name);
+    const storage = await this.#decrypted(plain, surveyed);
+    if (storage !== plain) this.segments = storage;
+    this.log = new LogReader(storage, plain, name, surveyed.deletedTerm);
+    const shared = await this.log.read(format.manifestPrefix(name));
+    this.#isShared = shared !== undefined;
+    // Writer epochs do not apply to a shared log. A conversion may be incomplete on either side of its first slot.
+    const layout = new Overlay(storage, this.#isShared || plain.isExclusive);
+    const hidden = this.#isShared ? await stateKeys(format, plain, name) : [sharedMarkerKey(name)];
+    await layout.batch([...hidden.map((key) => ({ key })), ...(shared ?? [])]);
+    const { engine, ...found } = await recover(format, layout, name, () => storedEngineOptions(settings), settings);
+    return engine && { ...found, engine };
+  }
+
+  async #decrypted(plain: Overlay, surveyed: Survey): Promise<SharedStorage> {
+    const { name, encryptionKey } = this.settings;
+    if (encryptionKey === undefined) return plain;
+    const hasKey =
+      (await plain.get(cipherKey(name))) !== undefined ||
+      (await plain.list(keyVersionPrefix(name, surveyed.deletedTerm))).some(isKeyVersion);
+    if (!hasKey) {
+      if ((await surveyed.sampleKeys()).length === 0) return plain;
+      throw new StorageError('key', `the database "${name}" is not encrypted, or its data key is missing`);
+    }
+    const { EncryptedStorage } = await lazyModule('encryption');
+    return EncryptedStorage.open(plain, name, encryptionKey, surveyed, async () => {});
+  }
+
+  /** Whether the last recovery has found a state that the database had meanwhile. */
+  async isValid({ checkpoint, refused }: Recovered): Promise<boolean> {
+    // A shared log validates its own reads. But a resident database must not have skipped deleted segments as damaged ones.
+    if (this.#isShared) return Number.isFinite(storedEngineOptions(this.settings).cacheBytes) || !(await this.isSuperseded());
+    const root = checkpoint && manifestKey(this.format.manifestPrefix(this.settings.name), checkpoint.generation);
+    return (refused.length === 0 && (await this.reads.isConsistent(root))) || this.isUnchanged();
+  }
+
+  /** Whether no writer can have caused a failure of the last recovery. */
+  async isUnchanged(): Promise<boolean> {
+    return !(await this.log?.isSuperseded()) && this.reads.isUnchanged();
+  }
+
+  async isSuperseded(): Promise<boolean> {
+    return !(await this.reads.hasSameRoots()) || this.log!.isSuperseded();
+  }
+
+  close(): Promise<void> {
+    return this.storage.close!();
+  }
+}

@@ -1,0 +1,74 @@
+// `Snowglobe.salvage()` in each stored layout.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { Store } from '../shared/store.mjs';
+import { ADD_INDEX, fill, flipBit, ids, keysIn, LAYOUTS, put, range, VARIANTS, withDatabase } from '../support/layouts.mjs';
+
+for (const [title, adapterOf, keys] of VARIANTS) {
+  test(`${title}: a damaged block costs only its items, and the copy is an ordinary database`, async () => {
+    const store = new Store();
+    const options = { storage: adapterOf(store), version: 3, ...keys };
+    const copy = { ...options, name: 'copy', version: undefined };
+    // Its tombstone voids the epochs of the original.
+    await fill(copy, 0, 1);
+    await Snowglobe.delete(copy);
+    await fill(options, 150, 2);
+    await withDatabase(options, (db) => db.updateTable(ADD_INDEX));
+    flipBit(
+      store,
+      keysIn(store, 'segment').find((key) => key.endsWith('.1')),
+    );
+    const original = () => [...store.values].filter(([key]) => key.startsWith('snowglobe/'));
+    const before = original();
+
+    const { losses, damagedJournal } = await Snowglobe.salvage(options, { name: 'copy' });
+    const [{ kind, missing }] = losses;
+    assert.deepEqual([losses.length, kind, damagedJournal, original()], [1, 'items', undefined, before]);
+    assert.ok(missing > 0 && missing <= (keys.encryptionKey ? 80 : 10), `${missing}`);
+    await withDatabase(copy, (db) => put(db, -1));
+    await withDatabase(copy, async (db) => {
+      const found = await ids(db);
+      assert.deepEqual(
+        [found.length, await ids(db, 'byId'), await db.version(), await db.verify()],
+        [153 - missing, found, 3, []],
+      );
+    });
+    assert.equal(
+      [...store.values.values()].some((value) => Buffer.from(value).includes('xxxxxxxx')),
+      !keys.encryptionKey,
+    );
+    await assert.rejects(Snowglobe.salvage(options, { name: 'copy' }), /already exists/);
+  });
+
+  test(`${title}: the commit batches before a damaged one are kept`, async () => {
+    for (const compacted of [0, 3]) {
+      const store = new Store();
+      const options = { storage: adapterOf(store), ...keys };
+      await fill(options, compacted, 9);
+      const values = [...keysIn(store, 'journal'), ...keysIn(store, 'slot')];
+      const key = values.at(-5) ?? values[0];
+      flipBit(store, key);
+      await assert.rejects(Snowglobe.open(options), { reason: 'damaged' });
+      const storage = new MemoryStorage();
+      assert.deepEqual(await Snowglobe.salvage(options, { storage }), { losses: [], skipped: [], damagedJournal: key });
+      assert.deepEqual(await withDatabase({ storage, ...keys }, ids), range(compacted + 4));
+    }
+  });
+}
+
+test('a salvage that cannot succeed leaves the target empty', async () => {
+  const [store, target] = [new Store(), new Store()];
+  const options = { storage: LAYOUTS.fenced(store) };
+  const salvage = (members) => Snowglobe.salvage(options, { storage: Object.assign(LAYOUTS.fenced(target), members) });
+  await assert.rejects(salvage(), /has no database/);
+  await fill(options, 20, 1);
+  await assert.rejects(Snowglobe.salvage(options, { storage: 'memory' }), TypeError);
+  await assert.rejects(Snowglobe.salvage(options, {}), /already exists/);
+  await assert.rejects(salvage({ maxValueBytes: 1_000 }), /too large for the target/);
+  await assert.rejects(salvage({ before: (method) => method === 'put' && fill(options, 20, 1) }), { reason: 'taken' });
+  flipBit(store, keysIn(store, 'manifest')[0]);
+  await assert.rejects(salvage(), { reason: 'damaged' });
+  assert.equal(target.values.size, 0);
+});
