@@ -84,7 +84,7 @@ export async function salvageDatabase(args: string[]): Promise<void> {
 async function report({ losses, damagedJournal: cut, skipped }: SalvageReport, directory: string): Promise<void> {
   for (const { key, error } of skipped) console.error(`snowglobe: skipped ${key}: ${(error as Error).message}`);
   const line = (loss: SalvageLoss): string => `${loss.table}: ${describe(loss)}`;
-  if (cut !== undefined) console.log(`The journal is damaged: the latest writes, from the damage in ${cut} on, are lost`);
+  if (cut !== undefined) console.log(`The journal is damaged: the latest writes, in or after ${cut}, are lost`);
   for (const loss of losses) if (loss.kind !== 'outdated') console.log(line(loss));
   const outdated = losses.filter(({ kind }) => kind === 'outdated').map(line);
   if (outdated.length > PRINTED_ITEMS_MAX) {

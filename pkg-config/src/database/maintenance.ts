@@ -14,7 +14,7 @@ export interface StorageProblem {
 export interface SalvageReport {
   /** What was in damaged blocks. */
   readonly losses: readonly Loss[];
-  /** The storage key at which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
+  /** The key of the value in or after which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
   readonly damagedJournal?: string;
   /** The values that could not be read or decrypted. If a failure was temporary, another salvage loses less. */
   readonly skipped: readonly { readonly key: string; readonly error: unknown }[];

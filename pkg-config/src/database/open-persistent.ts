@@ -14,6 +14,7 @@ import { instantiate } from '../engine/wasm.js';
 import { type Settings, type StorageOption, storedEngineOptions } from '../options/options.js';
 import { hasRivalClaim } from '../persistence/claims.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
+import { rejectLostRoot } from '../persistence/lost-root.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
 import { type Found, recover, survey, warnOfFallback } from '../persistence/recovery.js';
 import { borrow, isInUse, release, share, withShared } from '../persistence/sharing.js';
@@ -355,8 +356,8 @@ async function storeReadable(format: Format, source: Source, to: Settings): Prom
 
 /** @throws Error if the storage has a database of that name */
 async function surveyEmpty(format: Format, storage: StorageAdapter, name: string, action: 'restore' | 'salvage') {
-  const { liveKeys, ...surveyed } = await survey(format, storage, name);
-  if (liveKeys.length === 0) return surveyed;
+  const { liveKeys, terms, ...surveyed } = await survey(format, storage, name);
+  if (liveKeys.length === 0) return rejectLostRoot(storage, name, terms).then(() => surveyed);
   throw new Error(
     `a database named "${name}" already exists in this storage: ${action} under another name or into another storage`,
   );

@@ -3,7 +3,7 @@ import { StorageError } from '../base/storage-error.js';
 import { supersededError } from '../persistence/read-only-persistence.js';
 import { isDamage } from '../persistence/recovery.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
-import { allSegmentsPrefix, journalPrefix } from '../storage/keys.js';
+import { allSegmentsPrefix, journalPrefix, journalValue } from '../storage/keys.js';
 import { deleteKeys, getValue, storedKeys } from '../storage/values.js';
 import type { SalvageReport } from './maintenance.js';
 import { missingDatabase, type Recovered, type Source } from './source.js';
@@ -20,10 +20,16 @@ export async function recoverPrefix(source: Source): Promise<Recovered & Pick<Sa
     const edits = await truncation(source);
     const found = edits[0] && (await source.recover(edits).catch(ignoreDamage));
     if (found !== undefined && (found.checkpoint !== undefined || found.group > 0))
-      return { ...found, damagedJournal: edits[0]!.key };
+      return { ...found, damagedJournal: (await valueWithBatch(source, found.group + 1)) ?? edits[0]!.key };
     found?.engine.free();
     throw error;
   }
+}
+
+/** A damaged batch at the end of a value looks torn, so it may precede the truncation. */
+async function valueWithBatch({ reads, settings: { name } }: Source, batch: number): Promise<string | undefined> {
+  const values = (await reads.list(journalPrefix(name))).flatMap((key) => journalValue(name, key) ?? []);
+  return values.filter(({ first }) => first <= batch).at(-1)?.key;
 }
 
 /** The edits that make the damage look like a torn write. Recovery itself judges each candidate, so this works for all formats and ciphers. */

@@ -63,6 +63,7 @@ import {
 } from './open.js';
 import { Regions } from './regions.js';
 import type { SnapshotSource } from './snapshot-reader.js';
+import { stalledJobWatcher } from './stalled-jobs.js';
 import { runTransfers } from './transfers.js';
 
 type Item = Record<string, AttributeValue>;
@@ -136,7 +137,11 @@ export class Snowglobe {
     this.json = jsonCaller(backend);
     this.positions = new Positions(backend);
     this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
-    if (!isCore) backend.onSession((session) => runTransfers(session, settings.buckets));
+    const watchJobs = stalledJobWatcher(opened.events);
+    backend.onSession((session) => {
+      watchJobs(session);
+      if (!isCore) runTransfers(session, settings.buckets);
+    });
     opened.onRewind?.(() => this.streams.rewind());
     const { versionChange = new VersionChangeSignal() } = opened;
     this.handle = { db: this, opened, versionChange, serve: () => opened.serve?.(this.served()) };

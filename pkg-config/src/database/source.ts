@@ -20,7 +20,15 @@ import type { Survey } from '../storage/encryption/encrypted-storage.js';
 import { FolderReader } from '../storage/folder-reader.js';
 import { noIndexedDb } from '../storage/indexeddb-connection.js';
 import { indexedDbReader } from '../storage/indexeddb-reader.js';
-import { cipherKey, isKeyVersion, keyVersionPrefix, manifestKey, sharedMarkerKey } from '../storage/keys.js';
+import {
+  cipherKey,
+  deletedTerm,
+  isKeyVersion,
+  keyVersionPrefix,
+  manifestKey,
+  sharedMarkerKey,
+  termPrefix,
+} from '../storage/keys.js';
 import { OpfsStorage } from '../storage/opfs.js';
 import { Overlay } from '../storage/overlay.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
@@ -49,6 +57,7 @@ export class Source implements OpenedState {
   /** The log of the last recovery. */
   log: LogReader | undefined;
   #isShared = false;
+  #deletedTerm = -1;
 
   private constructor(
     private readonly format: Format,
@@ -76,7 +85,9 @@ export class Source implements OpenedState {
     const plain = new Overlay(this.reads);
     await plain.batch(edits);
     const surveyed = await survey(format, plain, name);
+    this.#deletedTerm = surveyed.deletedTerm;
     const storage = await this.#decrypted(plain, surveyed);
+    if (storage === undefined) return undefined;
     if (storage !== plain) this.segments = storage;
     this.log = new LogReader(storage, plain, name, surveyed.deletedTerm);
     const shared = await this.log.read(format.manifestPrefix(name));
@@ -89,14 +100,15 @@ export class Source implements OpenedState {
     return engine && { ...found, engine };
   }
 
-  async #decrypted(plain: Overlay, surveyed: Survey): Promise<SharedStorage> {
+  /** Undefined if there is nothing to decrypt. */
+  async #decrypted(plain: Overlay, surveyed: Survey): Promise<SharedStorage | undefined> {
     const { name, encryptionKey } = this.settings;
     if (encryptionKey === undefined) return plain;
     const hasKey =
       (await plain.get(cipherKey(name))) !== undefined ||
       (await plain.list(keyVersionPrefix(name, surveyed.deletedTerm))).some(isKeyVersion);
     if (!hasKey) {
-      if ((await surveyed.sampleKeys()).length === 0) return plain;
+      if ((await surveyed.sampleKeys()).length === 0) return undefined;
       throw new StorageError('key', `the database "${name}" is not encrypted, or its data key is missing`);
     }
     const { EncryptedStorage } = await lazyModule('encryption');
@@ -113,7 +125,10 @@ export class Source implements OpenedState {
 
   /** Whether no writer can have caused a failure of the last recovery. */
   async isUnchanged(): Promise<boolean> {
-    return !(await this.log?.isSuperseded()) && this.reads.isUnchanged();
+    if ((await this.log?.isSuperseded()) || !(await this.reads.isUnchanged())) return false;
+    // A whole database may have come and gone.
+    const { name } = this.settings;
+    return this.reads.isExclusive || deletedTerm(name, await this.reads.list(termPrefix(name))) === this.#deletedTerm;
   }
 
   async isSuperseded(): Promise<boolean> {

@@ -50,6 +50,8 @@ export class Loader {
   failure: unknown;
   /** The same for the last round with a failed read. A write responds only in its turn, which may be rounds later. */
   latestFailure: unknown;
+  /** Called after a reader has been retried with a damaged block. */
+  onDamage: ((error: Error) => void) | undefined;
 
   constructor(
     private readonly engine: { beginRound(): ReadRound | undefined },
@@ -140,6 +142,7 @@ export class Loader {
       this.#isRetrying = true;
       waiter.retry();
       free(round);
+      if (failure !== undefined && outage === undefined) this.onDamage?.(failure as Error);
     } catch (error) {
       if (this.#isRetrying) this.#rounds.set(round, waiter);
       this.#fail(round, error);

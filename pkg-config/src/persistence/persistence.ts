@@ -81,6 +81,8 @@ export class Persistence<Engine extends StoredEngine> {
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
+  /** Whether a root of the current format is stored. */
+  #hasRoot: boolean;
   /** Resolves when the engine has no more work. */
   #working: Deferred | undefined;
   #isBeginning = false;
@@ -118,6 +120,7 @@ export class Persistence<Engine extends StoredEngine> {
     loaders.set(engine, this.#loader);
     const { checkpoint, journalBytes, journalValues } = found;
     const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';
+    this.#hasRoot = checkpoint?.pages.size === 0;
     engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,
       isStrict: this.#isStrict,
@@ -361,7 +364,9 @@ export class Persistence<Engine extends StoredEngine> {
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
     else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
     else if (event.kind === 'checkpointed') {
-      this.#isCompactionUnfinished = event.isUnfinished;
+      // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
+      this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
+      this.#hasRoot = true;
       this.#health.endGrowth();
     } else if (event.kind === 'checkpointFailed' && this.#outage === undefined)
       this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });

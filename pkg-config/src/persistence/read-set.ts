@@ -1,7 +1,7 @@
 // Optimistic concurrency control for a reader without a lock. It records the roots, the journal and the data key as they are first read,
 // and validates them afterwards. All other values are covered by the root's chain of checksums.
 import type { StorageReader } from '../storage/adapter.js';
-import { cipherKey, journalPrefix } from '../storage/keys.js';
+import { allSegmentsPrefix, cipherKey, journalPrefix } from '../storage/keys.js';
 import { getValue, rangeReader, storedKeys } from '../storage/values.js';
 
 type Value = Uint8Array | undefined;
@@ -61,11 +61,9 @@ export class ReadSet implements StorageReader {
 
   /** Whether there has been no write that could explain a failed recovery. */
   async isUnchanged(): Promise<boolean> {
-    return (
-      (await this.#valuesMatch('', isEqual)) &&
-      (await this.#listingMatches(this.#journalPrefix)) &&
-      this.#listingMatches(this.rootPrefix)
-    );
+    if (!(await this.#valuesMatch('', isEqual))) return false;
+    for (const prefix of this.#listings.keys()) if (!(await this.#listingMatches(prefix))) return false;
+    return true;
   }
 
   /** Frees what {@link hasSameRoots} does not need. */
@@ -74,8 +72,9 @@ export class ReadSet implements StorageReader {
   }
 
   async #recorded<Result>(results: Map<string, Result>, key: string, read: () => Promise<Result>): Promise<Result> {
-    if (!key.startsWith(this.rootPrefix) && !key.startsWith(this.#journalPrefix) && key !== cipherKey(this.database))
-      return read();
+    const isState = key.startsWith(this.rootPrefix) || key.startsWith(this.#journalPrefix);
+    // Without a root, recovery lists the segments.
+    if (!isState && key !== cipherKey(this.database) && key !== allSegmentsPrefix(this.database)) return read();
     if (!results.has(key)) results.set(key, await read());
     return results.get(key) as Result;
   }

@@ -28,11 +28,15 @@ import {
 } from '../storage/keys.js';
 import { getValue, getWhole, storedKeys } from '../storage/values.js';
 import { completeDeletion } from './deletion.js';
+import { rejectLostRoot } from './lost-root.js';
 import { Segments } from './segments.js';
 
 const SNAPSHOT_FORMAT = 2;
 const JOURNAL_FORMAT = 3;
 const SEGMENT_FORMAT = 10;
+/** The offsets of a value's format version, and of the number of a journal value's first batch. */
+const VERSION_AT = 8;
+const FIRST_BATCH_AT = 16;
 /** The journal values that are read concurrently. */
 const CONCURRENT_VALUES = 16;
 /** How often an opening starts over because another process has deleted values that it was reading. */
@@ -117,14 +121,15 @@ async function settledKeys<Engine>(format: StoredFormat<Engine>, storage: Storag
 /** The state keys of a database without those that a deletion has voided, and the starting point of a new database if there are none. */
 export async function survey<Engine>(format: StoredFormat<Engine>, storage: StorageAdapter, database: string) {
   const keys = await settledKeys(format, storage, database);
-  const tombstones =
-    storage.isExclusive === true ? [] : (await storedKeys(storage, database, termPrefix(database))).filter(isTombstone);
+  const terms = storage.isExclusive === true ? [] : await storedKeys(storage, database, termPrefix(database));
+  const tombstones = terms.filter(isTombstone);
   const deleted = deletedTerm(database, tombstones);
   const termOfKey = (key: string): number =>
     journalValue(database, key.replace(/\.\d+$/, ''))?.term ?? termOfGeneration(format.generationOf(database, key) ?? 0);
   const liveKeys = keys.filter((key) => termOfKey(key) > deleted);
   return {
     liveKeys,
+    terms,
     deletedTerm: deleted,
     sampleKeys: async () => liveKeys,
     empty: { ...NOTHING_STORED, term: Math.max(deleted, 0), keys: new Set([...keys, ...tombstones]) },
@@ -210,6 +215,7 @@ async function recoverFrom<Engine>(
     const versions = deleted < 0 ? [] : await storedKeys(storage, database, keyVersionPrefix(database, deleted));
     const dataKey = versions.filter(isKeyVersion).at(-1) ?? cipherKey(database);
     rejectIfEncrypted(database, (await getValue(storage, dataKey)) ?? new Uint8Array(0));
+    await rejectLostRoot(storage, database, terms);
     return { ...NOTHING_STORED, ...found };
   }
   if (values.length === 0) throw unreadable(database, refused[0]!);
@@ -264,6 +270,7 @@ class Reader<Engine> {
     const root = await getValue(this.storage, key);
     if (root === undefined) throw new StorageError('damaged', 'the checkpoint root is missing');
     rejectIfEncrypted(this.database, root);
+    this.rejectFlippedVersion(key, root, (repaired) => this.isRoot(repaired, generation));
     switch (this.format.formatVersion(root)) {
       case undefined:
         throw new StorageError('damaged', 'the stored data was not written by Snowglobe');
@@ -280,6 +287,25 @@ class Reader<Engine> {
         );
       default:
         throw newerRelease(this.database, 'its storage format is unknown');
+    }
+  }
+
+  /** No checksum covers a header. A version that is one bit from the current one is damage if the value is otherwise valid in that format. */
+  private rejectFlippedVersion(key: string, value: Uint8Array, isValid: (repaired: Uint8Array) => boolean): void {
+    const difference = (this.format.formatVersion(value.subarray(0, VERSION_AT + 2)) ?? SEGMENT_FORMAT) ^ SEGMENT_FORMAT;
+    if (difference === 0 || (difference & (difference - 1)) !== 0) return;
+    const repaired = Uint8Array.from(value);
+    repaired.set([SEGMENT_FORMAT, 0], VERSION_AT);
+    if (isValid(repaired)) throw new StorageError('damaged', `the header of the value "${key}" is damaged`);
+  }
+
+  private isRoot(value: Uint8Array, generation: number): boolean {
+    try {
+      this.checked(() => new this.format.ReplayJob(value, generation, this.options())).free();
+      return true;
+    } catch (error) {
+      if (error instanceof StorageError) return false;
+      throw error;
     }
   }
 
@@ -412,15 +438,17 @@ class Reader<Engine> {
       // All reads end before a failure closes the storage.
       const reads = await Promise.allSettled(window.map(({ key }) => this.journalValue(key)));
       for (const [at, read] of reads.entries()) {
+        const { key, term, first } = window[at]!;
         if (read.status === 'rejected') {
           // The root has all that earlier owners acknowledged. An encryption may have left a torn value of theirs, in plaintext.
-          if (isDamage(read.reason) && window[at]!.term < rootTerm) continue;
+          if (isDamage(read.reason) && term < rootTerm) continue;
           throw read.reason;
         }
         rejectIfEncrypted(this.database, read.value);
+        this.rejectFlippedVersion(key, read.value, (repaired) => startsWithBatch(repaired, first));
         journalBytes += read.value.length;
         journalValues += 1;
-        this.checked(() => job.journal(window[at]!.term, window[at]!.first, read.value));
+        this.checked(() => job.journal(term, first, read.value));
         await this.breath(read.value.length);
       }
     }
@@ -441,6 +469,9 @@ class Reader<Engine> {
     return checked(this.database, read);
   }
 }
+
+const startsWithBatch = ({ buffer, byteOffset, length }: Uint8Array, number: number): boolean =>
+  length >= FIRST_BATCH_AT + 8 && Number(new DataView(buffer, byteOffset).getBigUint64(FIRST_BATCH_AT, true)) === number;
 
 /** Has the engine read stored bytes. @throws StorageError if it rejects them */
 export function checked<Result>(database: string, read: () => Result): Result {

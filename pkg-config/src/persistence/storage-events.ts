@@ -8,8 +8,9 @@ export interface StorageEvent {
    * `'failing'`: a change could not be persisted, and writes are rejected from now on. `'saved'`: everything is persisted again.
    * `'growing'`: changes are persisted, but obsolete data cannot be deleted, so the storage keeps growing.
    * `'unreadable'`: reads fail or time out, and so do the requests that need them. `'saved'` follows when they succeed again.
+   * `'stalled'`: a merge, a backfill or a TTL sweep needs a damaged block.
    */
-  state: 'saved' | 'failing' | 'growing' | 'unreadable';
+  state: 'saved' | 'failing' | 'growing' | 'unreadable' | 'stalled';
   /** Why the storage failed. */
   reason?: StorageErrorReason;
   /** The storage's error. */
@@ -19,8 +20,11 @@ export interface StorageEvent {
 /** Receives storage events. */
 export type StorageEventHandler = (event: StorageEvent) => void;
 
+/** Whether an event neither begins nor ends an outage. */
+export const isWarning = ({ state }: StorageEvent): boolean => state === 'growing' || state === 'stalled';
+
 export class StorageEvents {
-  /** The latest state, apart from `'growing'`. */
+  /** The latest state, apart from warnings. */
   state: StorageEvent['state'] = 'saved';
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
@@ -47,7 +51,7 @@ export class StorageEvents {
 
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
-    if (event.state !== 'growing') this.state = event.state;
+    if (!isWarning(event)) this.state = event.state;
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);
     for (const handler of [...this.#handlers]) {
@@ -66,5 +70,7 @@ function tellLog({ state, reason, error }: StorageEvent): void {
     console.error('snowglobe: checkpoints are failing, so storage use keeps growing', error);
   } else if (state === 'unreadable') {
     console.error('snowglobe: reads from the storage are failing', error);
+  } else if (state === 'stalled') {
+    console.error(`snowglobe: ${error?.message}`);
   }
 }

@@ -1,6 +1,7 @@
 // A client's copy of the owner's status. It serves the methods that are synchronous on every backend, such as `cluster.describe()`.
 import type { ClusterView } from '../cluster/watch.js';
 import type { DatabaseState, EventLog } from '../engine/backend.js';
+import { isWarning } from '../persistence/storage-events.js';
 import type { ClusterDescription } from '../types/cluster.js';
 import type { Status } from './protocol.js';
 
@@ -36,8 +37,7 @@ export class StatusReplica implements DatabaseState {
 
   update(status: Status): void {
     const { storage } = this.status;
-    // A failed checkpoint does not end an outage.
-    this.status = { ...this.status, ...status, ...(status.storage?.state === 'growing' && storage && { storage }) };
+    this.status = { ...this.status, ...status, ...(status.storage && isWarning(status.storage) && storage && { storage }) };
     const { events, view } = status;
     if (events !== undefined) {
       const added = lastOf(events.notes, events.noted - this.#log.noted);

@@ -42,7 +42,8 @@ export class LogReader {
     if (this.#generation === undefined) return false;
     return this.#log.sync().then(
       () => this.#log.generation !== this.#generation,
-      (error: StorageError) => error.reason === 'taken' || error.reason === 'busy' || Promise.reject(error),
+      // The slots of a successor may have another data key.
+      (error: StorageError) => ['taken', 'busy', 'damaged', 'key'].includes(error.reason) || Promise.reject(error),
     );
   }
 

@@ -226,10 +226,10 @@ describe('a damaged block', () => {
     // The merges that would read it stop, but checkpoints continue.
     const intact = range(ITEMS).filter((n) => !lost.includes(n));
     const events = [];
-    db.on('storage', (event) => events.push(event));
+    db.on('storage', ({ state }) => events.push(state));
     await put(db, intact, 1);
     await db.compact();
-    assert.deepEqual([await get(db, intact[0]), events], [itemOf(intact[0], 1), []]);
+    assert.deepEqual([await get(db, intact[0]), events], [itemOf(intact[0], 1), ['stalled']]);
     await db.close();
   });
 

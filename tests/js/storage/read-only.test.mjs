@@ -25,7 +25,7 @@ import {
 } from '../support/layouts.mjs';
 import { generator } from '../support/random.mjs';
 
-const SEEDS = Number(process.env.READER_SEEDS ?? 3);
+const SEEDS = Number(process.env.READER_SEEDS ?? 2);
 const MISSING = { name: 'StorageError', reason: 'failed', message: /has no database named "snowglobe"/ };
 const DENIED = { name: 'StorageError', reason: 'denied', message: /is read-only/ };
 

@@ -42,10 +42,8 @@ async function assertFoundByKey(db, tables) {
   }
 }
 
-/** Opens a database read-only, and then twice for writing: the second time it is read from what this release has written. */
-async function twice(storage, keys, storedKeys = keys) {
-  const reader = await Snowglobe.open({ ...OPTIONS, ...storedKeys, storage, readOnly: true });
-  const original = await read(reader).finally(() => reader.close());
+/** Opens and closes a database twice: the second time it is read from what this release has written. */
+async function twice(storage, keys) {
   const seen = [];
   for (let life = 0; life < 2; life += 1) {
     const db = await Snowglobe.open({ ...OPTIONS, ...keys, storage });
@@ -57,7 +55,6 @@ async function twice(storage, keys, storedKeys = keys) {
     await db.documentClient().delete({ TableName: 'Readings', Key: { sensor: 7 } });
     await db.close();
   }
-  assert.deepEqual(original, seen[0]);
   return seen;
 }
 
@@ -72,9 +69,11 @@ for (const release of await readdir(FIXTURES)) {
     const directory = await mkdtemp(join(tmpdir(), 'snowglobe-'));
     t.after(() => rm(directory, { recursive: true, force: true }));
     await cp(join(place, 'folder'), directory, { recursive: true });
+    const reader = await Snowglobe.open({ ...OPTIONS, ...keys, storage: { directory }, readOnly: true });
+    assert.deepEqual(await read(reader).finally(() => reader.close()), expected);
     assert.deepEqual(await twice({ directory }, keys), [expected, expected]);
     // What was stored without a key is encrypted now.
-    assert.deepEqual(await twice({ directory }, { encryptionKey: ENCRYPTION_KEY }, keys), [expected, expected]);
+    assert.deepEqual(await twice({ directory }, { encryptionKey: ENCRYPTION_KEY }), [expected, expected]);
   });
 
   test(`what IndexedDB holds of ${release}`, async () => {
