@@ -90,6 +90,7 @@ test('checkpoints, cache misses and a backfill need no background work, and surv
   assert.equal((await send('a', 'doc', 'scan', { IndexName: 'byGroup' })).Count, 80);
   await send('b', 'db', 'compact');
   assert.deepEqual(await send('a', 'db', 'verify'), []);
+  await times(8, async (n) => assert.deepEqual(await send(either(n), 'getReadOnly', 'item 1'), itemOf(1)));
 });
 
 const ITEM = { id: 'stored', text: 'x'.repeat(30_000) };

@@ -1,6 +1,7 @@
 // Opens a database with the option `readOnly`.
 import { makeClock } from '../base/clock.js';
 import { isTrap } from '../base/errors.js';
+import { isWorkerd } from '../base/workerd.js';
 import { backfilled } from '../engine/backfilled.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import { newerVersionError, schemaState } from '../engine/schema-version.js';
@@ -11,6 +12,7 @@ import { ReadOnlyPersistence, readOnlyError, supersededError } from '../persiste
 import { warnOfFallback } from '../persistence/recovery.js';
 import { withShared } from '../persistence/sharing.js';
 import { StorageEvents } from '../persistence/storage-events.js';
+import { DurableObjectStorage } from '../storage/durable-object.js';
 import { isInMemory, type OpenDatabase } from './open.js';
 import { type Format, missingDatabase, type Recovered, Source } from './source.js';
 
@@ -21,9 +23,12 @@ export async function openReadOnly(module: EngineModule, format: Format, setting
   if (isInMemory(settings)) throw new TypeError('readOnly cannot be used with a database in memory: set storage');
   if (settings.storage === 'opfs')
     throw new TypeError("readOnly cannot be used with storage: 'opfs', whose file is locked by every reader");
+  // The requests of a Worker cannot wait for each other's cache misses.
+  const isResident = isWorkerd && !(settings.storage instanceof DurableObjectStorage);
+  const cacheBytes = settings.cacheBytes ?? (isResident ? Number.POSITIVE_INFINITY : undefined);
   return withShared(settings.storage, async () => {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const opened = await tryOpen(module, await Source.open(format, settings));
+      const opened = await tryOpen(module, await Source.open(format, { ...settings, cacheBytes }));
       if (opened !== undefined) return opened;
     }
     throw supersededError(settings.name);

@@ -22,6 +22,8 @@ export async function openJointly<Db extends Database>(
 ): Promise<Db> {
   const { storage, name } = settings;
   if (!isStorageAdapter(storage) || typeof storage.create !== 'function' || storage.isExclusive === true) return open();
+  // A read-only database that reads on demand serves only one request.
+  if (settings.readOnly && Number.isFinite(settings.cacheBytes)) return open();
   const [client, place] = storeIdentity(storage);
   const key = JSON.stringify([place, name]);
   const known = openings.get(client) ?? new Map<string, JointOpening<Database>>();

@@ -25,7 +25,10 @@ const ROWS = {
   backups: ['[Backups, PITR](backups.md)'],
   snapshots: ['[Snapshots](storage.md#snapshots), forks'],
   salvage: ['[Salvage](storage.md#salvage)', { core: 'use the CLI' }],
-  readOnly: ['[`readOnly`](storage.md#read-only-databases)', { browser: 'in IndexedDB', core: 'except in browsers' }],
+  readOnly: [
+    '[`readOnly`](storage.md#read-only-databases)',
+    { browser: 'in IndexedDB', worker: 'in memory', core: 'except in browsers' },
+  ],
   keyChanges: ['[Key rotation](storage.md#encryption)'],
   upgrades: ['[`version`, `upgrade`](web.md#upgrades)', inStores('may run concurrently')],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],

@@ -49,7 +49,8 @@ for (const [title, adapterOf, keys] of VARIANTS) {
       await fill(options, compacted, 9);
       const values = [...keysIn(store, 'journal'), ...keysIn(store, 'slot')];
       const key = values.at(-5) ?? values[0];
-      flipBit(store, key);
+      // Later slots have copies of earlier ones.
+      for (const damaged of key.includes('/slot/') ? values.slice(-5) : [key]) flipBit(store, damaged);
       await assert.rejects(Snowglobe.open(options), { reason: 'damaged' });
       const storage = new MemoryStorage();
       assert.deepEqual(await Snowglobe.salvage(options, { storage }), { losses: [], skipped: [], damagedJournal: key });

@@ -10,6 +10,7 @@ const template = {
 };
 
 let db;
+let reader;
 let storage;
 /** Called when a storage call begins. */
 let onCall;
@@ -83,6 +84,10 @@ const commands = {
     const other = await Snowglobe.open({ name, storage: new R2Storage(env.BUCKET), template, version: 1, upgrade });
     await other.documentClient().put({ TableName: 'Things', Item: { id: 'a' } });
     return joint.instances.add(other.streams).size;
+  },
+  async getReadOnly(_, id) {
+    reader ??= await Snowglobe.open({ storage, readOnly: true });
+    return (await reader.documentClient().get({ TableName: 'Things', Key: { id } })).Item;
   },
   isHeld: () => isHeld,
   release() {
