@@ -76,13 +76,13 @@ export default {
     file: FENCING,
     find: 'if (!others.includes(term)',
     replace: '$& || CANARY',
-    seed: 1,
+    seed: 6,
   },
   'skipped epochs are void': {
     file: RECOVERY,
     find: '|| isSkipped(term)',
     replace: '$& && !CANARY',
-    seed: 7,
+    seed: 5,
   },
   'a late root with a void batch is void': {
     file: RECOVERY,

@@ -78,7 +78,7 @@ export default {
     file: JOURNAL,
     find: 'number > this.#checkpointed',
     replace: '($& || CANARY)',
-    seed: 5,
+    seed: 0,
   },
   'segments are stored before their root': {
     file: LOG,
@@ -90,7 +90,7 @@ export default {
     file: LOG,
     find: 'this.storage.put(key, value)',
     replace: '(CANARY ? $&.catch(() => {}) : $&)',
-    seed: 0,
+    seed: 1,
   },
   'the journal after a retained checkpoint stays': {
     file: LOG,
@@ -103,7 +103,7 @@ export default {
     file: 'database/copies.js',
     find: 'session.inOrder(',
     replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
-    seed: 6,
+    seed: 7,
   },
   'call order: flush() waits for writes that are loading': {
     with: ['callOrder', 'relaxed'],

@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 9,
+    seed: 14,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
@@ -37,21 +37,21 @@ export default {
     find: "durability: 'strict'",
     replace: "durability: CANARY ? 'relaxed' : 'strict'",
     ...FAILOVERS,
-    seed: 1,
+    seed: 0,
   },
   'a resent request is looked up in the deduplication cache': {
     file: 'remote/server.js',
     find: '{ client, number, acknowledged, isRetry } :',
     replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
-    seed: 1,
+    seed: 2,
   },
   'a cached response is kept until its client has it': {
     file: 'remote/client.js',
     find: 'acknowledged: oldest - 1',
     replace: 'acknowledged: (CANARY ? number : oldest) - 1',
     ...FAILOVERS,
-    seed: 34,
+    seed: 14,
   },
   'a former leader resends its own write only if nothing was stored': {
     file: 'remote/failover.js',
@@ -59,7 +59,7 @@ export default {
     replace: 'CANARY || $&',
     with: ['freezes', 'pageCache', 'lostConnections'],
     without: ['relaxed', 'upgrades', 'webLocks'],
-    seed: 14,
+    seed: 1,
   },
   'a forced close is followed by an ownership check': {
     file: 'storage/indexeddb-connection.js',
@@ -81,7 +81,7 @@ export default {
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],
     without: ['relaxed', 'outages', 'fatalOutages'],
-    seed: 1,
+    seed: 0,
   },
   'a write needs a lease': {
     file: FENCE,
