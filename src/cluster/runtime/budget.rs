@@ -62,7 +62,7 @@ impl WorkBudget {
     /// Resets the budget, and returns the postponed messages. Unless the region `is_concurrent`, those for a step could stall a request.
     #[inline]
     pub fn begin(&mut self, kind: CallKind, is_concurrent: bool) -> Vec<Envelope> {
-        if !self.is_bounded {
+        if !self.is_bounded && !self.has_sweeps() {
             return Vec::new();
         }
         self.rows = match kind {
@@ -99,7 +99,7 @@ impl WorkBudget {
     }
 
     pub fn may_sweep(&self) -> bool {
-        !self.is_bounded || self.swept_bytes < SWEPT_BYTES_MAX
+        self.swept_bytes < SWEPT_BYTES_MAX
     }
 
     fn has_sweeps(&self) -> bool {

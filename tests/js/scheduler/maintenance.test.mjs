@@ -85,6 +85,17 @@ test('TTL deletes a backlog only as fast as the storage commits it', async (cont
   assert.equal(await itemCount(db), 0);
 });
 
+test('with a custom clock, one request does not delete a whole backlog', async (context) => {
+  await enableTtl(context.db);
+  await putAll(context.doc, expiring(range(2_500), 60, 'x'.repeat(5_000)));
+  let now = Date.now() + 3_600_000;
+  await context.reopen({ clock: () => now });
+  now += 5_000;
+  assert.ok((await itemCount(context.db)) > 0);
+  await host.sleep(1_000);
+  assert.equal(await itemCount(context.db), 0);
+});
+
 test('TTL deletes an item that a checkpoint stores behind a sweep which is waiting for a block', async (context) => {
   await enableTtl(context.db);
   await putAll(context.doc, expiring(range(10), 60));

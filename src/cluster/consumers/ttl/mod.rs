@@ -142,7 +142,9 @@ impl Sweeper {
                 self.deadline = None;
                 self.arm_timer(out);
             }
-            Message::Control(ControlMessage::Tick) if !out.budget().may_sweep() => out.budget().postpone_sweep(own),
+            Message::Control(ControlMessage::Tick) if out.budget().is_bounded() && !out.budget().may_sweep() => {
+                out.budget().postpone_sweep(own)
+            }
             Message::Control(ControlMessage::Tick) => {
                 let rows_max = self.rows_max(out);
                 let cutoff = Time::from_micros(out.now().micros().saturating_sub(lag(out).micros()));
@@ -185,7 +187,7 @@ impl Sweeper {
         }
         let own = ActorId::Sweeper(self.id);
         self.deadline = Some(out.now());
-        if out.budget().is_bounded() {
+        if out.budget().is_bounded() || !out.budget().may_sweep() {
             out.budget().postpone_sweep(own);
         } else {
             out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
@@ -217,8 +219,12 @@ impl Sweeper {
             // Only the log updates the queue, so the next sweep retries a failed deletion.
             Reply::Wrote { written, .. } if written.before.is_some() && written.after.is_none() => {
                 (self.deleted, self.has_deleted) = (self.deleted + 1, true);
-                if out.budget().is_bounded() && out.paging.as_ref().is_some_and(|paging| paging.is_stored) {
-                    out.budget().swept_bytes += written.before.as_ref().map_or(0, |item| item.size_bytes());
+                if (out.paging.as_ref()).is_some_and(|paging| paging.is_stored && !paging.pager.is_resident()) {
+                    let (swept, bytes) = (
+                        &mut out.budget().swept_bytes,
+                        written.before.as_ref().map_or(0, |item| item.size_bytes()),
+                    );
+                    *swept = swept.saturating_add(bytes);
                 }
                 if Feature::Metrics.is_built() {
                     let counts = out
