@@ -115,6 +115,8 @@ export class CallOrder {
     await world.endFaults();
     await world.joinTasks();
     if (ending !== 'responses') await this.#open();
+    // The time for which a function was frozen does not count towards a deadline.
+    else if (world.has.lambda && plan.hangs > 0) await this.#must('wait', () => host.sleep(READ_TIMEOUT_MS + 1));
     const audit = await this.#audit();
     const { dropped, lost } = await this.#reference.check(burst.history, audit, {
       hasCrashed: ending === 'crash',
