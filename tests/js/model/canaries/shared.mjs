@@ -64,7 +64,7 @@ export default {
     find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
-    seed: 8,
+    seed: 14,
   },
   'a batch follows the state that it was executed on': {
     file: 'shared/slot-log.js',
@@ -128,7 +128,7 @@ export default {
     find: 'loaded.isAtEndOf(log)',
     replace: '(CANARY ? loaded.generation === log.generation : $&)',
     with: ['backups'],
-    seed: 4,
+    seed: 6,
   },
   'slots are deleted only after the pointer is stored': {
     file: 'shared/slot-log.js',
@@ -149,7 +149,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 29,
+    seed: 95,
   },
   'a pin retains segments': {
     file: 'shared/slot-log.js',

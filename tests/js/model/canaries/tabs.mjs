@@ -65,8 +65,9 @@ export default {
     file: 'storage/indexeddb-connection.js',
     find: 'connection.onclose =',
     replace: '$& CANARY ? null :',
-    ...FAILOVERS,
-    seed: 5,
+    with: ['idleClearing', 'webLocks'],
+    without: FAILOVERS.without,
+    seed: 0,
   },
   'a deletion is committed before it is announced': {
     file: 'tabs/deletion.js',

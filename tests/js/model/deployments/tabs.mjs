@@ -33,7 +33,7 @@ export default class Tabs extends Deployment {
     checkpoints: 0.05,
     manyItems: 0.01,
   };
-  static optInFeatures = ['staleLeaders'];
+  static optInFeatures = ['staleLeaders', 'idleClearing'];
 
   isConcurrent = true;
   steps = {
@@ -181,6 +181,7 @@ export default class Tabs extends Deployment {
   async finish(leader) {
     const { world } = this;
     if (world.has.staleLeaders) return this.#replaceDatabase(leader);
+    if (world.has.idleClearing) return this.#clearWhileIdle();
     while (world.instances.length < Math.min(3, this.maxInstances) && world.chance(0.8)) await world.open();
     const deleter = world.pickInstance();
     await this.#startTraffic();
@@ -208,6 +209,16 @@ export default class Tabs extends Deployment {
       await tab.run(() => db.close());
     }
     world.check(this.#browser.staleWrites.length === 0, `deleted data is written back: ${this.#browser.staleWrites}`);
+  }
+
+  /** No request reveals the loss, so only the end of the connection does. */
+  async #clearWhileIdle() {
+    this.#requested = Infinity;
+    this.world.log("the site's data is cleared");
+    this.#browser.databases.clearSiteData();
+    await host.sleep(LEASE_MS);
+    this.#required = Infinity;
+    await this.heal();
   }
 
   /** Within its write lease, a leader reconnects to a new database, which has no mark for it. */
