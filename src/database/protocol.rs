@@ -92,6 +92,8 @@ pub enum Job {
     Close,
     /// Takes a checkpoint that merges runs and retains no earlier one. Writes continue during it, and also if it fails.
     Compact,
+    /// The same, but continues a compaction that a replaced database may have begun.
+    ResumeCompaction,
     /// Stores all changes in one action that waits for no other, because the page runs no further task. Nothing can wait for it.
     Unload,
 }

@@ -225,7 +225,10 @@ impl Writer {
                 self.rewrite = Some(mode);
                 return Ok(Some(self.next_commit()));
             }
-            Job::Compact => return Ok(Some(self.maintenance.request_compaction(&mut self.out))),
+            Job::Compact | Job::ResumeCompaction => {
+                self.maintenance.merger.is_compaction_unfinished |= matches!(job, Job::ResumeCompaction);
+                return Ok(Some(self.maintenance.request_compaction(&mut self.out)));
+            }
             // A process that has only read must not take the database over for it.
             Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),

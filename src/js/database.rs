@@ -34,6 +34,7 @@ pub enum JobKind {
     Trim = "trim",
     Close = "close",
     Compact = "compact",
+    ResumeCompaction = "resumeCompaction",
     Unload = "unload",
 }
 
@@ -183,6 +184,7 @@ impl Engine {
             JobKind::Trim => Job::Trim,
             JobKind::Close => Job::Close,
             JobKind::Compact => Job::Compact,
+            JobKind::ResumeCompaction => Job::ResumeCompaction,
             JobKind::Unload => Job::Unload,
             JobKind::__Invalid => Err(UNKNOWN_NAME)?,
         };
