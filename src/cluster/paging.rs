@@ -60,7 +60,8 @@ pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
 
 /// Lets TTL sweeps continue, because their deletions so far are being stored.
 pub fn resume_sweeps(cluster: &mut Cluster) {
-    cluster.runtime.budget().swept_bytes = 0;
+    let budget = cluster.runtime.budget();
+    (budget.swept_bytes, budget.batched_changes) = (0, cluster.changes);
 }
 
 /// Stops TTL and auto scaling. Backfills complete in memory, because no checkpoint will store them.
@@ -100,6 +101,10 @@ pub(super) fn drain(cluster: &mut Cluster, until: Time) {
             paging.until = until;
         }
         deliver(cluster, envelope);
+        // A sweeper may learn of a deletion after its commit batch, and must not wait for another.
+        if cluster.changes == cluster.runtime.budget().batched_changes {
+            resume_sweeps(cluster);
+        }
     }
 }
 

@@ -43,6 +43,8 @@ pub struct WorkBudget {
     sweep_calls: u8,
     /// The size of the rows that they have deleted since the last commit batch.
     pub swept_bytes: usize,
+    /// The cluster's count of changes at that batch.
+    pub batched_changes: u64,
 }
 
 impl WorkBudget {
@@ -56,6 +58,7 @@ impl WorkBudget {
             sweepers: Vec::new(),
             sweep_calls: 0,
             swept_bytes: 0,
+            batched_changes: 0,
         }
     }
 
