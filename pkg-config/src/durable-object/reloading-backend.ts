@@ -254,7 +254,8 @@ export class ReloadingBackend extends SwitchingBackend {
 
   /** A failed load does not end a named subscription. Its next position replaces one that could not be stored. */
   #failControl(task: ControlTask, cause: unknown): void {
-    const action = task.name === 'database.position' && (task.args[0] as PositionCommand).action;
+    // `onStream()` passes no command, and retries by itself.
+    const action = task.name === 'database.position' && (task.args[0] as PositionCommand | undefined)?.action;
     if (action === 'advance') task.pending.resolve([]);
     else if (action === 'open' && this.isOpen) this.#postponed.push(task);
     else task.pending.reject(cause);

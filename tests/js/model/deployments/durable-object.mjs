@@ -8,6 +8,8 @@ import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
   static seeds = 15;
+  /** A reload fails while `onStream()` waits for it. */
+  static regressionSeeds = [1009];
   static capabilities = [
     ...super.capabilities,
     ...capabilitiesOf('object', {
