@@ -270,12 +270,14 @@ impl Engine {
     #[wasm_bindgen(js_name = keepAnswer)]
     pub fn keep_answer(&mut self, sender: f64, number: f64, answered: f64) {
         let outcome = self.outcome();
-        self.database.journal.dedup.insert(KeptAnswer {
+        let answer = KeptAnswer {
             sender: Sender(sender as u64),
             number: number as u64,
             answered: answered as u64,
             outcome,
-        });
+        };
+        let ticket = self.pending_ticket();
+        self.database.journal.dedup.insert(answer, ticket);
     }
 
     /// Loads the registers with a cached response. Returns its status, or `undefined` if it is not cached.

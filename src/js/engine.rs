@@ -442,6 +442,14 @@ impl Engine {
         }
     }
 
+    /// The ticket of the last call, if that is pending.
+    pub(super) fn pending_ticket(&self) -> Option<Ticket> {
+        let register = |name: Register| self.registers.get(name as usize).copied();
+        register(Register::Ticket)
+            .filter(|_| register(Register::Status) == Some(Status::Pending as u32))
+            .map(Ticket)
+    }
+
     /// Answers as a call was answered before. One whose end is unknown may have happened.
     pub(super) fn repeat(&mut self, outcome: Outcome) -> u32 {
         (self.database.response, self.is_unreadable) = (Freshness::default(), false);

@@ -3,6 +3,7 @@
 //! One browser tab owns a database, and the others send it their requests. If it closes before it responds, they retry with the next owner,
 //! which must not execute a write twice. So the response to a write is stored in the same commit batch as its changes.
 
+use crate::cluster::Ticket;
 use crate::ordered::OrderedMap;
 use crate::store::answer::{KeptAnswer, Outcome, Sender};
 use crate::store::records::RecordWriter;
@@ -16,8 +17,8 @@ const SENDERS_MAX: usize = 100;
 pub struct DedupCache {
     senders: OrderedMap<Sender, ClientEntries>,
     inserts: u64,
-    /// Entries that are in no commit batch yet.
-    unpersisted: Vec<KeptAnswer>,
+    /// Entries that are in no commit batch yet, each with the ticket of its request if that is pending.
+    unpersisted: Vec<(KeptAnswer, Option<Ticket>)>,
 }
 
 #[derive(Debug, Default)]
@@ -29,10 +30,10 @@ struct ClientEntries {
 
 impl DedupCache {
     /// Caches a response. It replaces an earlier one to the same request, and evicts those that the client has acknowledged.
-    pub fn insert(&mut self, answer: KeptAnswer) {
+    pub fn insert(&mut self, answer: KeptAnswer, ticket: Option<Ticket>) {
         // Rejected writes produce no batch, so this list must be bounded too.
-        self.unpersisted.retain(|other| answer.leaves(other));
-        self.unpersisted.push(answer.clone());
+        self.unpersisted.retain(|(other, _)| answer.leaves(other));
+        self.unpersisted.push((answer.clone(), ticket));
         self.load(answer);
     }
 
@@ -58,19 +59,28 @@ impl DedupCache {
         Some(&answer.outcome)
     }
 
-    /// Writes the new entries to a commit batch.
-    pub(super) fn write_changes(&mut self, out: &mut RecordWriter) {
-        for answer in std::mem::take(&mut self.unpersisted) {
-            out.answer(&answer);
+    /// Writes the new entries to a commit batch. A request that `is_queued` has had no effect, so the next owner may execute it.
+    pub(super) fn write_changes(&mut self, is_queued: &dyn Fn(Ticket) -> bool, out: &mut RecordWriter) {
+        for (answer, ticket) in std::mem::take(&mut self.unpersisted) {
+            match ticket.is_some_and(is_queued) {
+                true => self.unpersisted.push((answer, ticket)),
+                false => out.answer(&answer),
+            }
         }
     }
 
-    /// Writes all entries to a checkpoint, least recently active client first.
-    pub(super) fn write_all(&self, out: &mut RecordWriter) {
+    /// The same for all entries and a checkpoint, least recently active client first.
+    pub(super) fn write_all(&self, is_queued: &dyn Fn(Ticket) -> bool, out: &mut RecordWriter) {
         let mut senders: Vec<&ClientEntries> = self.senders.values().collect();
         crate::sort::by(&mut senders, |a, b| a.last.cmp(&b.last));
         for answer in senders.iter().flat_map(|sender| &sender.entries) {
-            out.answer(answer);
+            let own = self
+                .unpersisted
+                .iter()
+                .find(|(other, _)| (other.sender, other.number) == (answer.sender, answer.number));
+            if !own.and_then(|(_, ticket)| *ticket).is_some_and(is_queued) {
+                out.answer(answer);
+            }
         }
     }
 }
@@ -92,9 +102,9 @@ mod tests {
     fn a_response_is_cached_until_its_client_acknowledges_it() {
         let mut cache = DedupCache::default();
         for number in 1..=3 {
-            cache.insert(answer(7, number, 0));
+            cache.insert(answer(7, number, 0), None);
         }
-        cache.insert(answer(7, 4, 2));
+        cache.insert(answer(7, 4, 2), None);
         assert_eq!(cache.get(Sender(7), 2), None);
         assert_eq!(cache.get(Sender(7), 3), Some(&Outcome::Done(vec![3])));
         assert_eq!(cache.get(Sender(8), 3), None);
@@ -104,18 +114,40 @@ mod tests {
     fn acknowledged_responses_are_not_persisted() {
         let mut cache = DedupCache::default();
         for number in 1..=1_000 {
-            cache.insert(answer(7, number, number - 1));
+            cache.insert(answer(7, number, number - 1), None);
         }
-        cache.insert(answer(8, 1, 0));
-        assert_eq!(cache.unpersisted, [answer(7, 1_000, 999), answer(8, 1, 0)]);
+        cache.insert(answer(8, 1, 0), None);
+        assert_eq!(
+            cache.unpersisted,
+            [(answer(7, 1_000, 999), None), (answer(8, 1, 0), None)]
+        );
+    }
+
+    #[test]
+    fn a_queued_request_is_persisted_once_it_has_started() {
+        let mut cache = DedupCache::default();
+        cache.insert(
+            KeptAnswer {
+                outcome: Outcome::Begun,
+                ..answer(7, 1, 0)
+            },
+            Some(Ticket(1)),
+        );
+        let empty = RecordWriter::default().len();
+        for is_queued in [true, false] {
+            let (mut batch, mut catalog) = (RecordWriter::default(), RecordWriter::default());
+            cache.write_all(&|_| is_queued, &mut catalog);
+            cache.write_changes(&|_| is_queued, &mut batch);
+            assert_eq!([batch.len() == empty, catalog.len() == empty], [is_queued; 2]);
+        }
     }
 
     #[test]
     fn the_least_recently_active_client_is_evicted() {
         let mut cache = DedupCache::default();
         for sender in 0..=SENDERS_MAX as u64 {
-            cache.insert(answer(0, sender + 1, 0));
-            cache.insert(answer(sender, 1_000, 0));
+            cache.insert(answer(0, sender + 1, 0), None);
+            cache.insert(answer(sender, 1_000, 0), None);
         }
         assert_eq!(cache.get(Sender(1), 1_000), None);
         assert!(cache.get(Sender(0), 1_000).is_some());

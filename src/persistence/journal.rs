@@ -159,7 +159,7 @@ impl Journal {
         }
         let has_changed = out.len() > before;
         if has_changed {
-            self.dedup.write_changes(out);
+            self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
             out.time(region.now());
             for (id, stored) in self.streams.iter() {
                 stored.provisional.iter().for_each(|record| out.coming(*id, record));

@@ -76,6 +76,12 @@ impl Scheduler {
     }
 }
 
+impl Queued {
+    fn precedes(&self, ticket: Ticket) -> bool {
+        self.ticket.0.wrapping_sub(ticket.0).cast_signed() < 0
+    }
+}
+
 impl QueuedWrite {
     fn load(&mut self, cluster: &Cluster) {
         self.is_loaded = self.queued.request.is_none()
@@ -217,11 +223,23 @@ impl Region {
         Some(ticket)
     }
 
+    /// Whether a write has not started.
+    #[inline(never)]
+    pub fn is_queued(&self, ticket: Ticket) -> bool {
+        let Scheduler { writes, blocked, .. } = &self.scheduler;
+        let write = writes.get(writes.partition_point(|write| write.queued.precedes(ticket)));
+        let behind = blocked.get(blocked.partition_point(|queued| queued.precedes(ticket)));
+        write
+            .map(|write| &write.queued)
+            .or(behind)
+            .is_some_and(|queued| queued.ticket == ticket)
+    }
+
     /// Fails a write that is still queued for its blocks, so that it delays no other request. Returns whether it was, in which case
     /// the host calls [`Region::run_queued`].
     pub fn cancel(&mut self, ticket: Ticket) -> bool {
         let writes = &mut self.scheduler.writes;
-        let at = writes.partition_point(|write| write.queued.ticket.0.wrapping_sub(ticket.0).cast_signed() < 0);
+        let at = writes.partition_point(|write| write.queued.precedes(ticket));
         let is_own = |write: &&mut Box<QueuedWrite>| write.queued.ticket == ticket && write.queued.request.is_some();
         let Some(write) = writes.get_mut(at).filter(is_own) else {
             return false;

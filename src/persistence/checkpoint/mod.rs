@@ -177,7 +177,7 @@ impl Journal {
         for transfer in &self.transfers {
             records.transfer(transfer)?;
         }
-        self.dedup.write_all(&mut records);
+        self.dedup.write_all(&|ticket| region.is_queued(ticket), &mut records);
         self.subscriptions.write_all(&mut records)?;
         if let Some(shard) = region.shard.get() {
             shard.state().write_all(&mut records);
