@@ -20,7 +20,6 @@ import { type Found, recover, survey, warnOfFallback } from '../persistence/reco
 import { borrow, isInUse, release, share, withShared } from '../persistence/sharing.js';
 import { SitePersistence } from '../persistence/site-persistence.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
-import { openJointly } from '../shared/joint-opening.js';
 import { hasConditionalWrites, openShared } from '../shared/open.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
@@ -36,6 +35,7 @@ import { getValue } from '../storage/values.js';
 import type { HeldLock } from '../storage/web-lock.js';
 import { sharedOptions } from '../tabs/options.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
+import { openJointly } from './joint-opening.js';
 import { lazyModule } from './lazy-modules.js';
 import { compact, type SalvageReport } from './maintenance.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';

@@ -190,7 +190,10 @@ export class Snowglobe {
     const open = async () => new Snowglobe(await openDatabase(settings, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
-    return !isPageBuild && isWorkerd ? (await lazyModule('storing')).openInWorker(settings, options, migrated) : migrated();
+    if (isPageBuild || !isWorkerd) return migrated();
+    const { openInWorker } = await lazyModule('storing');
+    const wrap = (opened: OpenDatabase) => new Snowglobe(opened, settings);
+    return (await openInWorker(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
   }
 
   private static async migrated(settings: Settings, open: () => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {

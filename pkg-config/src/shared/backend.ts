@@ -363,9 +363,9 @@ export class SharedBackend extends SwitchingBackend {
     }
   }
 
-  /** The last checkpoint deletes what the one before it has replaced. */
+  /** The second checkpoint deletes what the first has replaced. The third deletes the slots of the first, which have copies of that. */
   async compact(): Promise<void> {
-    for (const mode of ['compact', 'routine'] as const) {
+    for (const mode of ['compact', 'routine', 'routine'] as const) {
       for (let isUnfinished = true; isUnfinished; ) {
         this.check();
         const outcome = await this.#task(inOrder(() => this.#rounds.checkpoint(mode)));

@@ -39,6 +39,11 @@ export class Lease implements Mutex {
     return this.#age < LEASE_MS ? this.#tenures : Number.NaN;
   }
 
+  /** Whether the last claim has succeeded, however long ago. */
+  get isClaimed(): boolean {
+    return this.#renewedAt !== undefined;
+  }
+
   get #age(): number {
     const at = this.#renewedAt;
     return at === undefined ? Number.POSITIVE_INFINITY : Math.max(Date.now() - at.wall, elapsedMs() - at.elapsed);

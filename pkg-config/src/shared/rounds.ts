@@ -390,6 +390,8 @@ export class Rounds {
   #saved(): void {
     this.#savedAt = elapsedMs();
     this.#recovered();
+    // TTL sweeps may have paused for this commit. On workerd, requests continue them.
+    if (!isWorkerd && !this.#isStopped && this.#loaded.engine.hasPostponed()) this.#persistence.onSettled();
   }
 
   /** Ends a write outage if the storage works again. The failed changes are discarded, so no commit is left that would show that. */

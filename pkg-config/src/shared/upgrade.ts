@@ -20,7 +20,9 @@ export async function upgradeAlone(
   const displaced = new StorageError('busy', 'this instance no longer holds the lease of its upgrade');
   let isLeaving = false;
   const attempt = async (): Promise<boolean> => {
-    if (!(await lease.acquire())) return false;
+    await lease.acquire();
+    // On a slow store, every claim may have expired when it is committed. The fence needs no clock.
+    if (!lease.isClaimed) return false;
     backend.fence = (engine) => {
       if (lease.isOwnIn(engine)) return undefined;
       backend.isDisplaced ||= !isLeaving;

@@ -110,6 +110,38 @@ simulate('a request that closes the database at once does not close that of anot
   assert.equal(id, 1);
 });
 
+const STREAMED = { ...ID_TABLE, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
+const pause = () => new Promise((resolve) => setTimeout(resolve, 1_000));
+
+simulate('each caller of a joint opening has its own subscriptions, live queries and handlers', async (store) => {
+  const storage = new R2Storage(r2Binding(store.connect()));
+  await send(async () => {
+    const [first, second] = await Promise.all([0, 1].map(() => Snowglobe.open({ storage, template: STREAMED })));
+    const seen = [first, second].map((db) => {
+      const kinds = new Set();
+      db.streams.subscribe(TableName, () => void kinds.add('record'), { name: 'search' });
+      db.documentClient().live({ TableName }, ({ Items }) => Items.length > 0 && kinds.add('update'));
+      db.on('storage', () => kinds.add('storage'));
+      db.on('versionchange', () => kinds.add('versionchange'));
+      return kinds;
+    });
+    await pause();
+    await first[Symbol.asyncDispose]();
+    for (const call of [() => put(first, 1), () => first.flush(), () => first.compact()]) {
+      await assert.rejects(async () => call(), { name: 'DatabaseClosedError' });
+    }
+    store.faultOf = () => 'lost';
+    await assert.rejects(async () => put(second, 1));
+    store.faultOf = () => undefined;
+    await put(second, 2);
+    await pause();
+    assert.equal(await using(second.fork(), (fork) => get(fork, 2)), 2);
+    await Snowglobe.delete({ storage });
+    await pause();
+    assert.deepEqual(seen, [new Set(), new Set(['record', 'update', 'storage', 'versionchange'])]);
+  });
+});
+
 simulate('an opening with another key, name or adapter is not shared, and a failure is not kept', async (store) => {
   const open = await opener(store);
   const read = (...args) =>

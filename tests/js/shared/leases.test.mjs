@@ -56,6 +56,20 @@ simulate('a failed upgrade locks out the previous version only if it has changed
   await db.close();
 });
 
+simulate('an upgrade completes although each commit takes longer than a lease', async ({ store }) => {
+  const storage = customAdapter(store.connect(), {});
+  const create = storage.create.bind(storage);
+  let creates = 0;
+  storage.create = async (key, value) => {
+    assert.ok(++creates < 40);
+    await host.sleep(16_000);
+    return create(key, value);
+  };
+  const db = await Snowglobe.open({ storage, template: TABLE, version: 1, upgrade: (upgraded) => put(upgraded, 'a') });
+  assert.deepEqual([await db.version(), (await db.scan({ TableName })).Count], [1, 1]);
+  await db.close();
+});
+
 simulate('an idle subscription writes nothing, and closing hands its lease over', async ({ store, open }) => {
   const [first, second, got] = [await open(), await open(), []];
   const subscribe = (db) => db.streams.subscribe(TableName, ({ Records }) => void got.push(Records.length), EXCLUSIVE);

@@ -83,7 +83,7 @@ const commands = {
     };
     const other = await Snowglobe.open({ name, storage: new R2Storage(env.BUCKET), template, version: 1, upgrade });
     await other.documentClient().put({ TableName: 'Things', Item: { id: 'a' } });
-    return joint.instances.add(other.streams).size;
+    return joint.instances.add(other.backend.clock).size;
   },
   async getReadOnly(_, id) {
     reader ??= await Snowglobe.open({ storage, readOnly: true });

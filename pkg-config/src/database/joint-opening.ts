@@ -2,48 +2,48 @@
 // the others poll, and another starts over if it is cancelled.
 
 import type { Settings } from '../options/options.js';
+import { RequestDriver } from '../shared/request-driver.js';
 import { isStorageAdapter } from '../storage/adapter.js';
 import { storeIdentity } from '../storage/object-store.js';
-import { RequestDriver } from './request-driver.js';
+import { JointInstance } from './joint-instance.js';
+import type { DatabaseHandle, OpenDatabase } from './open.js';
 
-interface Database {
-  flush(): Promise<void>;
-  close(): Promise<void>;
-}
+type Database = DatabaseHandle['db'];
 
 /** The latest incomplete opening of each database, by store and name. */
-const openings = new WeakMap<object, Map<string, JointOpening<Database>>>();
+const openings = new WeakMap<object, Map<string, JointOpening>>();
 
-/** Calls `open`, unless another request is opening the same shared database with equal options. */
-export async function openJointly<Db extends Database>(
+/** Calls `open`, unless another request is opening the same shared database with equal options. Then each gets its database from `wrap`. */
+export async function openJointly(
   settings: Settings,
   given: object | undefined,
-  open: () => Promise<Db>,
-): Promise<Db> {
+  open: () => Promise<DatabaseHandle>,
+  wrap: (opened: OpenDatabase) => Database,
+): Promise<Database> {
   const { storage, name } = settings;
-  if (!isStorageAdapter(storage) || typeof storage.create !== 'function' || storage.isExclusive === true) return open();
+  if (!isStorageAdapter(storage) || typeof storage.create !== 'function' || storage.isExclusive === true)
+    return (await open()).db;
   // A read-only database that reads on demand serves only one request.
-  if (settings.readOnly && Number.isFinite(settings.cacheBytes)) return open();
+  if (settings.readOnly && Number.isFinite(settings.cacheBytes)) return (await open()).db;
   const [client, place] = storeIdentity(storage);
   const key = JSON.stringify([place, name]);
-  const known = openings.get(client) ?? new Map<string, JointOpening<Database>>();
+  const known = openings.get(client) ?? new Map<string, JointOpening>();
   // Each request has closures of its own, and only one upgrade to a version runs anyway.
   const options = { ...given, storage: undefined, upgrade: typeof settings.upgrade };
-  const current = known.get(key) as JointOpening<Db> | undefined;
-  const opening: JointOpening<Db> =
+  const current = known.get(key);
+  const opening: JointOpening =
     current !== undefined && isEqual(current.options, options)
       ? current
       : new JointOpening(options, () => known.get(key) === opening && known.delete(key));
   openings.set(client, known.set(key, opening));
-  return (await opening.join(open)) ?? openJointly(settings, given, open);
+  return (await opening.join(open, wrap)) ?? openJointly(settings, given, open, wrap);
 }
 
-class JointOpening<Db extends Database> {
+class JointOpening {
   readonly #driver = new RequestDriver();
-  #outcome: PromiseSettledResult<Db> | undefined;
+  #outcome: PromiseSettledResult<DatabaseHandle> | undefined;
   #callers = 0;
-  readonly #handles = new Set<Db>();
-  #isClosed = false;
+  #instance: JointInstance | undefined;
 
   constructor(
     readonly options: object,
@@ -51,34 +51,22 @@ class JointOpening<Db extends Database> {
   ) {}
 
   /** Resolves with undefined if the other callers have already closed the database. */
-  async join(open: () => Promise<Db>): Promise<Db | undefined> {
+  async join(open: () => Promise<DatabaseHandle>, wrap: (opened: OpenDatabase) => Database): Promise<Database | undefined> {
     this.#callers += 1;
     await this.#driver.attend({ drive: () => this.#open(open) }, () => this.#outcome !== undefined);
     const outcome = this.#outcome!;
     if (outcome.status === 'rejected') throw outcome.reason;
-    if (this.#isClosed) return undefined;
-    return this.#callers === 1 ? outcome.value : this.#handleOf(outcome.value);
+    if (this.#callers === 1) return outcome.value.db;
+    this.#instance ??= new JointInstance(outcome.value);
+    return this.#instance.isClosed ? undefined : wrap(this.#instance.open());
   }
 
-  async #open(open: () => Promise<Db>): Promise<void> {
+  async #open(open: () => Promise<DatabaseHandle>): Promise<void> {
     const [outcome] = await Promise.allSettled([open()]);
     this.#outcome ??= outcome;
     this.onSettled();
     // A request that was taken for cancelled may have been only slow.
-    if (outcome !== this.#outcome && outcome.status === 'fulfilled') await outcome.value.close().catch(() => {});
-  }
-
-  /** The database stays open until every caller has closed its handle. */
-  #handleOf(db: Db): Db {
-    const handle: Db = Object.create(db);
-    handle.close = async () => {
-      // It fails if the database was deleted. Each write reports its own failure.
-      if (this.#handles.delete(handle) && this.#handles.size > 0) return db.flush().catch(() => {});
-      this.#isClosed = this.#handles.size === 0;
-      if (this.#isClosed) await db.close();
-    };
-    this.#handles.add(handle);
-    return handle;
+    if (outcome !== this.#outcome && outcome.status === 'fulfilled') await outcome.value.db.close().catch(() => {});
   }
 }
 
