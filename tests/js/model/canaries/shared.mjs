@@ -31,14 +31,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 4,
+    seed: 0,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'shared/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 0,
+    seed: 5,
   },
   'a slot is written conditionally': {
     file: 'shared/slots.js',
@@ -50,7 +50,7 @@ export default {
     file: 'shared/rounds.js',
     find: 'mustBeCurrent && !isConfirmed',
     replace: '$& && !CANARY',
-    seed: 1,
+    seed: 3,
   },
   'a check confirms only earlier requests': {
     file: 'shared/rounds.js',
@@ -78,7 +78,7 @@ export default {
     find: 'newest <= this.generation + 1',
     replace: 'CANARY || $&',
     with: ['suspensions'],
-    seed: 0,
+    seed: 1,
   },
   'a missing slot counts only above the floor': {
     file: 'shared/log.js',
