@@ -17,7 +17,7 @@ export const switches = {
   canary: undefined,
   journalDivisor: 1,
   readFaults: undefined,
-  read: (key, start) => switches.readFaults?.read(key, start) ?? start(),
+  read: (key, start, isCheck) => switches.readFaults?.read(key, start, isCheck) ?? start(),
 };
 globalThis.modelSwitches = switches;
 
@@ -33,7 +33,12 @@ const JOURNAL_LIMITS = [
 ];
 
 const READ_FAULTS = [
-  { file: 'storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start)' },
+  { file: 'storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start, this.isCheck)' },
+  {
+    file: 'durable-object/guarded-storage.js',
+    find: 'this.#checks = new ReadDeadline(settings);',
+    replace: '$& this.#checks.isCheck = true;',
+  },
   {
     file: 'persistence/segments.js',
     find: 'offset, target) => {',

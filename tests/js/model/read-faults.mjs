@@ -28,8 +28,10 @@ export class ReadFaults {
     return this.#world.chance(0.7);
   }
 
-  read(key, start) {
-    return SEGMENT_KEY.test(key) ? this.#read(key, start) : start();
+  read(key, start, isCheck) {
+    // Before it commits, a Durable Object reads its latest value, which may be a segment. The reference for call order has no write outages.
+    const isSpared = isCheck && this.#world.has.callOrder;
+    return SEGMENT_KEY.test(key) && !isSpared ? this.#read(key, start) : start();
   }
 
   async #read(key, start) {

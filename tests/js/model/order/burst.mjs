@@ -98,8 +98,7 @@ export class Burst {
     if (error.name === 'AbortError') return { state: 'aborted' };
     if (STORAGE_ERRORS.includes(error.name)) {
       this.#noteFailure(call, error);
-      // The commit of a Durable Object reads its latest value, which may be a segment.
-      return { state: error.message.startsWith('The change may be lost') ? 'pending' : 'failed' };
+      return { state: 'failed' };
     }
     if (error.$metadata === undefined) this.#world.report(`${call.name} failed with ${error.name}: ${error.message}`, error);
     return { state: 'done', result: resultOfError(error) };

@@ -5,7 +5,7 @@
 //   'done'     It has a `result`, which may be an error that does not depend on the storage.
 //   'failed'   A storage read has failed it. It must have no effect.
 //   'aborted'  It takes effect at its place in the order, or never.
-//   'pending'  It had no response at the crash, or its commit has failed and is retried.
+//   'pending'  It had no response at the crash.
 //
 // A call with `isUnchecked` changes no data, and its result is not compared.
 
