@@ -27,7 +27,17 @@ export interface StorageOptions {
   readonly journalValues: number;
 }
 
-export type Job = 'flush' | 'commit' | 'rewrite' | 'salvage' | 'checkpoint' | 'trim' | 'close' | 'compact' | 'unload';
+export type Job =
+  | 'flush'
+  | 'commit'
+  | 'rewrite'
+  | 'salvage'
+  | 'checkpoint'
+  | 'trim'
+  | 'close'
+  | 'compact'
+  | 'resumeCompaction'
+  | 'unload';
 export type Batches = { first: number; last: number; value: Uint8Array | undefined; checkpointed: number };
 export type Retained = { roots: number[]; batch: number };
 

@@ -12,6 +12,7 @@ import type { Session, SessionPersistence, SupersededError } from '../engine/ses
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
+import type { CheckpointMode } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
 import { RequestDriver, type SharedWork } from './request-driver.js';
@@ -365,12 +366,14 @@ export class SharedBackend extends SwitchingBackend {
 
   /** The second checkpoint deletes what the first has replaced. The third deletes the slots of the first, which have copies of that. */
   async compact(): Promise<void> {
-    for (const mode of ['compact', 'routine', 'routine'] as const) {
+    for (let mode of ['compact', 'checkpoint', 'checkpoint'] as CheckpointMode[]) {
       for (let isUnfinished = true; isUnfinished; ) {
         this.check();
         const outcome = await this.#task(inOrder(() => this.#rounds.checkpoint(mode)));
         if ('error' in outcome) throw outcome.error;
         ({ isUnfinished } = outcome);
+        // Other writers replace the engine, and each new one would begin another merge of all runs.
+        if (mode === 'compact' && !outcome.isLost) mode = 'resumeCompaction';
       }
     }
   }

@@ -5,11 +5,11 @@ import { Driver } from '../persistence/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { CONFLICT, SlotLog } from './slot-log.js';
 
-/** Whether a checkpoint merges runs as needed, or all of them. */
-export type CheckpointMode = 'routine' | 'compact';
+/** Whether a checkpoint merges runs as needed, begins to merge all of them, or continues that. */
+export type CheckpointMode = 'checkpoint' | 'compact' | 'resumeCompaction';
 
-/** The end of a checkpoint: its error, or whether another one is needed for the same result. */
-export type CheckpointOutcome = { readonly error: unknown } | { readonly isUnfinished: boolean };
+/** The end of a checkpoint: its error, or whether another one is needed for the same result. It `isLost` if another came first. */
+export type CheckpointOutcome = { readonly error: unknown } | { readonly isUnfinished: boolean; readonly isLost?: boolean };
 
 interface Request {
   readonly mode: CheckpointMode;
@@ -103,7 +103,7 @@ export class Committer {
     this.#isFirstCommit = this.#commits === 0 && loaded.origin === undefined;
     this.#mayHaveStarted = this.running === undefined && !isCheckpointDue;
     this.#served = isCheckpointDue ? this.#requests[0] : undefined;
-    if (isCheckpointDue) void driver.request(this.#served?.mode === 'compact' ? 'compact' : 'checkpoint');
+    if (isCheckpointDue) void driver.request(this.#served?.mode ?? 'checkpoint');
     const [committed, commits] = [driver.request(converts ? 'rewrite' : 'commit')!, this.#commits];
     driver.begin(this.running === undefined);
     // A commit without changes needs no action.
@@ -139,7 +139,8 @@ export class Committer {
       onEvent: (event, error) => {
         if (event.kind === 'committed') this.#commits += 1;
         else if (event.kind === 'checkpointed') end?.(event);
-        else if (event.kind === 'checkpointFailed') end?.(error === CONFLICT ? { isUnfinished: true } : { error });
+        else if (event.kind === 'checkpointFailed')
+          end?.(error === CONFLICT ? { isUnfinished: true, isLost: true } : { error });
       },
       onFailure: (cause) => {
         loaded.hasFailed ||= isTrap(cause);

@@ -45,6 +45,25 @@ for (const puts of [1, 2, 3, 4, 12, 13]) {
   });
 }
 
+simulate('the compaction of a large table ends although another instance writes during each step', async (open, storage) => {
+  const other = await open();
+  await fill(other, 370);
+  await put(other, 0);
+  let steps = 0;
+  const store = storage.put.bind(storage);
+  storage.put = async (key, value) => {
+    if (key.includes('/draft/')) {
+      assert.ok(++steps <= 6, 'too many steps');
+      await put(other, 0, { steps });
+    }
+    return store(key, value);
+  };
+  const db = await open({ storage });
+  await db.compact();
+  assert.ok(steps > 3);
+  await Promise.all([db.close(), other.close()]);
+});
+
 simulate('an idle instance deletes a TTL backlog that takes several commits', async (open, storage) => {
   let delayMs = 0;
   const create = storage.create.bind(storage);
