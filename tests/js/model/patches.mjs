@@ -17,6 +17,7 @@ export const switches = {
   canary: undefined,
   journalDivisor: 1,
   readFaults: undefined,
+  digests: new Map(),
   read: (key, start, isCheck) => switches.readFaults?.read(key, start, isCheck) ?? start(),
 };
 globalThis.modelSwitches = switches;
@@ -49,6 +50,9 @@ const READ_FAULTS = [
 /** The model's clock would jump to its next timer during a real turn of the event loop. */
 const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
 
+/** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
+const DIGESTS = { file: 'cloudflare/schema.js', find: 'digests = new Map()', replace: 'digests = modelSwitches.digests' };
+
 const patternOf = (text) => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\s+/g, '\\s+'), 'g');
 
 /** To be called before the package is imported. `checkout` has the build to load. Returns the errors of canaries that do not apply, by name. */
@@ -65,7 +69,7 @@ export function installPatches(canaries, checkout) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN]) apply(patch);
+  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {
     try {

@@ -38,6 +38,7 @@ export async function countOvertaking({ Snowglobe }) {
 /** Returns `{ failure, config, trace, coverage }`. `failure` is undefined if all checks held. */
 export async function runSeed(Deployment, seed, { forced, canary }) {
   host.reset(seed);
+  switches.digests.clear();
   const world = new World(Deployment, seed, forced);
   current = world;
   host.use(world.deployment.scheduler);

@@ -197,13 +197,14 @@ export class ObjectDeployment extends Deployment {
     await this.quiesce();
   }
 
-  /** Sends no request: alarms must finish all work, and then end. */
-  async quiesce() {
+  /** Sends no request: alarms must finish all work, and then end. While faults last, every retry may fail. */
+  async quiesce({ hasFaults = false } = {}) {
     const isWorking = (object) => hasAlarm(object) || !object.isIdle || object.timers > 0;
     for (const start = host.elapsed; ; await host.sleep(5_000)) {
       const object = this.namespace.objects.find(isWorking);
       if (object === undefined) return this.#checkOwed();
       if (host.elapsed - start < BACKGROUND_MS_MAX) continue;
+      if (hasFaults) return;
       const { id, disk, alarmRuns, timers } = object;
       this.world.fail(`${id} has ${timers} timers, and alarm ${alarmRuns + 1} in ${disk.alarm?.time - host.now} ms`);
     }
@@ -224,7 +225,7 @@ export class ObjectDeployment extends Deployment {
     Object.assign(world, { tables: [], ledger: new Ledger(world), administrator: undefined });
     this.#alarm.waive();
     await this.destroy();
-    await this.quiesce();
+    await this.quiesce({ hasFaults: true });
     await this.heal();
     const left = namespace.objects.find(({ disk }) => disk.values.size > 0 || disk.alarm !== undefined);
     world.check(left === undefined, `destroy() has left data or an alarm in ${left?.id}`);
