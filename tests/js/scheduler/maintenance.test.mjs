@@ -110,3 +110,11 @@ test('TTL deletes an item that a checkpoint stores behind a sweep which is waiti
   await host.sleep(15_000);
   assert.equal(await itemCount(db), 0);
 });
+
+test('with latency, TTL continues although its replies arrive after the commit', async (context) => {
+  await enableTtl(context.db);
+  await putAll(context.doc, expiring(range(200), 60, 'x'.repeat(100_000)));
+  await context.reopen({ cluster: { network: { latencyMs: [5, 5] } } });
+  await Promise.all([context.db.listTables(), host.sleep(100_000)]);
+  assert.equal(await itemCount(context.db), 0);
+});
