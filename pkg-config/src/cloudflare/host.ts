@@ -310,7 +310,7 @@ export class ObjectHost {
       // An engine that was evicted from memory stays so, unless it has work.
       const hasWork =
         this.#maintenance.isDue || [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
-      if (backend.session !== undefined || !database.wasSaved || hasWork) {
+      if (backend.session !== undefined || !database.wasSaved || database.fault !== undefined || hasWork) {
         let slice: Promise<void> | undefined;
         await this.#whenLoaded((session) => {
           slice = this.#maintenance.run(session);

@@ -147,6 +147,7 @@ export class ObjectDatabase implements EngineSource {
         this.#unload(error);
         continue;
       }
+      this.backend.resume();
       return work();
     }
   }

@@ -57,7 +57,7 @@ export class ReloadingBackend extends SwitchingBackend {
   /** Whether a subscriber may lack an update of the last engine. */
   #areSubscribersBehind = false;
   readonly #queue: Task[] = [];
-  /** The openings of named subscriptions that a failed load has left for the next one. */
+  /** The openings of named subscriptions that wait because a load or a check of the storage has failed. */
   readonly #postponed: Task[] = [];
   /** Resolves when the tasks at the head of the queue have been started. */
   #round: Promise<void> | undefined;
@@ -98,12 +98,17 @@ export class ReloadingBackend extends SwitchingBackend {
   load(loaded: Loaded, isUnchanged: boolean): void {
     this.#loaded = loaded;
     const session = this.attach(loaded.engine, loaded.module, loaded.persistence);
-    this.#hasLoadFailed = false;
     session.revalidate = () => this.#source.checkLease();
     session.onChange(() => this.#countUnfinished(), false);
     for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
     if (isUnchanged && !this.#areSubscribersBehind) session.subscribers?.skipUpdates();
     this.#areSubscribersBehind = false;
+    this.resume();
+  }
+
+  /** To be called when the engine is loaded, and its storage was found intact. */
+  resume(): void {
+    this.#hasLoadFailed = false;
     if (this.#postponed.length === 0) return;
     this.#queue.unshift(...this.#postponed.splice(0));
     this.#runQueueSoon();
@@ -147,6 +152,7 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   protected dispatch(task: Task): void {
+    if (this.#hasLoadFailed && this.#isReady) this.resume();
     if (task.number <= this.#cancelled.number) this.giveUp(task, new SupersededError(this.#cancelled.reason));
     else if (this.#isReady) this.#run(super.session!, task);
     else {

@@ -417,3 +417,16 @@ test('a reload starts over if its engine is evicted just before it is used', asy
   });
   assert.deepEqual([await shop.ids(), mock.callCount()], [[1], 1]);
 });
+
+test('a named subscription opens after a check of the storage has failed, although nothing is reloaded', async () => {
+  const { db, host, put } = await create(hostStorage(new Map(), { hasSqlite: false }));
+  const { get } = host;
+  host.get = () => Promise.reject(new Error('the disk is gone'));
+  const changes = [];
+  const subscription = db.streams.subscribe(TableName, ({ Records }) => void changes.push(...Records), { name: 'own' });
+  await assert.rejects(put(0), /the disk is gone/);
+  host.get = get;
+  await put(1);
+  await subscription.drained();
+  assert.equal(changes.length, 1);
+});
