@@ -99,7 +99,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 1,
+    seed: 15,
   },
   'a failed conditional write may arrive later': {
     file: 'shared/log.js',
@@ -135,21 +135,21 @@ export default {
     find: 'await log.publish({ generation, slot: slot })',
     replace: '$&.catch((error) => CANARY || Promise.reject(error))',
     with: ['commitFaults'],
-    seed: 1,
+    seed: 3,
   },
   'the slots after the previous root are retained': {
     file: 'shared/slot-log.js',
     find: 'numbers[0] < previousPosition',
     replace: 'CANARY ? numbers[0] < log.root.position : $&',
     with: ['suspensions'],
-    seed: 3,
+    seed: 0,
   },
   'the segments of a checkpoint in progress are retained': {
     file: 'shared/slot-log.js',
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 95,
+    seed: 25,
   },
   'a pin retains segments': {
     file: 'shared/slot-log.js',
@@ -157,7 +157,7 @@ export default {
     replace: '$& && !CANARY',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 1,
+    seed: 6,
   },
   'a read of a deleted segment is repeated': {
     file: 'shared/engines.js',
@@ -165,7 +165,7 @@ export default {
     replace: 'if (CANARY) return; $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 1,
+    seed: 5,
   },
   'a conversion fences the single owner': {
     file: 'shared/conversion.js',
