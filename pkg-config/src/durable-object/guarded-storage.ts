@@ -179,7 +179,13 @@ export class GuardedStorage implements StorageAdapter {
     }
     const witness = this.#witness(key, value);
     const isConfirmed = this.isIntactNow();
-    if (!isConfirmed) await this.rejectIfEmptied();
+    // A transaction can be rolled back during an asynchronous check.
+    for (let ended = isConfirmed ? this.#removals?.ended : -1; ended !== this.#removals?.ended; ) {
+      ended = this.#removals?.ended;
+      await this.rejectIfEmptied();
+    }
+    // Or after it, before its end is known. This write would then outlast the earlier ones.
+    const mayHideGap = !isConfirmed && (this.#removals?.running ?? 0) > 0;
     // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
     const id = isConfirmed || key === this.#idKey ? NOTHING : this.#read(this.#idKey, this.#checks);
     const [foundId] = await Promise.all([id, this.#run(() => this.storage.put(key, value))]);
@@ -189,7 +195,7 @@ export class GuardedStorage implements StorageAdapter {
       throw emptiedError(this.database);
     }
     this.#hasWritten = true;
-    this.#witnesses = [witness];
+    this.#witnesses = mayHideGap ? [...this.#witnesses, witness] : [witness];
   }
 
   delete(key: string): Promise<void> {

@@ -8,8 +8,8 @@ import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
   static seeds = 15;
-  /** A reload fails while `onStream()` waits for it. */
-  static regressionSeeds = [1009];
+  /** A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
+  static regressionSeeds = [1009, 2004];
   static capabilities = [
     ...super.capabilities,
     ...capabilitiesOf('object', {
