@@ -388,7 +388,7 @@ export class Tab {
       await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
       const { reason } = error as Partial<StorageError>;
-      if (reason === 'emptied' && this.#identity !== undefined) this.#outdate(null);
+      if (reason === 'emptied' && this.#identity !== undefined) this.#closeCleared();
       else if (!term.isOver && reason !== 'taken' && reason !== 'emptied') {
         this.#endTerm();
         if (this.#opening !== undefined) this.#opening.reject(error);
