@@ -31,13 +31,15 @@ type Work = 'expiry' | 'backfill';
 
 const revisionOf = (session: Session): number => session.use((engine) => (engine as Engine & StoredEngine).revision());
 
+const hasExpired = (session: Session): boolean => session.use((engine) => engine.sweep() <= engine.now());
+
 /** Starts a step. Returns what tells afterwards which work it did: none if deletions were rejected, or are delayed by simulated latency. */
 function step(session: Session): () => Work | undefined {
   const before = revisionOf(session);
-  const hasExpired = session.use((engine) => engine.sweep() <= engine.now());
+  const isExpiring = hasExpired(session);
   const isBackfilling = session.use((engine) => engine.hasPostponed());
   session.tick();
-  return () => (hasExpired && revisionOf(session) !== before ? 'expiry' : isBackfilling ? 'backfill' : undefined);
+  return () => (isExpiring && revisionOf(session) !== before ? 'expiry' : isBackfilling ? 'backfill' : undefined);
 }
 
 export class Maintenance {
@@ -88,10 +90,11 @@ export class Maintenance {
     await this.#slice(session, { expiry: STEPS_MAX, backfill: STEPS_MAX });
   }
 
-  /** It is synchronous unless the engine needs blocks. */
+  /** It is synchronous unless the engine needs blocks or a commit. */
   async #slice(session: Session, stepsMax: Record<Work, number>): Promise<void> {
     let hasWorked = this.isDue;
     let hasMore = true;
+    let hasDeleted = false;
     this.#unscheduled(() => session.tick());
     for (let steps = 1; hasMore; steps += 1) {
       const outcome = this.#unscheduled(() => step(session));
@@ -101,6 +104,15 @@ export class Maintenance {
         await loading;
       }
       const work = outcome();
+      // Sweeps pause until their deletions are in a commit batch.
+      const isPaused: boolean = hasDeleted && work === undefined && !session.isStorageFailing && hasExpired(session);
+      hasDeleted = work === 'expiry';
+      if (isPaused) {
+        this.#deadline = Math.min(this.#deadline, Date.now() + PAUSE_MS);
+        await session.persistence?.save();
+        steps -= 1;
+        continue;
+      }
       hasMore = work !== undefined;
       hasWorked ||= hasMore;
       if (work !== undefined && steps >= stepsMax[work]) break;
