@@ -18,6 +18,20 @@ const SHARED_ENTRIES = ['node.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno
 /** An application may serve both modules from one directory. */
 const coreName = (text) => text.replaceAll('snowglobe_wasm_', 'snowglobe_core_');
 
+const HASHED_IMPORT = /(__wbg_\w+_[0-9a-f]{4})[0-9a-f]{12}/g;
+
+/**
+ * The module and its glue each have a random hash for every import, which costs a page 1 KB. Four digits still reveal a module of another
+ * build. The rest become zeros, so no offset changes.
+ */
+function withShortHashes(bytes) {
+  const text = bytes.toString('latin1');
+  const short = text.replace(HASHED_IMPORT, (_, start) => start + '0'.repeat(12));
+  if (new Set(short.match(HASHED_IMPORT)).size < new Set(text.match(HASHED_IMPORT)).size)
+    throw new StepFailed('package: two imports of core have the same short name.', 'keep more digits in withShortHashes.');
+  return Buffer.from(short, 'latin1');
+}
+
 /** Replaces the glue, limits the index to `names`, and leaves the constants of the edition to `define`. */
 function edition(glueCode, names) {
   const exported = (statement, list, source) => {
@@ -68,14 +82,15 @@ function writeEntries(folder, names) {
 export async function buildCorePackage(dist) {
   const folder = join(dist, 'core');
   const hasModule = existsSync(coreGlue);
-  const source = (file) => join(hasModule ? coreGlue : glue, basename(file));
+  const read = (file) =>
+    hasModule ? withShortHashes(readFileSync(join(coreGlue, basename(file)))) : readFileSync(join(glue, basename(file)));
   const target = (file) => join(folder, coreName(basename(file)));
   const all = Object.keys(await import(pathToFileURL(join(compiled, 'index.js'))));
   const names = all.filter((name) => !FULL_ONLY.includes(name)).sort();
-  const glueCode = await glueFactory(readFileSync(source(glueFile), 'utf8'));
+  const glueCode = await glueFactory(read(glueFile).toString());
   await step('package: bundle core', () => bundle(folder, edition(glueCode, names)));
   writeEntries(folder, names);
-  copyFileSync(source(wasmFile), target(wasmFile));
+  writeFileSync(target(wasmFile), read(wasmFile));
   if (hasModule) await buildParts({ module: target(wasmFile), index: join(folder, 'index.js'), target });
   else for (const file of Object.values(partFiles)) copyFileSync(file, target(file));
 }
