@@ -18,7 +18,7 @@ export default {
     find: 'await this.#store(next);',
     replace: 'await this.#store(CANARY ? undefined : next);',
     with: ['alarms'],
-    seed: 11,
+    seed: 1,
   },
   'an engine is dropped when its latest write was rolled back': {
     file: 'durable-object/guarded-storage.js',
