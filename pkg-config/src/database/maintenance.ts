@@ -12,7 +12,7 @@ export interface StorageProblem {
 
 /** The result of `Snowglobe.salvage()`. Nothing was lost if it has no `losses` and no `damagedJournal`. */
 export interface SalvageReport {
-  /** What was in damaged blocks. */
+  /** The data lost in damaged blocks. */
   readonly losses: readonly Loss[];
   /** The key of the value in or after which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
   readonly damagedJournal?: string;

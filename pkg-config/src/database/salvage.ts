@@ -96,7 +96,7 @@ export async function copySegments(
       copied.push(name + key.slice(settings.name.length));
       await target.put(copied.at(-1)!, value);
     }
-    // What a writer has deleted must not be reported as lost.
+    // Segments that a concurrent writer has garbage-collected are not data loss.
     if (!(await source.isValid(found)) || (await source.isSuperseded())) throw supersededError(settings.name);
     return skipped;
   } catch (error) {

@@ -67,7 +67,7 @@ export class ReadOnlyPersistence implements SessionPersistence {
     throw this.#taken;
   }
 
-  // What still changes, such as the records of exports, stays in memory.
+  // Export jobs and subscription positions are not persisted.
   touch(): void {}
   whenStored(): undefined {}
   async save(): Promise<void> {}
