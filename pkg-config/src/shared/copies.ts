@@ -1,13 +1,14 @@
 // Every 4th, 16th and 64th slot has copies of the groups since the previous such slot, so that a reader needs few storage calls for a long
 // log. Copies are optional: a reader gets the groups that they lack from their own slots.
 
+import { base64 } from '../base/bytes.js';
+
 const SPANS = [64, 16, 4];
 /** The log has room for only a few longer groups. */
 const COPIED_BYTES_MAX = 64 * 1024;
 const SLOT_BYTES_MAX = 1024 * 1024;
 /** Covers the JSON around a copy's payload, and the member's name. */
 const COPY_OVERHEAD_BYTES = 80;
-const ARGUMENTS_MAX = 4_096;
 
 /** A committed group. */
 export interface Group {
@@ -31,22 +32,14 @@ export function copiesFor(number: number, groups: readonly Group[], bytes: numbe
   for (const { slot, writer, attempt, payload } of covered.reverse()) {
     room -= 4 * Math.ceil(payload.length / 3) + COPY_OVERHEAD_BYTES;
     if (room < 0) break;
-    copies.push([slot, writer, attempt, base64Of(payload)]);
+    copies.push([slot, writer, attempt, base64(payload)]);
   }
   return copies;
 }
 
-export function groupOf([slot, writer, attempt, base64]: Copy): Group {
-  const text = atob(base64);
+export function groupOf([slot, writer, attempt, encoded]: Copy): Group {
+  const text = atob(encoded);
   const payload = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) payload[at] = text.charCodeAt(at);
   return { slot, writer, attempt, payload };
-}
-
-function base64Of(bytes: Uint8Array): string {
-  let text = '';
-  for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX) {
-    text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + ARGUMENTS_MAX));
-  }
-  return btoa(text);
 }

@@ -1,4 +1,6 @@
 // Writes changes as functions get them: in AWS Lambda's form, or as DynamoDB sends them to Kinesis. Both are JSON.
+
+import { base64 } from '../base/bytes.js';
 import type { AttributeValue } from '../types/api.js';
 import type { Feed } from '../types/feed.js';
 import type {
@@ -84,10 +86,4 @@ function json(value: AttributeValue): EventAttributeValue {
   if (value.L !== undefined) return { L: value.L.map(json) };
   if (value.M !== undefined) return { M: image(value.M) };
   return value as EventAttributeValue;
-}
-
-function base64(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return btoa(text);
 }
