@@ -109,6 +109,15 @@ export class AppendingStorage extends CrashingStorage {
   }
 }
 
+/** A clean close stores one beside the roots. Only its key has information. */
+export const isCloseMarker = (key) => key.includes('/manifest/00000000-');
+export const isRoot = (key) => key.includes('/manifest/') && !isCloseMarker(key);
+
+/** Makes a closed database look as if its owner had crashed after its last write. */
+export async function removeCloseMarkers(storage) {
+  for (const key of (await storage.list('')).filter(isCloseMarker)) await storage.delete(key);
+}
+
 /** A table whose key is the number `id`. */
 export const ID_TABLE = {
   TableName: 'Things',

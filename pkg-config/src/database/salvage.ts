@@ -3,12 +3,15 @@ import { StorageError } from '../base/storage-error.js';
 import { supersededError } from '../persistence/read-only-persistence.js';
 import { isDamage } from '../persistence/recovery.js';
 import type { StorageAdapter, StorageOperation } from '../storage/adapter.js';
-import { allSegmentsPrefix, journalPrefix, journalValue } from '../storage/keys.js';
+import { allSegmentsPrefix, closeMarker, closeMarkerKey, journalPrefix, journalValue } from '../storage/keys.js';
 import { deleteKeys, getValue, storedKeys } from '../storage/values.js';
 import type { SalvageReport } from './maintenance.js';
 import { missingDatabase, type Recovered, type Source } from './source.js';
 
 export const SALVAGE_CACHE_BYTES = 8 * 1024 * 1024;
+
+/** A recovery with edits. It returns undefined if it finds damage. */
+type Trial = (edits: readonly StorageOperation[]) => Promise<Recovered | undefined>;
 
 /** Recovers the longest intact prefix of the journal. `damagedJournal` is the value in which that ends. */
 export async function recoverPrefix(source: Source): Promise<Recovered & Pick<SalvageReport, 'damagedJournal'>> {
@@ -17,13 +20,25 @@ export async function recoverPrefix(source: Source): Promise<Recovered & Pick<Sa
   } catch (error) {
     if (!isDamage(error)) throw error;
     if (!(await source.isUnchanged())) throw supersededError(source.settings.name);
-    const edits = await truncation(source);
-    const found = edits[0] && (await source.recover(edits).catch(ignoreDamage));
+    const unmarked = await withoutEnds(source);
+    const recover: Trial = (edits) => source.recover([...unmarked, ...edits]).catch(ignoreDamage);
+    let found = unmarked[0] && (await recover([]));
+    const edits = found === undefined ? await truncation(source, recover) : unmarked;
+    found ??= edits[0] && (await recover(edits));
     if (found !== undefined && (found.checkpoint !== undefined || found.group > 0))
       return { ...found, damagedJournal: (await valueWithBatch(source, found.group + 1)) ?? edits[0]!.key };
     found?.engine.free();
     throw error;
   }
+}
+
+/** The edits after which the close markers require no batch. They still void the writes of fenced owners. */
+async function withoutEnds({ format, reads, settings: { name } }: Source): Promise<StorageOperation[]> {
+  const markers = (await reads.list(format.manifestPrefix(name))).flatMap((key) => closeMarker(key) ?? []);
+  return markers.flatMap(({ key, term, first }) => [
+    { key },
+    { key: closeMarkerKey(name, term, first, 0), value: new Uint8Array(1) },
+  ]);
 }
 
 /** A damaged batch at the end of a value looks torn, so it may precede the truncation. */
@@ -33,9 +48,9 @@ async function valueWithBatch({ reads, settings: { name } }: Source, batch: numb
 }
 
 /** The edits that make the damage look like a torn write. Recovery itself judges each candidate, so this works for all formats and ciphers. */
-async function truncation(source: Source): Promise<StorageOperation[]> {
+async function truncation(source: Source, recover: Trial): Promise<StorageOperation[]> {
   const recovers = async (edits: StorageOperation[]): Promise<boolean> => {
-    const found = await source.recover(edits).catch(ignoreDamage);
+    const found = await recover(edits);
     found?.engine.free();
     return found !== undefined;
   };

@@ -60,7 +60,7 @@ export class Source implements OpenedState {
   #deletedTerm = -1;
 
   private constructor(
-    private readonly format: Format,
+    readonly format: Format,
     readonly settings: Settings,
     private readonly storage: StorageAdapter,
   ) {

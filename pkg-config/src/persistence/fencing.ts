@@ -4,7 +4,7 @@ import { SharedCheck } from '../base/shared-check.js';
 import { StorageError } from '../base/storage-error.js';
 import type { StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
-import { groupPrefix, isTombstone, latestOf, termKey, termOf, termPrefix } from '../storage/keys.js';
+import { closeMarker, groupPrefix, isTombstone, latestOf, termKey, termOf, termPrefix } from '../storage/keys.js';
 import { storedKeys } from '../storage/values.js';
 import { claimValue } from './claims.js';
 import { type Found, stateKeys } from './recovery.js';
@@ -38,6 +38,10 @@ export class Fencing {
     private readonly opened: Opened,
   ) {
     if (!this.isNeeded) this.term = opened.term + 1;
+  }
+
+  get claimKey(): string | undefined {
+    return this.#termKey;
   }
 
   /** Whether another process can write to the storage. */
@@ -130,7 +134,8 @@ export class Fencing {
   }
 
   #rejectNew(keys: readonly string[]): void {
-    if (keys.some((key) => !this.opened.keys.has(key))) throw this.#taken();
+    // The previous owner may close after this process has read its last write.
+    if (keys.some((key) => !this.opened.keys.has(key) && closeMarker(key) === undefined)) throw this.#taken();
   }
 
   /** Returns the keys of all terms, once `own` is the latest. */

@@ -13,6 +13,8 @@ interface Batch {
 export class Journal {
   /** The keys that may be stored, so that garbage collection needs no listing. */
   readonly keys = new Set<string>();
+  /** The last batch that this owner has stored, or -1. */
+  lastBatch = -1;
   /** The batches that are not known to be stored. */
   #unstored: Batch[] = [];
   /** The value to append to. */
@@ -42,6 +44,7 @@ export class Journal {
       // None is left if only the ownership check has failed.
       if (batches.length > 0) await (appended ?? (only ? this.#put(only) : this.#putAll(batches)));
       this.#unstored = this.#unstored.filter(({ number }) => number > last);
+      this.lastBatch = Math.max(this.lastBatch, last);
       return appended !== undefined;
     } catch (error) {
       // Its end may be torn.

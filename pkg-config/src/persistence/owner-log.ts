@@ -4,6 +4,8 @@ import { Queue } from '../base/queue.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import {
+  closeMarker,
+  closeMarkerKey,
   DELETED_TOGETHER,
   isTombstone,
   type JournalValue,
@@ -19,6 +21,7 @@ import { storedKeys } from '../storage/values.js';
 import type { CommitLog } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
+import { voids } from './recovery.js';
 import { type ListedSegment, Segments } from './segments.js';
 
 export class OwnerLog implements CommitLog {
@@ -34,6 +37,8 @@ export class OwnerLog implements CommitLog {
   #hasListed = false;
   /** The last batch of the latest root that this owner has stored. */
   #rootBatch: number | undefined;
+  /** The key of that root. */
+  #rootKey: string | undefined;
   /** Whether a previous checkpoint is retained. Otherwise the deletion completes a compaction or a migration. */
   #isRoutine = false;
   /** An adapter may run each batch as a transaction on its only connection. */
@@ -81,6 +86,21 @@ export class OwnerLog implements CommitLog {
     this.#roots.add(key);
     await this.storage.put(key, value);
     this.#rootBatch = batch;
+    this.#rootKey = key;
+  }
+
+  /** Stores a close marker if this owner has written, and deletes those that it supersedes. All its batches must be acknowledged. */
+  async markClosed(): Promise<void> {
+    const { database, fencing, opened, storage } = this;
+    const written = this.#rootKey ?? [...this.#journal.keys].sort().at(-1);
+    const last = Math.max(this.#journal.lastBatch, this.#rootBatch ?? -1);
+    // In a storage that the application has emptied meanwhile, a marker would be a damaged database.
+    if (last < 0 || (await storedKeys(storage, database, fencing.claimKey ?? written!)).length === 0) return;
+    await storage.put(closeMarkerKey(database, fencing.term!, opened.group + 1, last), new Uint8Array(1));
+    const values = [...opened.keys].flatMap((key) => journalValue(database, key) ?? []);
+    for (const marker of [...opened.keys].flatMap((key) => closeMarker(key) ?? [])) {
+      if (!values.some((value) => voids(marker, value))) await storage.delete(marker.key);
+    }
   }
 
   async listGarbage(retained: Retained | undefined): Promise<void> {
@@ -141,7 +161,10 @@ export class OwnerLog implements CommitLog {
       ...pages.filter((key) => !usedPages?.has(base(key))),
       ...values.filter((key) => isReplaced(journalValue(database, base(key)))),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
-      ...roots.filter((key) => !isRetained(format.generationOf(database, key) ?? 0)),
+      // Until this owner has a root, it may have written nothing that gets a close marker of its own.
+      ...roots.filter((key) =>
+        closeMarker(key) ? this.#rootKey !== undefined : !isRetained(format.generationOf(database, key) ?? 0),
+      ),
     ];
   }
 }

@@ -287,6 +287,9 @@ export class Persistence<Engine extends StoredEngine> {
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
     this.#wake();
     await this.#working?.promise;
+    // All data is stored. Without the marker, the database opens as it does after a crash.
+    if (this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()))
+      await this.#log.markClosed().catch(() => {});
   }
 
   /** To be called when the engine has failed or is not needed: releases the storage, so that the database can be reopened. */

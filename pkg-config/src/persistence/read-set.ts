@@ -1,7 +1,7 @@
 // Optimistic concurrency control for a reader without a lock. It records the roots, the journal and the data key as they are first read,
 // and validates them afterwards. All other values are covered by the root's chain of checksums.
 import type { StorageReader } from '../storage/adapter.js';
-import { allSegmentsPrefix, cipherKey, journalPrefix } from '../storage/keys.js';
+import { allSegmentsPrefix, cipherKey, closeMarker, journalPrefix } from '../storage/keys.js';
 import { getValue, rangeReader, storedKeys } from '../storage/values.js';
 
 type Value = Uint8Array | undefined;
@@ -18,6 +18,9 @@ function isExtended(before: Value, now: Value): boolean {
   while (before[end - 1] === 0) end -= 1;
   return isEqual(before.subarray(0, end), now.subarray(0, end));
 }
+
+/** A writer that closes changes no data. */
+const withoutMarkers = (keys: readonly string[]): string => keys.filter((key) => closeMarker(key) === undefined).join();
 
 export class ReadSet implements StorageReader {
   readonly isExclusive: boolean;
@@ -56,7 +59,7 @@ export class ReadSet implements StorageReader {
 
   /** Whether there has been no checkpoint and no deletion. */
   async hasSameRoots(): Promise<boolean> {
-    return (await this.#valuesMatch(this.rootPrefix, isEqual)) && this.#listingMatches(this.rootPrefix);
+    return (await this.#valuesMatch(this.rootPrefix, isEqual)) && this.#listingMatches(this.rootPrefix, withoutMarkers);
   }
 
   /** Whether there has been no write that could explain a failed recovery. */
@@ -90,7 +93,7 @@ export class ReadSet implements StorageReader {
     return true;
   }
 
-  async #listingMatches(prefix: string): Promise<boolean> {
-    return (await this.list(prefix)).join() === (await storedKeys(this.storage, this.database, prefix)).join();
+  async #listingMatches(prefix: string, stateOf: (keys: string[]) => string = String): Promise<boolean> {
+    return stateOf(await this.list(prefix)) === stateOf(await storedKeys(this.storage, this.database, prefix));
   }
 }

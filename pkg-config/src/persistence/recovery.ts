@@ -9,7 +9,9 @@ import type { ProgressHandler, Settings } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { isEncrypted } from '../storage/encryption/header.js';
 import {
+  type CloseMarker,
   cipherKey,
+  closeMarker,
   deletedTerm,
   deletionKey,
   isKeyVersion,
@@ -125,7 +127,8 @@ export async function survey<Engine>(format: StoredFormat<Engine>, storage: Stor
   const tombstones = terms.filter(isTombstone);
   const deleted = deletedTerm(database, tombstones);
   const termOfKey = (key: string): number =>
-    journalValue(database, key.replace(/\.\d+$/, ''))?.term ?? termOfGeneration(format.generationOf(database, key) ?? 0);
+    (closeMarker(key) ?? journalValue(database, key.replace(/\.\d+$/, '')))?.term ??
+    termOfGeneration(format.generationOf(database, key) ?? 0);
   const liveKeys = keys.filter((key) => termOfKey(key) > deleted);
   return {
     liveKeys,
@@ -192,10 +195,11 @@ async function recoverFrom<Engine>(
   const isVoid = (term: number): boolean => term <= deleted || isSkipped(term);
   const roots = allRoots.filter(({ term }) => !isVoid(term));
   const values = allValues.filter(({ term }) => !isVoid(term));
-  const reader = new Reader(format, storage, database, options, values, new Set(keys), reading);
+  const markers = keys.flatMap((key) => closeMarker(key) ?? []).filter(({ term }) => !isVoid(term));
+  const reader = new Reader(format, storage, database, options, values, markers, new Set(keys), reading);
   const refused: StorageError[] = [];
   const writtenTerm = latestOf([...values, ...roots].map(({ term }) => term));
-  const term = latestOf([writtenTerm, ...terms.map((key) => termOf(database, key))]);
+  const term = latestOf([writtenTerm, ...markers.map(({ term }) => term), ...terms.map((key) => termOf(database, key))]);
   const pendingClaims = terms.filter((key) => !isTombstone(key) && termOf(database, key) > writtenTerm);
   const found = { term, writtenTerm, pendingClaims, keys: new Set([...keys, ...terms.filter(isTombstone)]), refused };
   for (const { generation, key } of roots.sort((a, b) => b.generation - a.generation)) {
@@ -215,6 +219,7 @@ async function recoverFrom<Engine>(
     const versions = deleted < 0 ? [] : await storedKeys(storage, database, keyVersionPrefix(database, deleted));
     const dataKey = versions.filter(isKeyVersion).at(-1) ?? cipherKey(database);
     rejectIfEncrypted(database, (await getValue(storage, dataKey)) ?? new Uint8Array(0));
+    if (markers.length > 0) throw unreadable(database, new StorageError('damaged', 'its root or its journal is missing'));
     await rejectLostRoot(storage, database, terms);
     return { ...NOTHING_STORED, ...found };
   }
@@ -238,6 +243,10 @@ function voidTerms(values: readonly JournalValue[]): (term: number) => boolean {
   return isVoid;
 }
 
+/** Whether the owner of a marker has continued without this value. Its first batch says so too, but that one may be the damaged one. */
+export const voids = (marker: CloseMarker, { term, first }: JournalValue): boolean =>
+  term < marker.term && first >= marker.first;
+
 export const isDamage = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'damaged';
 
 function unreadable(database: string, cause: StorageError): StorageError {
@@ -259,6 +268,7 @@ class Reader<Engine> {
     private readonly database: string,
     private readonly options: () => unknown,
     private readonly values: readonly JournalValue[],
+    private readonly markers: readonly CloseMarker[],
     private readonly keys: ReadonlySet<string>,
     private readonly reading: Reading,
   ) {
@@ -311,7 +321,7 @@ class Reader<Engine> {
 
   /** Whether a fenced owner has stored this root: a later one has continued from a state without all of its changes. */
   private isVoid(root: Uint8Array, generation: number): boolean {
-    const later = this.values.filter(({ term }) => term > termOfGeneration(generation));
+    const later = [...this.values, ...this.markers].filter(({ term }) => term > termOfGeneration(generation));
     if (later.length === 0) return false;
     const job = this.checked(() => new this.format.ReplayJob(root, generation, this.options()));
     const { group } = job;
@@ -364,6 +374,8 @@ class Reader<Engine> {
         last = this.checked(() => job.replay());
       }
       group = last;
+      if (this.markers.some((marker) => marker.last > group))
+        throw new StorageError('damaged', `the end of the journal is damaged or missing, from batch ${group + 1} on`);
       await this.preload(job);
     } catch (error) {
       job.free();
@@ -432,7 +444,9 @@ class Reader<Engine> {
     let journalBytes = 0;
     let journalValues = 0;
     // A checkpoint begins where a journal value ends.
-    const values = this.values.filter(({ first }) => first > job.group);
+    const values = this.values.filter(
+      (value) => value.first > job.group && !this.markers.some((marker) => voids(marker, value)),
+    );
     for (let start = 0; start < values.length; start += CONCURRENT_VALUES) {
       const window = values.slice(start, start + CONCURRENT_VALUES);
       // All reads end before a failure closes the storage.

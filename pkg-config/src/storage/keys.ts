@@ -3,6 +3,7 @@
 // | Key, after the database name | Value |
 // |---|---|
 // | `manifest/{generation}` | the root of a checkpoint, or the manifest of a version 2 snapshot |
+// | `manifest/00000000-{epoch}-{first batch}-{last batch}` | a close marker: the batches that an owner had stored when it closed |
 // | `segment/{checkpoint}-{epoch}-{number}` | a part of a sorted run, or a catalog |
 // | `page/{epoch}-{number}` | in formats 3 to 9: rows, stream records, or a catalog |
 // | `journal/{epoch}-{first batch}-{attempt}{predecessor}` | commit batches; the predecessor appears only if writer epochs were skipped |
@@ -100,6 +101,26 @@ export function journalValue(database: string, key: string): JournalValue | unde
     .slice(1)
     .map((digits) => (digits === undefined ? undefined : Number.parseInt(digits, 16)));
   return { key, term: term!, first: first!, predecessor };
+}
+
+/** The parsed key of a close marker. If its owner has stored only a checkpoint, `last` precedes `first`. */
+export interface CloseMarker {
+  readonly key: string;
+  readonly term: number;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** It sorts before the roots. Earlier releases ignore it at opening, and delete it like an obsolete root. */
+export const closeMarkerKey = (database: string, term: number, first: number, last: number): string =>
+  `${database}/manifest/00000000-${hex(term, 8)}-${hex(first, 12)}-${hex(last, 12)}`;
+
+/** Returns undefined for other keys. */
+export function closeMarker(key: string): CloseMarker | undefined {
+  const found = /\/manifest\/00000000-([0-9a-f]+)-([0-9a-f]+)-([0-9a-f]+)$/.exec(key);
+  if (found === null) return undefined;
+  const [term, first, last] = found.slice(1).map((digits) => Number.parseInt(digits, 16));
+  return { key, term: term!, first: first!, last: last! };
 }
 
 /** Parses the writer epoch from a `term/` key. Returns 0 for unrelated keys. */

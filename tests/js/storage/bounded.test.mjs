@@ -78,7 +78,7 @@ test('close() completes a checkpoint, so short openings leave no segments behind
     await put(db, 0, opening, 80_000);
     await db.close();
   }
-  assert.ok((await keysOf(storage, 'manifest')).length <= 2);
+  assert.ok((await keysOf(storage, 'manifest')).length <= 3, 'two roots and a close marker');
   assert.ok(storage.peak < 11 * MB, `${storage.peak / MB} MB`);
 });
 

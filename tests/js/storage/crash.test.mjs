@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { pretendPage } from '../../support/pretend-page.mjs';
-import { AppendingStorage, CrashingStorage, until } from '../../support/storage.mjs';
+import { AppendingStorage, CrashingStorage, isCloseMarker, until } from '../../support/storage.mjs';
 
 const TableName = 'Things';
 const TABLE = {
@@ -214,7 +214,9 @@ test('a page that is left at any time, and comes back, goes on with everything',
   const dispatch = pretendPage(t);
   const whole = new AppendingStorage();
   await live(whole, large);
-  for (let left = 2; left <= whole.changes; left += 1) {
+  // The last change stores the close marker.
+  const beforeClose = whole.changes - 1;
+  for (let left = 2; left <= beforeClose; left += 1) {
     const storage = new AppendingStorage();
     const db = await Snowglobe.open({ storage, seed: 1 });
     let changes = 0;
@@ -232,11 +234,12 @@ test('a page that is left at any time, and comes back, goes on with everything',
     }
     for (const { run } of large) await run(db.documentClient(), db);
     // The checkpoint continues after the last write.
-    await until(() => meanwhile !== undefined || storage.changes >= whole.changes);
+    await until(() => meanwhile !== undefined || storage.changes >= beforeClose);
     await meanwhile;
     const state = await stateOf(db);
     assert.equal(state.includes('99 k0 10'), meanwhile !== undefined);
     assert.equal(await stored(storage.recover()), state, `left at change ${left}`);
+    changes = left;
     await db.close();
   }
 });
@@ -296,7 +299,7 @@ test('a database that came as a snapshot is never taken for an empty one', async
   await Promise.all([db.close(), restored.close()]);
   const { entries } = storage;
   for (const key of entries.keys()) {
-    if (key.includes('/term/')) continue;
+    if (key.includes('/term/') || isCloseMarker(key)) continue;
     assert.match(String(await damaged(entries, key, entries.get(key).length >> 1)), /cannot be read|damaged/, key);
   }
 });
@@ -313,16 +316,11 @@ test('a damaged byte anywhere costs nothing that was answered, or is told of', a
   await live(storage, small);
   const { entries } = storage;
   const states = await statesOf(small);
-  const last = [...entries.keys()]
-    .filter((key) => key.includes('/journal/'))
-    .sort()
-    .at(-1);
   for (const [key, value] of entries) {
     for (let at = 0; at < value.length; at += 5) {
       const found = await damaged(entries, key, at);
       if (found instanceof Error) assert.match(found.message, /cannot be read|a newer release/, `${key}, byte ${at}`);
-      // The end of the journal is what a crash may have cut off: nobody can tell.
-      else assert.ok(found === states.at(-1) || (key === last && found === states.at(-2)), `${key}, byte ${at}: ${found}`);
+      else assert.equal(found, states.at(-1), `${key}, byte ${at}`);
     }
   }
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ID_TABLE } from '../../support/storage.mjs';
+import { ID_TABLE, isRoot } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
@@ -110,9 +110,6 @@ for (const [values, hasCheckpoint] of [
     // Each write gets a value of its own, as after a wake.
     await fill(Object.assign(new DurableObjectStorage(hostStorage(data)), { maxAppendedBytes: 1 }), values, 1);
     await writeInObject(data, 1, 1);
-    assert.equal(
-      [...data.keys()].some((key) => key.includes('/manifest/')),
-      hasCheckpoint,
-    );
+    assert.equal([...data.keys()].some(isRoot), hasCheckpoint);
   });
 }

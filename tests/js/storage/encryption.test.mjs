@@ -8,7 +8,14 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 import { EncryptedStorage } from '../../../target/js/storage/encryption/encrypted-storage.js';
-import { AppendingStorage, CrashingStorage, jittery } from '../../support/storage.mjs';
+import {
+  AppendingStorage,
+  CrashingStorage,
+  isCloseMarker,
+  isRoot,
+  jittery,
+  removeCloseMarkers,
+} from '../../support/storage.mjs';
 
 const TABLE = {
   TableName: 'Secrets',
@@ -142,7 +149,7 @@ describe('encryption', () => {
       const storage = new Storage();
       await stored(storage);
       for (const [name, value] of storage.entries) {
-        if (name.includes('/term/')) continue;
+        if (name.includes('/term/') || isCloseMarker(name)) continue;
         for (let at = 0; at < value.length; at += 1) {
           const changed = Buffer.from(value);
           changed[at] ^= 1 << (at % 8);
@@ -162,6 +169,7 @@ describe('encryption', () => {
     const { length } = await storage.get(name);
     await put(db, 1);
     await db.close();
+    await removeCloseMarkers(storage);
     const value = Buffer.from(await storage.get(name));
     const openedWith = (torn) => opened(new AppendingStorage({ entries: storage.entries.set(name, torn) }), KEY);
     for (let at = length; at < value.length; at += 1) {
@@ -193,7 +201,7 @@ describe('encryption', () => {
     for (let round = 0; round < 25; round += 1) await put(db, 0, `${round}`.padEnd(390_000));
     await put(db, 1);
     await db.close();
-    const roots = await storage.list('snowglobe/manifest/');
+    const roots = (await storage.list('')).filter(isRoot);
     assert.equal(roots.length, 2);
     for (const name of roots) {
       const changed = await storage.get(name);
@@ -333,6 +341,7 @@ test('a plaintext journal value that has outlasted the encryption is never repla
   const second = await Snowglobe.open({ storage: torn });
   await put(second, 1);
   await second.close();
+  await removeCloseMarkers(torn);
   const name = (await torn.list('snowglobe/journal/')).at(-1);
   const whole = await torn.get(name);
   await torn.put(name, whole.subarray(0, -1));

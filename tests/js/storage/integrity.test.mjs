@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { until } from '../../support/storage.mjs';
+import { removeCloseMarkers, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
   ADD_INDEX,
@@ -29,6 +29,7 @@ for (const [title, adapterOf, keys] of VARIANTS.filter(([title]) => !title.start
     await fill(options, 3, 0);
     const snapshot = await withDatabase(options, (db) => db.snapshot());
     store.values.delete(keysIn(store, 'manifest')[0]);
+    await removeCloseMarkers(options.storage);
     const before = new Map(store.values);
     await assert.rejects(Snowglobe.open(options), DAMAGED);
     await assert.rejects(Snowglobe.open({ ...options, readOnly: true }), DAMAGED);
@@ -39,6 +40,8 @@ for (const [title, adapterOf, keys] of VARIANTS.filter(([title]) => !title.start
     await Snowglobe.delete(options);
     await (await Snowglobe.restore(snapshot, options)).close();
     store.values.delete(keysIn(store, 'manifest')[0]);
+    await assert.rejects(Snowglobe.open(options), DAMAGED);
+    await removeCloseMarkers(options.storage);
     assert.deepEqual(await withDatabase(options, tables), []);
   });
 }

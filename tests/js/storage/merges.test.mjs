@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { AppendingStorage, CrashingStorage, ID_TABLE, until } from '../../support/storage.mjs';
+import { AppendingStorage, CrashingStorage, ID_TABLE, isRoot, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
 
@@ -95,11 +95,8 @@ test('only the first checkpoints of an owner list the storage', async (t) => {
   const list = t.mock.method(storage, 'list');
   for (let run = 0; run < 3; run += 1) await flush();
   await db.close();
-  assert.equal(list.mock.callCount(), 0);
-  assert.deepEqual(
-    [(await storage.list('snowglobe/manifest/')).length, (await storage.list('snowglobe/journal/')).length],
-    [2, 1],
-  );
+  assert.equal(list.mock.callCount(), 1, 'the check before the close marker');
+  assert.deepEqual([(await storage.list('')).filter(isRoot).length, (await storage.list('snowglobe/journal/')).length], [2, 1]);
 });
 
 test('the first checkpoint retains the journal of earlier owners, in case its root is damaged', async () => {
@@ -110,7 +107,7 @@ test('the first checkpoint retains the journal of earlier owners, in case its ro
   const second = await opened(storage, first.count);
   await second.flush();
   await second.db.close();
-  const roots = [...storage.entries].filter(([key]) => key.includes('/manifest/'));
+  const roots = [...storage.entries].filter(([key]) => isRoot(key));
   assert.equal(roots.length, 1);
   roots[0][1][roots[0][1].length - 1] ^= 1;
   const { db } = await opened(storage, second.count);

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Snowglobe } from 'snowglobe';
-import { ID_TABLE } from '../../support/storage.mjs';
+import { ID_TABLE, isCloseMarker } from '../../support/storage.mjs';
 
 export const { TableName } = ID_TABLE;
 export const encryptionKey = new Uint8Array(32).fill(3);
@@ -53,7 +53,8 @@ export function fill(options, compacted, journaled) {
   });
 }
 
-export const keysIn = (store, kind) => [...store.values.keys()].filter((key) => key.startsWith(`snowglobe/${kind}/`)).sort();
+export const keysIn = (store, kind) =>
+  [...store.values.keys()].filter((key) => key.startsWith(`snowglobe/${kind}/`) && !isCloseMarker(key)).sort();
 
 export function flipBit(store, key, at = store.values.get(key).length >> 1, bit = 0) {
   const value = store.values.get(key).slice();
