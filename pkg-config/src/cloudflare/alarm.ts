@@ -2,6 +2,7 @@
 //
 // Setting it writes a billed row. So the database only ever moves it earlier, and each run sets the next one from the state at its end.
 import { type Deferred, deferred } from '../base/deferred.js';
+import { putRecord } from '../storage/durable-object.js';
 import type { ObjectStorage } from './platform.js';
 
 export const NEVER = Number.POSITIVE_INFINITY;
@@ -123,7 +124,8 @@ export class SharedAlarm {
   async #store(alarm: ApplicationAlarm | undefined): Promise<void> {
     const previous = this.#application;
     this.#application = alarm;
-    const written = alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : this.#storage.put(APPLICATION_KEY, alarm);
+    const written =
+      alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : putRecord(this.#storage, APPLICATION_KEY, alarm);
     await this.#write(written).catch((error) => {
       if (this.#application === alarm) this.#application = previous;
       throw error;
@@ -213,7 +215,7 @@ export class SharedAlarm {
     } catch (error) {
       console.error('snowglobe: background work failed, and will be retried', error);
       // If the storage is what fails, the backoff does not grow.
-      await this.#storage.put(FAILURES_KEY, failures + 1).catch(() => {});
+      await putRecord(this.#storage, FAILURES_KEY, failures + 1).catch(() => {});
       return retryTime(WORK_RETRY_MS, failures);
     }
   }

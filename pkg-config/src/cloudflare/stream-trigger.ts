@@ -3,6 +3,7 @@
 import { jsonCaller, type Operation } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import type { Session } from '../engine/session.js';
+import { putRecord } from '../storage/durable-object.js';
 import type { Retry } from '../streams/delivery.js';
 import { type Position, Positions } from '../streams/positions.js';
 import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
@@ -183,7 +184,8 @@ export class StreamTrigger {
   /** A failure only causes additional retries. */
   async #storeRetries(): Promise<void> {
     const retries = this.#retries;
-    await (retries.size === 0 ? this.#storage.delete(RETRIES_KEY) : this.#storage.put(RETRIES_KEY, retries)).catch(() => {});
+    const stored = retries.size === 0 ? this.#storage.delete(RETRIES_KEY) : putRecord(this.#storage, RETRIES_KEY, retries);
+    await stored.catch(() => {});
   }
 
   get nextTime(): number {

@@ -31,6 +31,9 @@ export type Opener = (
 /** How long an opening waits for another one in the same object that makes no progress. */
 const HANDOVER_MS = 1_000;
 
+/** The minimum time between two reloads that discard a batch for which the storage has no space. */
+const DISCARD_MS = 5_000;
+
 const DELETED = 'the database was deleted';
 
 /** By `ctx.storage` and name, the opening that may write. If a database is opened twice, the two take turns. */
@@ -59,6 +62,9 @@ export class ObjectDatabase implements EngineSource {
   /** The guard of the last engine, if that had stored everything. */
   #previous: GuardedStorage | undefined;
   readonly #waiting = new Set<Promise<unknown>>();
+  /** The error of a shard's commit that does not fit. No reserve bounds its batches, so the retries might fail forever. */
+  #overflow: StorageError | undefined;
+  #discardTime = 0;
   /** Why nothing is loaded any more. */
   #ended: Error | undefined;
 
@@ -104,7 +110,11 @@ export class ObjectDatabase implements EngineSource {
   }
 
   isReady(): boolean {
-    return this.#current?.guard.isIntactNow() === true;
+    return this.#current?.guard.isIntactNow() === true && !this.#mustDiscard;
+  }
+
+  get #mustDiscard(): boolean {
+    return this.#overflow !== undefined && Date.now() >= this.#discardTime;
   }
 
   whenReady(work: () => void): Promise<void> {
@@ -124,6 +134,7 @@ export class ObjectDatabase implements EngineSource {
 
   async #verify(work: () => void): Promise<void> {
     const { discards } = this;
+    let mayDiscard = this.#loaded !== undefined;
     for (;;) {
       if (this.#ended !== undefined) throw this.#ended;
       if (discards !== this.discards) throw new Error(DELETED);
@@ -145,6 +156,12 @@ export class ObjectDatabase implements EngineSource {
         if (loaded.lease.hasUnstoredWrites && this.events.state !== 'failing')
           this.events.tell({ state: 'failing', reason: error.reason, error });
         this.#unload(error);
+        continue;
+      }
+      if (mayDiscard && this.#mustDiscard) {
+        mayDiscard = false;
+        this.#discardTime = Date.now() + DISCARD_MS;
+        this.#unload(this.#overflow!);
         continue;
       }
       this.backend.resume();
@@ -182,7 +199,12 @@ export class ObjectDatabase implements EngineSource {
     const session = this.backend.session!;
     const [{ onSettled }, { onFailure }] = [persistence, session];
     persistence.onSettled = () => {
-      if (!lease.isRevoked && persistence.state().isSaved) lease.markSaved(unleased(engine));
+      if (!lease.isRevoked) {
+        const { isSaved, fault, error } = persistence.state();
+        if (isSaved) lease.markSaved(unleased(engine));
+        const isFull = fault !== undefined && error instanceof StorageError && error.reason === 'full';
+        this.#overflow = isFull && session.isShard ? error : undefined;
+      }
       onSettled();
     };
     session.onFailure = (failure) => {
@@ -199,7 +221,7 @@ export class ObjectDatabase implements EngineSource {
     const loaded = this.#loaded;
     if (loaded === undefined) return;
     const { guard, persistence, lease } = loaded;
-    this.#loaded = undefined;
+    this.#loaded = this.#overflow = undefined;
     registry.revoke(lease);
     this.#previous = lease.wasSaved ? guard : undefined;
     void persistence.abandon(reason);

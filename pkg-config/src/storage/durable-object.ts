@@ -1,5 +1,6 @@
 import { fromStore } from '../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from './adapter.js';
+import { withSpace } from './durable-object-space.js';
 import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import { ownBytes } from './own-bytes.js';
 
@@ -63,6 +64,10 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   }
 }
 
+/** Stores a small value beside the database. Unlike `put()`, it does not reset a full object. */
+export const putRecord = (host: DurableObjectStorageLike, key: string, value: unknown): Promise<void> =>
+  withSpace(host, 0, () => host.put(key, value));
+
 type PageVisitor = (values: ReadonlyMap<string, unknown>) => void;
 
 async function listKeys(host: DurableObjectStorageLike, prefix: string, visit?: PageVisitor): Promise<string[]> {
@@ -107,13 +112,18 @@ export class DurableObjectStorage implements StorageAdapter {
 
   put(key: string, value: Uint8Array): Promise<void> {
     this.#growing.forget(key);
-    return fromStore(STORE, this.#storage.put(key, ownBytes(value)));
+    return this.#put(key, ownBytes(value));
+  }
+
+  #put(key: string, value: Uint8Array): Promise<void> {
+    const written = withSpace(this.#storage, value.length, () => this.#storage.put(key, value));
+    return fromStore(STORE, written);
   }
 
   async append(key: string, bytes: Uint8Array): Promise<void> {
     const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [(await this.get(key)) ?? NOTHING, bytes]);
     try {
-      await fromStore(STORE, this.#storage.put(key, value));
+      await this.#put(key, value);
     } catch (error) {
       this.#growing.forget(key);
       throw error;
@@ -131,13 +141,16 @@ export class DurableObjectStorage implements StorageAdapter {
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     for (const { key } of operations) this.#growing.forget(key);
-    const work = this.#storage.transaction(async (transaction) => {
-      for (const { key, value } of operations) {
-        if (value === undefined) await transaction.delete(key);
-        else await transaction.put(key, ownBytes(value));
-      }
-    });
-    await fromStore(STORE, work);
+    const write = () =>
+      this.#storage.transaction(async (transaction) => {
+        for (const { key, value } of operations) {
+          if (value === undefined) await transaction.delete(key);
+          else await transaction.put(key, ownBytes(value));
+        }
+      });
+    const bytes = operations.reduce((sum, { key, value }) => (value === undefined ? sum : sum + key.length + value.length), 0);
+    // The check precedes the transaction, whose rollback would also undo the writes beside it.
+    await fromStore(STORE, bytes === 0 ? write() : withSpace(this.#storage, bytes, write));
   }
 
   /** A `put` resolves before it is on disk. Until then, the host's output gate holds back everything that the object sends. */

@@ -6,6 +6,7 @@ import { engineModule } from '../../engine/engine.js';
 import { Pending } from '../../engine/pending.js';
 import { Session } from '../../engine/session.js';
 import { engineOptions, type Settings } from '../../options/options.js';
+import { putRecord } from '../../storage/durable-object.js';
 import { NEVER, type SharedAlarm } from '../alarm.js';
 import type { Instance } from '../host.js';
 import type { Namespace, ObjectState } from '../platform.js';
@@ -187,7 +188,7 @@ export class Spread implements Maintainer {
     const settings = await object.settingsFor(begin.root);
     await checkOptions(begin, settings);
     this.#role = 'child';
-    await object.restart(settings, () => object.ctx.storage.put(ROOT_KEY, begin.root));
+    await object.restart(settings, () => putRecord(object.ctx.storage, ROOT_KEY, begin.root));
   }
 
   async #receive(addressee: Addressee, message: Uint8Array): Promise<Uint8Array> {

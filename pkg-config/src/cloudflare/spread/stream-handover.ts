@@ -1,6 +1,7 @@
 // Keeps `onStream` in order for each item across splits. A split closes the parent's stream shards, so the earlier changes of a child's items
 // are all in closed stream shards of its ancestors. The child's handler starts once its parent has started and has handled those.
 import { delay } from '../../base/host-timers.js';
+import { putRecord } from '../../storage/durable-object.js';
 import { NEVER } from '../alarm.js';
 import type { StreamTrigger } from '../stream-trigger.js';
 import type { ShardIdentity } from './engine.js';
@@ -50,7 +51,7 @@ export class StreamHandover {
     try {
       const mayStart = decodeJson<boolean>(await this.#peers.call(identity, identity.parent, 'handled', NO_BYTES));
       if (mayStart && database.discards === discards) {
-        await ctx.storage.put(STARTED_KEY, true);
+        await putRecord(ctx.storage, STARTED_KEY, true);
         this.#hasStarted = true;
         this.#trigger.wake();
       }
