@@ -22,6 +22,7 @@ import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, goneFrame, isOpaque, parseRequest, READY, successFrame } from './protocol.js';
+import { RequestQueue } from './request-queue.js';
 import { isServerError, Schema } from './schema.js';
 import { hintParser, ROOT } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
@@ -98,6 +99,7 @@ export class ObjectHost {
   readonly #trigger: StreamTrigger | undefined;
   readonly #template: Application['template'];
   readonly #parseHint = hintParser();
+  readonly #queue = new RequestQueue();
   readonly #newKey: () => Promise<Settings['encryptionKey']>;
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
@@ -277,9 +279,12 @@ export class ObjectHost {
         const isAddressee = spread?.isAddressee(request.hint) ?? false;
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
       }
-      if (!isOpaque(request.operation)) response = await this.instance.database.backend.execute(request, frames).promise();
-      else if (request.operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
-      else response = spread === undefined ? failureFrame(NOT_SPREAD) : await spread.execute(request.operation!, request.bytes);
+      const { operation, bytes } = request;
+      const execute = () => this.instance.database.backend.execute(request, frames).promise();
+      if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute);
+      else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
+      else if (spread === undefined) response = failureFrame(NOT_SPREAD);
+      else response = await this.#queue.message(bytes.length, () => spread.execute(operation!, bytes));
     } catch (error) {
       response = failureFrame(failureOf(error));
     }
@@ -360,6 +365,7 @@ export class ObjectHost {
     sockets.closeAll(DELETED);
     await database.discard(async () => {
       this.#state = 'destroyed';
+      this.#queue.rejectAll(DELETED);
       this.#trigger?.stop();
       this.#maintenance.reset();
       try {

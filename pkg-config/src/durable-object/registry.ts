@@ -3,13 +3,15 @@
 // object is touched. If that object is alive, it finds its lease revoked and reloads.
 
 import { hostTimeout } from '../base/host-timers.js';
-import { ISOLATE_BYTES, isWorkerd } from '../base/workerd.js';
+import { isWorkerd } from '../base/workerd.js';
 import type { EngineModule } from '../engine/engine.js';
 import { Lease, type LeaseTerms } from './lease.js';
 
 const MB = 2 ** 20;
 /** The default budget on workerd. */
 const BUDGET_BYTES = 64 * MB;
+/** The default limit there. The rest of the isolate's 128 MB is for JavaScript, with the requests in flight. Loads and reads may exceed it. */
+const LIMIT_BYTES = 88 * MB;
 /** An object may die in mid-request. An engine that is busy without progress for so long can be freed. */
 const STALLED_MS = 30_000;
 /** A living database begins to store its relaxed writes well within this time. */
@@ -115,7 +117,7 @@ class Registry {
   /** The engine options that apply the budget. Outside workerd there is none unless a limit is given. */
   memoryOptions(memoryLimitBytes: number | undefined): object {
     if (memoryLimitBytes !== undefined) return { budget: { registry: this } };
-    return isWorkerd ? { memoryLimitBytes: ISOLATE_BYTES, budget: { registry: this, bytes: BUDGET_BYTES } } : {};
+    return isWorkerd ? { memoryLimitBytes: LIMIT_BYTES, budget: { registry: this, bytes: BUDGET_BYTES } } : {};
   }
 }
 

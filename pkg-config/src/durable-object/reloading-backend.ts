@@ -3,12 +3,15 @@
 import { withCause } from '../base/cause.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import type { DatabaseState, EncodedRequest, StorageState } from '../engine/backend.js';
+import { isWorkerd } from '../base/workerd.js';
+import type { DatabaseState, EncodedRequest, ResponseReader, StorageState } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
+import { Pending } from '../engine/pending.js';
 import { Session, SupersededError } from '../engine/session.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
+import { hasRoomFor, OVERLOADED, requestMeter, Share } from './in-flight.js';
 import type { Summary, Workload } from './lease.js';
 import type { Loaded } from './load.js';
 
@@ -49,6 +52,7 @@ export class ReloadingBackend extends SwitchingBackend {
    */
   hold: ((request: EncodedRequest, resume: () => void, isLive: boolean) => (() => void) | undefined) | undefined;
   readonly #source: EngineSource;
+  readonly #inFlight = new Share();
   /** The current engine, or else the last one. */
   #loaded: Loaded | undefined;
   #summary: Summary | undefined;
@@ -149,6 +153,20 @@ export class ReloadingBackend extends SwitchingBackend {
 
   get #isReady(): boolean {
     return this.#queue.length === 0 && this.gate === undefined && this.#source.isReady();
+  }
+
+  /** A task keeps the bytes of its request until it is settled. */
+  override execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Pending<Result> {
+    if (!isWorkerd) return super.execute(request, reader);
+    this.check();
+    const { length } = request.bytes;
+    if (!hasRoomFor(this.#inFlight, length)) {
+      const rejected = new Pending<Result>();
+      rejected.reject(this.serviceError(OVERLOADED.name, OVERLOADED.status, OVERLOADED.message));
+      return rejected;
+    }
+    requestMeter.add(this.#inFlight, length);
+    return super.execute(request, reader, () => requestMeter.add(this.#inFlight, -length));
   }
 
   protected dispatch(task: Task): void {

@@ -156,12 +156,13 @@ export abstract class SwitchingBackend extends Backend {
     return this.execute({ operation: undefined, bytes: this.copyRequest(length) }, reader);
   }
 
-  execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Pending<Result> {
+  execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>, onSettled?: () => void): Pending<Result> {
     this.check();
     const pending = new Pending<unknown>();
     this.#requestsInFlight += 1;
     pending.onSettled = () => {
       if (--this.#requestsInFlight === 0) this.#onIdle?.();
+      onSettled?.();
     };
     this.dispatch({ kind: 'request', number: ++this.lastNumber, request, reader, pending });
     return pending as Pending<Result>;

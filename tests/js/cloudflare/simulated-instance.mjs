@@ -1,6 +1,5 @@
 // One instance of a simulated Durable Object: its `ctx`, its gates, and what it has used of its limits.
 
-import { isEnforced } from '../../support/host-rules.mjs';
 import { clearTimer, setTimer, timers } from './simulated-isolate.mjs';
 import { cpuMsOf, LIMIT_ERRORS } from './simulated-limits.mjs';
 
@@ -141,7 +140,7 @@ export class Instance {
   #storage() {
     const setAlarm = (alarm) => this.#call('setAlarm', (state) => void Object.assign(state, { alarm }));
     return {
-      ...(this.object.hasSqlite && { kv: { get: (key) => this.state.values.get(key) } }),
+      ...(this.object.hasSqlite && { kv: { get: (key) => this.state.values.get(key) }, sql: this.#sql() }),
       get: (key) => this.#call('get', ({ values }) => structuredClone(values.get(key))),
       put: (key, value) => this.#write(new Map([[key, structuredClone(value)]])),
       delete: (key) => this.#call('delete', ({ values }) => values.delete(key)),
@@ -164,13 +163,32 @@ export class Instance {
     };
   }
 
+  /** Its only statement is the package's probe, which allocates so many bytes and fails without a reset. */
+  #sql() {
+    const size = () => bytesOf(this.state.values.values());
+    return {
+      get databaseSize() {
+        return size();
+      },
+      exec: (_query, bytes) => {
+        throw new Error(this.#hasSpace(bytes) ? 'integer overflow: SQLITE_ERROR' : LIMIT_ERRORS.storageBytes);
+      },
+      setMaxPageCountForTest: (pages) => (this.object.limits.storageBytes = pages * 4096),
+    };
+  }
+
+  /** An object without SQLite has no limit. */
+  #hasSpace(bytes) {
+    return !this.object.hasSqlite || bytesOf(this.state.values.values()) + bytes <= this.object.limits.storageBytes;
+  }
+
   /** An undefined value deletes its key. */
   #write(writes) {
     const { values } = this.state;
     const written = bytesOf(writes.values());
-    const growth = written - bytesOf([...writes.keys()].map((key) => values.get(key)));
-    if (this.isAlive && growth > 0 && bytesOf(values.values()) + growth > this.object.limits.storageBytes) {
-      if (isEnforced('objectStorageLimit')) this.exceed('storageBytes');
+    // SQLite allocates a new value before it frees the old one.
+    if (this.isAlive && [...writes.values()].some((value) => value !== undefined) && !this.#hasSpace(written)) {
+      this.exceed('storageBytes');
       return Promise.reject(new Error(LIMIT_ERRORS.storageBytes));
     }
     const apply = () => {

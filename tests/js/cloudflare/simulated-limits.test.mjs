@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { enforce } from '../../support/host-rules.mjs';
 import { currentBuild } from './simulated-isolate.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { itemOf, Shop, TableName } from './spread-support.mjs';
@@ -39,8 +38,7 @@ test('waiting and CPU time both count in blockConcurrencyWhile()', async () => {
   await assert.rejects(start(30_001, 0), /waited for too long/);
 });
 
-test('a write to a full object resets it', async (t) => {
-  enforce(t, 'objectStorageLimit');
+test('a write to a full object resets it', async () => {
   const shop = new Shop({ splitBytes: undefined });
   shop.limits.storageBytes = 50_000;
   await shop.put([1]);
@@ -93,8 +91,7 @@ test('a database in one object continues from a bookmark', async () => {
   assert.deepEqual(await shop.items(), [itemOf(1), itemOf(3)]);
 });
 
-test('an isolate that exceeds its memory is replaced, with all its objects', async (t) => {
-  enforce(t, 'isolateMemory');
+test('an isolate that exceeds its memory is replaced, with all its objects', async () => {
   const shop = new Shop({ splitBytes: undefined });
   await shop.put([1]);
   await shop.inside(shop.object('neighbour'), () => {});

@@ -1,6 +1,5 @@
 // A Durable Object on simulated time: its disk, alarm, evictions and resets. It enforces the limits in simulated-limits.mjs.
 
-import { isEnforced } from '../../support/host-rules.mjs';
 import { host as clock } from '../model/host.mjs';
 import { copyOf, Instance } from './simulated-instance.mjs';
 import { clearTimer, currentBuild, running, setTimer, timers } from './simulated-isolate.mjs';
@@ -109,7 +108,7 @@ export class SimulatedObject {
   }
 
   #commit() {
-    if (isEnforced('isolateMemory')) this.#limitMemory();
+    this.#limitMemory();
     if (this.instance?.isAlive === false) this.instance = undefined;
     const { instance } = this;
     const isCommitting = instance?.isInTransaction === false;
