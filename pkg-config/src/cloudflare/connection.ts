@@ -20,7 +20,7 @@ import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { READY, SHARDS } from './protocol.js';
+import { READY, SHARDS, STORED_BYTES } from './protocol.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
@@ -35,7 +35,11 @@ export interface Shard {
   readonly to: string;
   /** The size of its items and index entries. */
   readonly bytes: number;
+  /** All that the object stores, including stream records and obsolete data. An object of an earlier release reports `bytes`. */
+  readonly storedBytes: number;
 }
+
+type ListedShard = Pick<Shard, 'from' | 'to' | 'bytes'> & { name?: string; storedBytes?: number | undefined };
 
 /** AWS's clients require a region. It does not reach the object, because their requests are not signed. */
 const REGION = 'local-1';
@@ -85,13 +89,30 @@ export class ObjectConnection {
 
   /** Returns the objects that store the database, in hash order. Without `spread`, there is one. */
   async shards(): Promise<Shard[]> {
+    const shards = (await this.#inquire<ListedShard[]>(SHARDS)) ?? [
+      {
+        from: FIRST_HASH,
+        to: LAST_HASH,
+        bytes: await this.#databaseBytes(),
+        storedBytes: await this.#inquire<number>(STORED_BYTES),
+      },
+    ];
+    return shards.map(({ name = this.#name, from, to, bytes, storedBytes = bytes }) => ({
+      name,
+      from,
+      to,
+      bytes,
+      storedBytes,
+    }));
+  }
+
+  /** Undefined if the object does not know the operation, because it has no `spread` or is of an earlier release. */
+  async #inquire<Result>(operation: string): Promise<Result | undefined> {
     try {
-      const shards: Shard[] = JSON.parse(new TextDecoder().decode(await this.#channel.inquire(SHARDS)));
-      return shards.map(({ name = this.#name, from, to, bytes }) => ({ name, from, to, bytes }));
+      return JSON.parse(new TextDecoder().decode(await this.#channel.inquire(operation)));
     } catch (error) {
-      // An object without `spread` does not know the operation.
-      if (!isUnknownOperation(error as Error)) throw error;
-      return [{ name: this.#name, from: FIRST_HASH, to: LAST_HASH, bytes: await this.#databaseBytes() }];
+      if (isUnknownOperation(error as Error)) return undefined;
+      throw error;
     }
   }
 

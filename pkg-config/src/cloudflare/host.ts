@@ -21,13 +21,15 @@ import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
-import { failureFrame, goneFrame, isOpaque, parseRequest, READY, successFrame } from './protocol.js';
+import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
 import { isServerError, Schema } from './schema.js';
 import { hintParser, ROOT } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
 import { checkSpread, conflictOf } from './spread/options.js';
+import { encodeJson } from './spread/peers.js';
 import { Spread } from './spread/spread.js';
+import { storedBytesOf } from './stored-bytes.js';
 import { StreamTrigger } from './stream-trigger.js';
 import { TemplateUpgrade } from './template-upgrade.js';
 
@@ -283,6 +285,8 @@ export class ObjectHost {
       const execute = () => this.instance.database.backend.execute(request, frames).promise();
       if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute);
       else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
+      else if (operation === STORED_BYTES)
+        response = successFrame(encodeJson(await storedBytesOf(this.#ctx.storage, this.instance)));
       else if (spread === undefined) response = failureFrame(NOT_SPREAD);
       else response = await this.#queue.message(bytes.length, () => spread.execute(operation!, bytes));
     } catch (error) {

@@ -25,6 +25,9 @@ const ROUTED_HEADER_BYTES = HEADER_BYTES + 4;
 /** The operation that lists the shards. An object without `spread` rejects it with any client error. */
 export const SHARDS = '#shards';
 
+/** The stored size of one object. Its response is a JSON number. */
+export const STORED_BYTES = '#storedBytes';
+
 /** The readiness check. Its response is one byte: 1 if the database is ready. */
 export const READY = '#ready';
 

@@ -345,8 +345,10 @@ test('shards() sums the tables of an object of the previous release', async () =
   const tables = protocol.successFrame(Uint8Array.from(writeTree({ m: { TableNames: [] } })));
   const { state, called } = spread();
   const malformed = protocol.failureFrame({ name: 'SerializationException', status: 400, message: 'Malformed RPC request' });
-  state.intercept = () => (state.calls.length === 1 ? malformed : tables);
+  state.intercept = () => (state.calls.length === 2 ? tables : malformed);
   await called(async (connection) =>
-    assert.deepEqual(await connection.shards(), [{ name: 'shop', from: '0'.repeat(16), to: 'f'.repeat(16), bytes: 0 }]),
+    assert.deepEqual(await connection.shards(), [
+      { name: 'shop', from: '0'.repeat(16), to: 'f'.repeat(16), bytes: 0, storedBytes: 0 },
+    ]),
   );
 });

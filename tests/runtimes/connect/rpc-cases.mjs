@@ -189,7 +189,9 @@ test('shards() counts items and index entries', async () => {
   const table = keyed('Indexed');
   const index = { IndexName: 'copy', KeySchema: table.KeySchema, Projection: { ProjectionType: 'ALL' } };
   await connection.createTable({ ...table, GlobalSecondaryIndexes: [index] });
-  assert.deepEqual(await connection.shards(), [{ name, from: '0000000000000000', to: 'ffffffffffffffff', bytes: 0 }]);
+  const [{ storedBytes, ...shard }, ...others] = await connection.shards();
+  assert.deepEqual([shard, ...others], [{ name, from: '0000000000000000', to: 'ffffffffffffffff', bytes: 0 }]);
+  assert.ok(Number.isInteger(storedBytes));
   await doc.put({ TableName, Item: { id: 'x'.repeat(98) } });
   await doc.put({ TableName: 'Indexed', Item: { id: 'x'.repeat(998) } });
   assert.equal((await connection.shards())[0].bytes, 2100);

@@ -91,5 +91,7 @@ test('a table with much provisioned throughput is accepted before the first spli
   const ProvisionedThroughput = { ReadCapacityUnits: 9_000, WriteCapacityUnits: 4_000 };
   await connection.createTable({ ...keyed('Large'), BillingMode: 'PROVISIONED', ProvisionedThroughput });
   await connection.putItem({ TableName: 'Large', Item: { id: { S: 'a' } } });
-  assert.deepEqual(await connection.shards(), [{ name: 'provisioned', from: '0'.repeat(16), to: 'f'.repeat(16), bytes: 3 }]);
+  const [{ storedBytes, ...shard }, ...others] = await connection.shards();
+  assert.deepEqual([shard, ...others], [{ name: 'provisioned', from: '0'.repeat(16), to: 'f'.repeat(16), bytes: 3 }]);
+  assert.ok(storedBytes > shard.bytes);
 });

@@ -8,7 +8,7 @@ import { parseResponse, requestFrame } from '../protocol.js';
 import { ROOT, shardName } from '../shard-map.js';
 import type { ShardIdentity } from './engine.js';
 
-export type PeerOperation = 'peer' | 'begin' | 'destroy' | 'template' | 'handled' | 'live' | 'maintain';
+export type PeerOperation = 'peer' | 'begin' | 'destroy' | 'template' | 'handled' | 'live' | 'maintain' | 'measure';
 
 /** The shard for which a call is meant. */
 export interface Addressee {

@@ -13,6 +13,7 @@ import type { Namespace, ObjectState } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, withRouting } from '../protocol.js';
 import type { Schema } from '../schema.js';
 import { type Hint, needsRouting, ROOT, shardName } from '../shard-map.js';
+import { storedBytesOf } from '../stored-bytes.js';
 import type { StreamTrigger } from '../stream-trigger.js';
 import type { TemplateUpgrade } from '../template-upgrade.js';
 import { type CrossCheck, type Maintainer, type MaintenanceTask, maintenanceTasks } from './all-shards.js';
@@ -127,7 +128,7 @@ export class Spread implements Maintainer {
 
   /** Executes an operation whose name starts with `#`, and returns the frame of its response. */
   async execute(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    if (name === SHARDS) return successFrame(encodeJson(await this.#listShards()));
+    if (name === SHARDS) return successFrame(encodeJson(await this.#measureShards()));
     const call = parseCall(name);
     switch (call?.operation) {
       case 'begin':
@@ -146,6 +147,8 @@ export class Spread implements Maintainer {
         return this.#respond(call, () => this.live.grant(bytes));
       case 'maintain':
         return this.#respond(call, () => this.#maintainHere(decodeJson(bytes)));
+      case 'measure':
+        return this.#respond(call, () => this.#storedBytes(call.number));
       default:
         return failureFrame(UNKNOWN_CALL);
     }
@@ -159,6 +162,24 @@ export class Spread implements Maintainer {
         name: shard.number === ROOT ? undefined : shardName(carrier.identity!.database, shard.number),
       })),
     );
+  }
+
+  async #measureShards(): Promise<object[]> {
+    const shards = await this.#listShards();
+    return Promise.all(shards.map(async (shard) => ({ ...shard, storedBytes: await this.#storedBytes(shard.number) })));
+  }
+
+  /** Undefined for a shard of an earlier release. */
+  async #storedBytes(shard: number): Promise<number | undefined> {
+    const identity = this.#carrier?.identity;
+    if (identity === undefined || shard === identity.number)
+      return storedBytesOf(this.#object.ctx.storage, this.#object.instance());
+    try {
+      return decodeJson(await this.#peers.call(identity, shard, 'measure', NO_BYTES));
+    } catch (error) {
+      if ((error as Error).message.endsWith(UNKNOWN_CALL.message)) return undefined;
+      throw error;
+    }
   }
 
   async #isShard({ database, number }: Addressee): Promise<boolean> {
