@@ -11,6 +11,7 @@ use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
 use crate::request::plan::{ShardRead, Source, Work};
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
 use crate::runs::{Log, Pager, Reader, Round, Unread};
+use crate::store::token::Tokens;
 use crate::table::{FedIndex, StreamId, TableId};
 use crate::time::Time;
 use std::rc::Rc;
@@ -21,6 +22,16 @@ const PROBED_MESSAGES_MAX: usize = crate::limits::BATCH_GET_KEYS_MAX;
 /// The pager of a stored database.
 pub fn pager(cluster: &Cluster) -> Option<&Rc<Pager>> {
     Some(&cluster.runtime.paging.as_ref()?.pager)
+}
+
+/// The idempotency tokens of a stored database.
+pub fn tokens(cluster: &Cluster) -> &Tokens {
+    &cluster.runtime.tokens
+}
+
+/// The same, for modification.
+pub fn tokens_mut(cluster: &mut Cluster) -> &mut Tokens {
+    &mut cluster.runtime.tokens
 }
 
 /// Whether other work continues while some waits for blocks. Otherwise a miss stalls the cluster.
@@ -269,6 +280,12 @@ pub fn load(cluster: &Cluster, work: &Work, reader: &mut Reader) -> bool {
                     .and(result);
             }
         });
+        if let Work::TransactWrite(transaction) = work
+            && let Some(token) = &transaction.token
+            && matches!(tokens(cluster).find(&token.name(), cluster.now()), Err(Unread::Miss))
+        {
+            result = Err(Unread::Miss);
+        }
         if let Work::Control(control) = work
             && let Some(table) = control.table()
         {

@@ -1,11 +1,10 @@
 //! Adds tables and streams that have content from the start: recovery, restores, imports and new replicas of global tables.
 
 use super::Cluster;
-use super::transaction::tokens::ledger_state;
 use crate::replica::State;
 use crate::rows::{Row, TableSnapshot};
 use crate::store::snapshot::RegionRecord;
-use crate::store::token::StoredToken;
+use crate::store::token::{Generation, StoredToken, is_live};
 use crate::table::{ChangeStream, History, Table, TableSpec};
 use crate::time::Time;
 use crate::value::Item;
@@ -112,11 +111,23 @@ fn owner(partitions: &mut [(PartitionHash, State)], hash: PartitionHash) -> Resu
 }
 
 impl Cluster {
-    /// Creates the coordinator's ledger from stored idempotency tokens, oldest first, before any request is served.
-    pub fn restore_tokens(&mut self, tokens: Vec<StoredToken>) {
-        let state = ledger_state(tokens, self.now());
-        if state.rows.has_overlay() {
-            self.with_admin(|admin, out| admin.create_ledger(&state, out));
+    /// Loads stored idempotency tokens, oldest first, before any request is served.
+    pub fn restore_tokens(&mut self, generations: Vec<Generation>, recent: Vec<StoredToken>) {
+        let (now, tokens) = (self.now(), &mut self.runtime.tokens);
+        tokens.generations = generations;
+        // The clock may have been set back.
+        for generation in &mut tokens.generations {
+            generation.newest_ms = generation.newest_ms.min(now.whole_ms());
+        }
+        for mut token in recent {
+            token.committed_ms = token.committed_ms.min(now.whole_ms());
+            if is_live(token.committed_ms, now) {
+                tokens.insert(token);
+            }
+        }
+        // The ids of later partitions, and so seeded results, depend on when the ledger is created.
+        if tokens.recent.has_overlay() || tokens.trees(now).len() > 1 {
+            self.with_admin(|admin, out| admin.create_ledger(out));
         }
     }
 

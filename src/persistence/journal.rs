@@ -4,6 +4,7 @@
 //! only what has changed. Replication and elections leave no trace in it. A transaction is in a batch whole or not at all, because a
 //! snapshot includes every transaction that has a commit decision.
 
+use super::checkpoint::write_tokens;
 use super::history::StoredHistory;
 use super::{DedupCache, Inventory, Subscriptions};
 use crate::cluster::{Cluster, Committed, ShardChainSnapshot, backup, even_shares, paging, token_of};
@@ -12,7 +13,7 @@ use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Source;
-use crate::rows::TableSnapshot;
+use crate::rows::{Rows, TableSnapshot};
 use crate::runs::Log;
 use crate::shard::ShardState;
 use crate::store::Corrupt;
@@ -48,6 +49,8 @@ pub struct Journal {
     pub(super) transfers: Vec<Rc<Transfer>>,
     /// The transaction ledger, for its idempotency tokens.
     pub(super) ledger: TableSnapshot,
+    /// The recent tokens that have left it.
+    pub(super) tokens: Rows,
     /// The row versions of global tables.
     pub(super) versions: StoredVersions,
     /// The time of recovery, if the clock was behind the stored PITR history and no batch records that yet.
@@ -150,9 +153,11 @@ impl Journal {
         let decided = committed.ledger.changes_since(&self.ledger);
         let decided = decided.iter().filter_map(|change| change.after);
         for token in decided.filter_map(|row| token_of(row, region.now())) {
-            out.token(&token)?;
+            out.token(&token);
         }
         self.ledger = committed.ledger;
+        let older = std::mem::replace(&mut self.tokens, paging::tokens(cluster).recent.clone());
+        write_tokens(&self.tokens, &older, region, out);
         self.subscriptions.write_changes(out)?;
         if let Some(shard) = region.shard.get() {
             shard.state().write_changes(out);
@@ -175,6 +180,7 @@ impl Journal {
         self.region = Some(committed.region);
         self.catalog = Some(committed.catalog);
         self.ledger = committed.ledger;
+        self.tokens = paging::tokens(cluster).recent.clone();
         self.tables = OrderedMap::new();
         for (table, rows) in committed.tables {
             let id = table.id;

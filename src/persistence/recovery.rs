@@ -12,7 +12,7 @@ use crate::fields::Decoder;
 use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
-use crate::rows::{Row, TableSnapshot};
+use crate::rows::{Base, Row, TableSnapshot};
 use crate::runs::{Cache, Location, Log, Pager, SegmentPool, Sizes};
 use crate::shard;
 use crate::store::Corrupt;
@@ -20,7 +20,7 @@ use crate::store::page::{PageEntry, PageOf, PagePlace};
 use crate::store::records::{self, Record, RunsOf, Was};
 use crate::store::root::CataloguePlace;
 use crate::store::snapshot::{RegionRecord, Sink};
-use crate::store::token::StoredToken;
+use crate::store::token::{Generation, StoredToken};
 use crate::store::value::Encoding;
 use crate::table::{
     Backup, Catalog, ChangeStream, History, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
@@ -50,6 +50,7 @@ pub struct Replay {
     /// Receives the deduplication cache and the subscriptions as they are read, and the rest at the end.
     journal: Journal,
     tokens: Vec<StoredToken>,
+    token_generations: Vec<Generation>,
     /// The row versions of global tables.
     versions: RecoveredVersions,
     /// Pages that the catalogue lists and that have not been read.
@@ -92,6 +93,7 @@ impl Replay {
             transfers: OrderedMap::new(),
             journal: Journal::new(),
             tokens: Vec::new(),
+            token_generations: Vec::new(),
             versions: RecoveredVersions::default(),
             pages: VecDeque::new(),
             has_resumed: false,
@@ -299,7 +301,8 @@ impl Replay {
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
         self.versions.restore(&mut region.global, &region.executor, stored_time);
         journal.versions = StoredVersions::of(&region.global);
-        region.cluster_mut().restore_tokens(self.tokens);
+        region.cluster_mut().restore_tokens(self.token_generations, self.tokens);
+        journal.tokens = paging::tokens(region.cluster()).recent.clone();
         journal.ledger = region.executor.committed().ledger;
         Ok((region, journal))
     }
@@ -378,7 +381,10 @@ impl Replay {
             Record::ShardState(key, value) => {
                 Feature::Spread.assert_built();
                 self.shared_catalog = shard::stored_catalog(&key, &value).or(self.shared_catalog.take());
-                self.journal.shard_state.get_or_insert_default().load(key, value);
+                match shard::decode_token(&key, &value) {
+                    Some(token) => self.tokens.push(token),
+                    None => self.journal.shard_state.get_or_insert_default().load(key, value),
+                }
             }
             Record::Token(token) => self.tokens.push(*token),
             Record::Second(id, second) => self.table(id)?.end_second(second),
@@ -421,6 +427,10 @@ impl Replay {
                 let history = self.stream(id)?.histories.iter_mut().find(|known| known.lane() == lane);
                 history.ok_or(Corrupt::Undecodable)?.set_log(log);
             }
+            RunsOf::Tokens => self.token_generations.push(Generation {
+                newest_ms: input.uint()?,
+                base: Base::read(input, None, &mut self.pool)?,
+            }),
             RunsOf::Garbage => {
                 while !input.0.is_empty() {
                     self.journal.inventory.add(Location::read(&mut input)?, None, false);

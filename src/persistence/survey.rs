@@ -1,11 +1,12 @@
 //! The stored data of a region: lists it, loads it for a fork, and verifies it.
 
-use crate::cluster::backup;
+use crate::cluster::{backup, paging};
 use crate::region::Region;
 use crate::rows::{Base, Derivation, Row, TableSnapshot};
 use crate::runs::{Loaded, Log, Segment, Unread, read_all};
 use crate::shard::INDEX_MISMATCH;
 use crate::sort;
+use crate::store::token::Tokens;
 use crate::table::Counts;
 use crate::value::key::{KeyRange, PartitionHash};
 use std::collections::VecDeque;
@@ -84,6 +85,12 @@ pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
                 .iter()
                 .map(|chain| log(&stream.table_name, "stream", &chain.history.stored)),
         );
+    }
+    for generation in &paging::tokens(cluster).generations {
+        // A reused token is counted twice, so only the checksums are verified.
+        let mut part = tree(&Tokens::TABLE, "items".to_owned(), &generation.base, None);
+        part.tree = None;
+        parts.push(part);
     }
     parts
 }

@@ -75,3 +75,10 @@ pub struct Token {
     /// What it came with.
     pub content: ContentDigest,
 }
+
+impl Token {
+    /// The name under which it is stored.
+    pub fn name(&self) -> String {
+        format!("{}/{}", self.operation.name(), self.text)
+    }
+}

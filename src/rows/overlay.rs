@@ -353,6 +353,15 @@ impl Rows {
         rows
     }
 
+    /// These rows, which have no base, as inserts on one. Stored rows with the same keys are shadowed, but still counted.
+    #[must_use]
+    pub fn above(self, base: &Rc<Base>) -> Rows {
+        Rows {
+            added: self.added,
+            ..Rows::on(Some(base), 0..=u64::MAX)
+        }
+    }
+
     /// The rows below a hash, and those from it on. No row is copied.
     pub fn cut(&self, at: PartitionHash) -> (Rows, Rows) {
         let key = at.0.to_be_bytes();

@@ -5,6 +5,7 @@ use super::node::Node;
 use super::retry::Backoff;
 use super::state::{Section, decode, number_of};
 use super::{outbox, rows};
+use crate::executor::MemoryEstimate;
 use crate::table::IndexId;
 use crate::time::Span;
 use crate::value::key::OrderedBytes;
@@ -71,6 +72,9 @@ fn step(node: &Node) -> Option<bool> {
         Progress::Sending(_) => None,
     })?;
     let (table, index) = (definitions.catalog.after(None)).find_map(|table| Some((table, table.fed_index(id)?)))?;
+    if node.executor().admit(MemoryEstimate::Grow(SLICE_BYTES)).is_err() {
+        return Some(false);
+    }
     let mut range = served.keys();
     range.from = range.from.max(OrderedBytes::new(&from));
     let Ok(rows) = rows::scan(node, table.id, &mut range, SLICE_BYTES)? else {

@@ -32,6 +32,8 @@ pub struct Fence {
     waiters: RefCell<VecDeque<Rc<[RowId]>>>,
     /// Set once the shard is known to have been rolled back.
     pub is_rolled_back: Cell<bool>,
+    /// Set while the outbox has no room for deletions.
+    pub is_outbox_full: Cell<bool>,
     /// Set while a task waits for work that it has submitted to the cluster. Nothing else may run until it continues.
     pub is_exclusive: Cell<bool>,
 }
@@ -96,6 +98,6 @@ impl ExpiryFilter for Fence {
     fn may_delete(&self, table: TableId, key: &RowKey) -> bool {
         let is_free = || !self.is_exclusive.get() && !self.is_locked(&RowId::new(table, key.bytes.as_bytes()));
         let is_served = self.serves(key.hash.0) && !self.is_rolled_back.get();
-        is_served && !self.holds(key.hash.0) && is_free() || is_in(Canary::ExpireAnyRow)
+        is_served && !self.is_outbox_full.get() && !self.holds(key.hash.0) && is_free() || is_in(Canary::ExpireAnyRow)
     }
 }

@@ -127,6 +127,8 @@ messages! {
     rollback::Attest -> (),
     verify::Compare -> verify::Compared,
     salvage::Identify -> Option<Route>,
+    transaction::ShrinkingPrepare -> transaction::Vote,
+    outbox::Prune -> (),
 }
 
 impl Kind {
@@ -146,6 +148,8 @@ impl Kind {
             Kind::WriteRows
             | Kind::Prepare
             | Kind::QueuedPrepare
+            | Kind::ShrinkingPrepare
+            | Kind::Prune
             | Kind::Decide
             | Kind::Inquire
             | Kind::Propagate

@@ -52,6 +52,7 @@ pub use map::ShardNumber;
 pub use message::Outgoing;
 pub use routing::{Identity, Routing};
 pub use state::ShardState;
+pub use transaction::tokens::{decode_token, encode_token};
 pub use verify::INDEX_MISMATCH;
 
 use crate::cluster::{Cluster, ClusterOptions, Ticket, local};
@@ -206,6 +207,7 @@ impl Shard {
         local::set_expiry_filter(&mut executor.cluster, Rc::clone(&node.fence) as _);
         crate::cluster::paging::set_serial(&mut executor.cluster);
         tracker::track(&node, &executor.cluster);
+        split::start_measuring(&node, &executor.cluster);
         outbox::recover(&node)
             .and_then(|()| transaction::recover(&node))
             .ok_or(Corrupt::Undecodable)?;

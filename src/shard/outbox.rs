@@ -10,6 +10,8 @@ use super::node::Node;
 use super::retry::Backoff;
 use super::rows::{self, RowId, RowImage};
 use super::state::{Section, decode, number_of};
+use crate::error::Error;
+use crate::executor::MemoryEstimate;
 use crate::ordered::OrderedMap;
 use crate::replica::{Canary, is_in};
 use crate::request::plan::Action;
@@ -18,11 +20,13 @@ use crate::sort;
 use crate::table::{FedIndex, IndexRow, Table};
 use crate::value::key::hash_of;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 /// At this size, writes to tables with indexes are throttled.
 const OUTBOX_BYTES_MAX: usize = 16 << 20;
+/// Deletes and TTL may add so much more, because they make room in a target that is full.
+const DELETION_BYTES: usize = 4 << 20;
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug)]
@@ -51,8 +55,8 @@ impl Outbox {
         self.bytes == 0
     }
 
-    pub fn is_full(&self) -> bool {
-        self.bytes >= OUTBOX_BYTES_MAX
+    pub fn is_full(&self, grows: bool) -> bool {
+        self.bytes >= OUTBOX_BYTES_MAX + if grows { 0 } else { DELETION_BYTES }
     }
 
     /// Whether a backfill or a large batch may add to it, and leave room for other writes.
@@ -116,6 +120,21 @@ impl Outbox {
         Some(Propagate(batch))
     }
 
+    /// The next deletions for a target, after the change `after` and up to `last`, that overtake no change of the same entry.
+    fn next_deletions(&self, target: ShardNumber, after: u64, last: u64) -> Propagate {
+        let (mut batch, mut bytes, mut earlier) = (Vec::new(), 0, BTreeSet::new());
+        for Change { number, entry, .. } in self.queues.get(&target).iter().flat_map(|queue| &queue.changes) {
+            if bytes >= BATCH_BYTES_MAX || *number > last {
+                break;
+            }
+            if earlier.insert(&entry.row) && entry.item.is_none() && *number > after {
+                bytes += entry.size_bytes();
+                batch.push((*number, entry.clone()));
+            }
+        }
+        Propagate(batch)
+    }
+
     fn acknowledge(&mut self, node: &Node, target: ShardNumber, last: u64) {
         let Some(queue) = self.queues.get_mut(&target) else {
             return;
@@ -124,16 +143,21 @@ impl Outbox {
             self.bytes -= change.entry.size_bytes();
             node.state().remove(Section::Outbox.numbered(change.number));
         }
+        node.fence.is_outbox_full.set(self.is_full(false));
     }
+}
+
+fn enqueue(node: &Node, change: Change) {
+    let mut outbox = node.outbox.borrow_mut();
+    outbox.push(&node.map(), change);
+    node.fence.is_outbox_full.set(outbox.is_full(false));
 }
 
 /// Loads the stored changes.
 pub fn recover(node: &Node) -> Option<()> {
     for (key, value) in node.state().section(Section::Outbox) {
         let (number, (source, entry)) = (number_of(key)?, decode(value)?);
-        node.outbox
-            .borrow_mut()
-            .push(&node.map(), Change { number, source, entry });
+        enqueue(node, Change { number, source, entry });
     }
     Some(())
 }
@@ -169,9 +193,7 @@ pub fn record_in(node: &Node, table: &Table, index: &FedIndex, before: Option<&R
         if !is_in(Canary::VolatileOutbox) {
             node.state().put(Section::Outbox.numbered(number), &(source, &entry));
         }
-        node.outbox
-            .borrow_mut()
-            .push(&node.map(), Change { number, source, entry });
+        enqueue(node, Change { number, source, entry });
     }
 }
 
@@ -191,7 +213,7 @@ pub async fn run(node: Rc<Node>) {
 }
 
 async fn send(node: Rc<Node>, target: ShardNumber) {
-    let mut backoff = Backoff::default();
+    let (mut backoff, mut pruned) = (Backoff::default(), 0);
     while node.is_active() {
         let Some(batch) = node.outbox.borrow_mut().next_batch(target, last_released(&node)) else {
             return;
@@ -206,8 +228,37 @@ async fn send(node: Rc<Node>, target: ShardNumber) {
                 backoff = Backoff::default();
             }
             Err(Fault::Moved(_)) if node.map().routes().len() > routes => {}
+            Err(Fault::Error(Error::ServiceUnavailable(_))) => {
+                prune(&node, target, &mut pruned).await;
+                backoff.wait(&node).await;
+            }
             Err(_) => backoff.wait(&node).await,
         }
+    }
+}
+
+/// Sends a target the deletions after the change `pruned`, and advances that.
+async fn prune(node: &Rc<Node>, target: ShardNumber, pruned: &mut u64) {
+    loop {
+        let batch = node
+            .outbox
+            .borrow()
+            .next_deletions(target, *pruned, last_released(node));
+        let Some(&(last, _)) = batch.0.last() else { return };
+        if node.call(target, Prune(batch)).await.is_err() {
+            return;
+        }
+        *pruned = last;
+    }
+}
+
+/// Deletions that overtake the changes which a full target rejects. They stay in the outbox, and are repeated in their turn.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Prune(Propagate);
+
+impl Prune {
+    pub(super) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<()> {
+        self.0.apply(node, from).await.map(drop)
     }
 }
 
@@ -217,6 +268,14 @@ pub struct Propagate(Vec<(u64, RowImage)>);
 
 impl Propagate {
     pub(super) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<()> {
+        if let Some(last) = self.apply(node, from).await? {
+            node.state().put(Section::Sender.numbered(from), &last);
+        }
+        Ok(())
+    }
+
+    /// Applies the changes after the sender's stored number, and returns the number of the last.
+    async fn apply(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Option<u64>> {
         node.until(|| !node.fence.holds_all()).await;
         node.check_owner(self.0.iter().map(|(_, entry)| entry.row.hash()))?;
         let key = Section::Sender.numbered(from);
@@ -227,14 +286,18 @@ impl Propagate {
         let new = self.0.into_iter().filter(|(number, _)| Some(*number) > applied);
         let (numbers, entries): (Vec<u64>, Vec<RowImage>) = new.unzip();
         let Some((last, first)) = numbers.last().zip(entries.first()) else {
-            return Ok(());
+            return Ok(None);
         };
-        if from != node.number() {
+        let estimate = rows::estimate(node, &entries);
+        if from == node.number() {
+            // They only move within this storage. A full shard must drain them, or it could not split.
+            node.executor().admit(MemoryEstimate::Delete)?;
+            node.executor().memory().check(estimate)?;
+        } else {
             node.record_load(first.row.hash());
+            node.executor().admit(estimate)?;
         }
-        rows::admit_images(node, &entries)?;
         rows::apply(node, &entries, Action::Migrate).await?;
-        node.state().put(key, last);
-        Ok(())
+        Ok(Some(*last))
     }
 }

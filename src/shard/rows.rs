@@ -113,10 +113,20 @@ pub async fn apply(node: &Node, images: &[RowImage], action: fn(Option<Item>) ->
     Ok(())
 }
 
-/// Checks that rows can be stored, and that there is memory for them.
-pub fn admit_images(node: &Node, images: &[RowImage]) -> Result<(), Error> {
-    node.executor()
-        .admit(MemoryEstimate::Grow(images.iter().map(RowImage::size_bytes).sum()))
+/// What [`apply`] needs for these rows.
+pub fn estimate(node: &Node, images: &[RowImage]) -> MemoryEstimate {
+    match images
+        .iter()
+        .any(|image| image.item.is_some() && image.row.resolve(node).is_some())
+    {
+        true => MemoryEstimate::Grow(images.iter().map(RowImage::size_bytes).sum()),
+        false => MemoryEstimate::Delete,
+    }
+}
+
+/// Whether a write may need more space.
+pub fn grows(write: &Write) -> bool {
+    MemoryEstimate::of_writes(std::iter::once(write)) != MemoryEstimate::Delete
 }
 
 async fn write_all(node: &Node, writes: Vec<Write>) -> Result<Vec<Result<Box<Written>, Error>>, Error> {
@@ -184,36 +194,38 @@ pub fn admit_reads(node: &Node, rows: &[RowId]) -> Reply<()> {
 }
 
 /// Whether writes of these rows would add to a full outbox.
-fn is_throttled(node: &Node, rows: &[RowId]) -> bool {
+fn is_throttled(node: &Node, rows: &[RowId], grows: bool) -> bool {
     let has_index = |row: &RowId| {
         row.resolve(node)
             .is_some_and(|(table, _)| table.fed_indexes().next().is_some())
     };
-    node.outbox.borrow().is_full() && rows.iter().any(has_index)
+    node.outbox.borrow().is_full(grows) && rows.iter().any(has_index)
 }
 
 /// Like [`admit_reads`], for rows that are to be written or locked.
-pub fn admit_writes(node: &Node, rows: &[RowId]) -> Reply<()> {
+pub fn admit_writes(node: &Node, rows: &[RowId], grows: bool) -> Reply<()> {
     node.check_owner(rows.iter().map(RowId::hash))?;
     if rows.iter().any(|row| node.fence.holds(row.hash())) {
         return Err(Fault::Busy);
     }
-    if is_throttled(node, rows) {
+    if is_throttled(node, rows, grows) {
         return Err(throttled().into());
     }
     admit_reads(node, rows)
 }
 
 /// Waits a while for a split to release rows, and for room in the outbox.
-pub async fn await_admission(node: &Node, rows: &[RowId]) {
+pub async fn await_admission(node: &Node, rows: &[RowId], grows: bool) {
     let is_held = |row: &RowId| node.fence.holds(row.hash());
-    node.within(LOCK_TIMEOUT, || !rows.iter().any(is_held) && !is_throttled(node, rows))
-        .await;
+    node.within(LOCK_TIMEOUT, || {
+        !rows.iter().any(is_held) && !is_throttled(node, rows, grows)
+    })
+    .await;
 }
 
 /// Also waits for transactions to release them. The caller takes no lock, so it goes before the transactions that wait.
-async fn await_release(node: &Node, rows: &[RowId]) {
-    await_admission(node, rows).await;
+async fn await_release(node: &Node, rows: &[RowId], grows: bool) {
+    await_admission(node, rows, grows).await;
     if !node.fence.are_unlocked(rows) {
         let _waiter = node.fence.enqueue(rows, true);
         node.within(LOCK_TIMEOUT, || node.fence.are_unlocked(rows)).await;
@@ -230,8 +242,8 @@ pub async fn get(node: &Node, get: Box<Get>) -> Reply<Outcome> {
 /// PutItem, UpdateItem and DeleteItem.
 pub async fn write(node: &Node, write: Rc<Write>) -> Reply<Outcome> {
     let rows = [RowId::of_write(&write)];
-    await_release(node, &rows).await;
-    admit_writes(node, &rows)?;
+    await_release(node, &rows, grows(&write)).await;
+    admit_writes(node, &rows, grows(&write))?;
     if rows.iter().any(|row| node.fence.is_locked(row)) {
         return Err(Error::TransactionConflictException.into());
     }
@@ -367,8 +379,9 @@ impl WriteRows {
 
 async fn write_locally(node: &Node, mut writes: Vec<Write>) -> Reply<Vec<Result<Box<Written>, Error>>> {
     let rows: Vec<RowId> = writes.iter().map(RowId::of_write).collect();
-    await_release(node, &rows).await;
-    admit_writes(node, &rows)?;
+    let grows = writes.iter().any(grows);
+    await_release(node, &rows, grows).await;
+    admit_writes(node, &rows, grows)?;
     let locked: Vec<bool> = rows.iter().map(|row| node.fence.is_locked(row)).collect();
     writes.retain(|write| !node.fence.is_locked(&RowId::of_write(write)));
     node.executor().admit(MemoryEstimate::of_writes(writes.iter()))?;

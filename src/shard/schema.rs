@@ -57,7 +57,7 @@ fn current() -> Vec<String> {
     add!(
         transaction::Decision,
         transaction::Locks,
-        transaction::tokens::StoredToken
+        transaction::tokens::TokenValue
     );
     trace_messages(&mut schema);
     for (name, format) in schema.tracer.registry().unwrap() {

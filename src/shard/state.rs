@@ -38,7 +38,7 @@ pub(super) enum Section {
     Locks = b'p',
     /// By transaction, a commit decision that not all participants have acknowledged.
     Decision = b'd',
-    /// By name, the idempotency tokens.
+    /// By name, the idempotency tokens. Recovery moves them to the paged tokens.
     Token = b't',
     /// In the root, by table name: a change that not all shards have.
     Transition = b'u',

@@ -40,6 +40,7 @@
 //! | 25 garbage | location* | in a catalogue: stored segments that it does not use |
 //! | 26 entry key | table:varint definition | the table before holds the entries of an index (`table/entry_table.rs`) |
 //! | 27 shard state | key:bytes value | a value of a shard's protocol state, or its removal if the value is empty (`shard/state.rs`) |
+//! | 28 tokens | newest:varint field* | in a catalog: the runs of one generation of idempotency tokens ([`super::token`]) |
 //! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
 //! | 129 transfer | definition | an export or an import was begun, or has become this |
 //! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
@@ -174,6 +175,8 @@ pub enum RunsOf {
     History(TableId),
     /// The shard chain of a stream with this lane.
     Stream(StreamId, u32),
+    /// A generation of idempotency tokens.
+    Tokens,
     /// Segments that are to be deleted.
     Garbage,
 }
@@ -223,6 +226,7 @@ const RECORDS: u8 = 24;
 const GARBAGE: u8 = 25;
 const ENTRY_KEY: u8 = 26;
 const SHARD_STATE: u8 = 27;
+const TOKEN_RUNS: u8 = 28;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
@@ -461,6 +465,7 @@ impl RecordWriter {
             RunsOf::Table(table) => (TREES, vec![table.0]),
             RunsOf::History(table) => (HISTORY, vec![table.0]),
             RunsOf::Stream(stream, lane) => (RECORDS, vec![stream.0, lane]),
+            RunsOf::Tokens => (TOKEN_RUNS, Vec::new()),
             RunsOf::Garbage => (GARBAGE, Vec::new()),
         };
         let mut content = Encoder::default();
@@ -531,12 +536,8 @@ impl RecordWriter {
     }
 
     /// The idempotency token of a committed transaction.
-    ///
-    /// # Errors
-    /// None that data can cause.
-    pub fn token(&mut self, token: &StoredToken) -> Result<(), Corrupt> {
-        self.record(TOKEN, &postcard::to_allocvec(token).map_err(|_| Corrupt::Undecodable)?);
-        Ok(())
+    pub fn token(&mut self, token: &StoredToken) {
+        self.record(TOKEN, &token.encode());
     }
 
     /// The group's changes of a table so far were made by the end of this second.
@@ -720,6 +721,7 @@ fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             RunsOf::Stream(stream(cursor)?, table(cursor)?.0),
             rest(cursor)?.to_vec(),
         ),
+        TOKEN_RUNS => Record::Runs(RunsOf::Tokens, rest(cursor)?.to_vec()),
         GARBAGE => Record::Runs(RunsOf::Garbage, rest(cursor)?.to_vec()),
         TIME => Record::Time(Time::from_micros(word(cursor)?)),
         REGION => Record::Region(definition::<v2::Region>(cursor)?.live()),
@@ -828,7 +830,7 @@ fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             }))
         }
         SUBSCRIPTION => Record::Subscription(postcard::from_bytes(rest(cursor)?).ok()?),
-        TOKEN => Record::Token(postcard::from_bytes(rest(cursor)?).ok()?),
+        TOKEN => Record::Token(Box::new(StoredToken::decode(rest(cursor)?)?)),
         SECOND => {
             let mut content = Cursor::new(rest(cursor)?);
             Record::Second(table(&mut content)?, word(&mut content)?)

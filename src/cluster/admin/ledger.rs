@@ -1,4 +1,4 @@
-//! The table that is the transaction coordinator's ledger. It is created by the first transaction, or from stored tokens, and each later
+//! The table that is the transaction coordinator's ledger. It is created by the first transaction, or when tokens are loaded, and each later
 //! coordinator gets the same one.
 
 use super::{Admin, Output};
@@ -10,9 +10,9 @@ use crate::value::key::PartitionHash;
 use std::rc::Rc;
 
 impl Admin {
-    /// Creates the ledger with the rows of `state`.
-    pub(in crate::cluster) fn create_ledger(&mut self, state: &State, out: &mut Output<'_>) {
-        let partition = self.new_partition(PartitionHash(0), state, out);
+    /// Creates an empty ledger.
+    pub(in crate::cluster) fn create_ledger(&mut self, out: &mut Output<'_>) {
+        let partition = self.new_partition(PartitionHash(0), &State::new(0), out);
         self.ledger = partition.map(|partition| (Rc::new(ledger::table()), partition));
     }
 
@@ -20,7 +20,7 @@ impl Admin {
     #[inline(never)]
     pub(in crate::cluster) fn open_ledger(&mut self, out: &mut Output<'_>) {
         if self.ledger.is_none() {
-            self.create_ledger(&State::new(0), out);
+            self.create_ledger(out);
         }
         let Some((table, partition)) = &self.ledger else {
             return;

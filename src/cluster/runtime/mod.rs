@@ -17,6 +17,7 @@ use crate::features::Feature;
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
+use crate::store::token::Tokens;
 use crate::time::{CallersClock, Span, Time};
 use budget::{CallKind, WorkBudget};
 use link_faults::LinkFaults;
@@ -61,6 +62,8 @@ pub struct Runtime {
     metrics: Metrics,
     budget: WorkBudget,
     pub paging: Option<Box<stall::Paging>>,
+    /// The idempotency tokens that have left the ledger. They outlive a coordinator.
+    pub tokens: Tokens,
 }
 
 /// Protects rows from TTL. A later sweep tries them again.
@@ -144,6 +147,7 @@ impl Runtime {
             metrics: Metrics::default(),
             budget: WorkBudget::new(is_paced),
             paging: None,
+            tokens: Tokens::default(),
         }
     }
 

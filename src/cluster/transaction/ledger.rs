@@ -2,7 +2,7 @@
 //!
 //! It is a replicated table that no caller can name. A row is written before any partition is asked; again when the transaction
 //! is decided, which is the moment when it happens; and a last time when all partitions have followed. A transaction without a
-//! token leaves no row behind.
+//! token leaves no row behind, and neither does one whose token is [paged](super::tokens).
 
 use super::live::Live;
 use crate::cluster::message::{PartitionId, TransactionId};
@@ -11,6 +11,7 @@ use crate::expression::{Condition, ConditionAst, Placeholders};
 use crate::limits;
 use crate::request::plan::{Action, OnFailure, Walk, Write};
 use crate::request::token::{ContentDigest, Token};
+use crate::store::token::is_live;
 use crate::table::{
     AttributeName, Birth, IndexId, KeyAttribute, KeySchema, RowKey, Table, TableId, TableName, TableSpec, TableStatus,
     Uuid,
@@ -88,7 +89,7 @@ impl Record {
     pub fn is_expired(&self, now: Time) -> bool {
         match self.progress {
             Progress::Begun | Progress::Committing => false,
-            Progress::Finished(at_ms) => now.whole_ms() >= at_ms.saturating_add(limits::TOKEN_LIFE_MS),
+            Progress::Finished(at_ms) => !is_live(at_ms, now),
         }
     }
 
@@ -159,7 +160,7 @@ fn eight(bytes: &mut Cursor<'_>) -> Option<u64> {
 }
 
 /// A row: its key, and the record if it has one.
-pub(super) fn row(name: &str, record: Option<&Record>) -> Item {
+fn row(name: &str, record: Option<&Record>) -> Item {
     let mut writer = Writer::new();
     let item = writer.open(Tag::Attributes, 1 + usize::from(record.is_some()));
     writer.text(KEY.as_bytes());
@@ -183,7 +184,7 @@ pub(super) fn text_of(row: &Item) -> Option<String> {
 /// A transaction's place in the ledger.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RowName {
-    text: String,
+    pub text: String,
     /// Where the row is.
     pub key: RowKey,
 }
@@ -204,7 +205,7 @@ impl Ledger {
     /// The row of a transaction: its token's, or its own.
     pub fn name(&self, transaction: TransactionId, token: Option<&Token>) -> Option<RowName> {
         self.named(match token {
-            Some(token) => format!("{}/{}", token.operation.name(), token.text),
+            Some(token) => token.name(),
             None => format!("#{transaction}"),
         })
     }

@@ -131,6 +131,21 @@ impl Coordinator {
     /// Takes in a transaction, or where the ledger is.
     #[inline(never)]
     pub(super) fn on_transaction(&mut self, message: TransactionMessage, out: &mut Runtime) {
+        self.handle(message, out);
+        self.start_waiting(out);
+    }
+
+    /// If one of them stalls for its token, the rest follow when it is delivered again.
+    fn start_waiting(&mut self, out: &mut Runtime) {
+        while self.is_open()
+            && !out.is_stalled()
+            && let Some(message) = self.waiting.pop_front()
+        {
+            self.handle(message, out);
+        }
+    }
+
+    fn handle(&mut self, message: TransactionMessage, out: &mut Runtime) {
         match message {
             TransactionMessage::Write { .. } if !self.is_open() => {
                 self.waiting.push_back(message);
@@ -146,7 +161,7 @@ impl Coordinator {
                 request,
                 transaction,
                 layout,
-            } => self.begin(request, *transaction, &layout, out),
+            } => self.begin(request, transaction, layout, out),
             TransactionMessage::Read { request, gets, layout } => self.on_read(request, gets, &layout, out),
             TransactionMessage::Ledger(opened) => self.on_ledger(*opened, out),
             TransactionMessage::OpenLedger | TransactionMessage::Done { .. } => {
@@ -330,9 +345,7 @@ impl Coordinator {
 
     fn open(&mut self, ledger: Rc<Ledger>, out: &mut Runtime) {
         self.access = Access::Open(ledger);
-        for message in std::mem::take(&mut self.waiting) {
-            self.on_transaction(message, out);
-        }
+        self.start_waiting(out);
     }
 
     /// Has what has expired deleted, once in the life of a token: a row is looked at twice at most.

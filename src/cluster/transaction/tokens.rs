@@ -1,9 +1,9 @@
-//! Takes idempotency tokens out of the ledger for storage, and puts them back when a database is opened.
+//! Takes idempotency tokens out of the ledger for storage.
 
 use super::ledger::{self, Progress, Record};
-use crate::cluster::message::TransactionId;
-use crate::replica::{Row, State};
-use crate::request::token::ContentDigest;
+use super::live::Live;
+use crate::cluster::runtime::Runtime;
+use crate::replica::Row;
 use crate::store::token::StoredToken;
 use crate::time::Time;
 
@@ -22,28 +22,22 @@ pub fn token_of(row: &Row, now: Time) -> Option<StoredToken> {
         content: record.content?.0,
         committed_ms,
         images: record.images,
+        hash: None,
     })
 }
 
-/// The ledger's rows for stored tokens, given oldest first.
-pub fn ledger_state(tokens: Vec<StoredToken>, now: Time) -> State {
-    let table = ledger::table();
-    let mut state = State::new(0);
-    // Coordinators count their incarnations from one, so these identifiers are never given out.
-    for (id, token) in (1..).zip(tokens) {
-        let record = Record {
-            transaction: TransactionId(id),
-            // The clock may have been set back.
-            progress: Progress::Finished(token.committed_ms.min(now.whole_ms())),
-            content: Some(ContentDigest(token.content)),
-            participants: Vec::new(),
-            images: token.images,
-        };
-        let item = ledger::row(&token.name, Some(&record));
-        if let Some(key) = table.row_key(item.attributes()).filter(|_| !record.is_expired(now)) {
-            let key = key.bytes.as_bytes();
-            state.load(&table, key, None, Some(Row::stored(&table, key, item)));
-        }
+/// Moves the token of a finished transaction to the paged tokens. Returns false if it stays in the ledger: where no checkpoint would
+/// expire it, and in a simulated network, whose messages must not depend on the storage.
+pub(super) fn page_out(live: &Live, out: &mut Runtime) -> bool {
+    let is_paged = out.is_instant() && out.paging.as_ref().is_some_and(|paging| paging.is_stored);
+    if is_paged && let Some(content) = live.content {
+        out.tokens.insert(StoredToken {
+            name: live.name.text.clone(),
+            content: content.0,
+            committed_ms: out.now().whole_ms(),
+            images: live.images.clone(),
+            hash: None,
+        });
     }
-    state
+    is_paged
 }

@@ -2,26 +2,56 @@
 
 use super::ledger::{Progress, Record};
 use super::live::{Live, Participant, Phase};
-use super::{Access, BEGIN, Coordinator, DECIDE, END, MARK, answer, log, owner};
+use super::{Access, BEGIN, Coordinator, DECIDE, END, MARK, answer, log, owner, tokens};
 use crate::cluster::message::not_found;
-use crate::cluster::message::{PartitionId, RequestId, TransactionId};
+use crate::cluster::message::{ActorId, PartitionId, RequestId, TransactionId, TransactionMessage};
 use crate::cluster::runtime::Runtime;
 use crate::cluster::topology::Layout;
 use crate::error::{CancellationReason, Error, Invalid};
 use crate::replica::{Decision, Foreseen, Part, Prepare};
 use crate::request::plan::{Outcome, TransactWrite, Write, Written};
+use crate::request::token::ContentDigest;
+use crate::runs::Unread;
+use crate::store::token::Tokens;
 use crate::value::Item;
 use std::rc::Rc;
 
+/// The response to a transaction whose token is known.
+fn replay(has_same_content: bool, images: Vec<usize>) -> Result<Outcome, Error> {
+    match has_same_content {
+        true => Ok(Outcome::Replayed(images)),
+        false => Err(Error::IdempotentParameterMismatchException),
+    }
+}
+
 impl Coordinator {
-    pub(super) fn begin(&mut self, request: RequestId, transaction: TransactWrite, layout: &Layout, out: &mut Runtime) {
+    pub(super) fn begin(
+        &mut self,
+        request: RequestId,
+        transaction: Box<TransactWrite>,
+        layout: Rc<Layout>,
+        out: &mut Runtime,
+    ) {
+        let found = (transaction.token.as_ref()).map_or(Ok(None), |token| out.tokens.find(&token.name(), out.now()));
+        let paged = match found {
+            Ok(paged) => paged,
+            Err(Unread::Failed) => return answer(out, request, Err(Error::unreadable(&Tokens::TABLE))),
+            Err(Unread::Miss) => {
+                let message = TransactionMessage::Write {
+                    request,
+                    transaction,
+                    layout,
+                };
+                return out.stall(ActorId::Router, ActorId::Coordinator, message.into());
+            }
+        };
         let Access::Open(ledger) = &self.access else {
             unreachable!("transactions begin when the ledger is open");
         };
         let ledger = Rc::clone(ledger);
         self.sweep_if_due(&ledger, out);
         let id = self.next_id();
-        let TransactWrite { actions, token } = transaction;
+        let TransactWrite { actions, token } = *transaction;
         let content = token.as_ref().map(|token| token.content);
         let Some(name) = ledger.name(id, token.as_ref()) else {
             return answer(out, request, Err(Error::InternalServerError));
@@ -34,9 +64,16 @@ impl Coordinator {
             };
             return answer(out, request, Err(error));
         }
-        let Some((participants, outcomes)) = self.share(actions, layout) else {
+        let Some((participants, outcomes)) = self.share(actions, &layout) else {
             return answer(out, request, Err(not_found()));
         };
+        if let Some(known) = paged {
+            return answer(
+                out,
+                request,
+                replay(content == Some(ContentDigest(known.content)), known.images),
+            );
+        }
         let mut live = Live {
             id,
             request: Some(request),
@@ -116,13 +153,8 @@ impl Coordinator {
             }
             Some(known) if !known.is_expired(out.now()) => {
                 let live = self.live.remove(at);
-                let result = if known.content == live.content {
-                    Ok(Outcome::Replayed(known.images))
-                } else {
-                    Err(Error::IdempotentParameterMismatchException)
-                };
                 if let Some(request) = live.request {
-                    answer(out, request, result);
+                    answer(out, request, replay(known.content == live.content, known.images));
                 }
             }
             Some(_) | None => {
@@ -257,7 +289,7 @@ impl Coordinator {
         if live.phase != Phase::Beginning
             && let Access::Open(ledger) | Access::Recovering(ledger, _) = &self.access
         {
-            let write = if live.is_remembered() {
+            let write = if live.is_remembered() && !tokens::page_out(&live, out) {
                 ledger.put(&live.name, &live.record(Progress::Finished(out.now().whole_ms())))
             } else {
                 ledger.delete(&live.name)

@@ -5,7 +5,10 @@
 
 mod log;
 mod table;
+mod tokens;
 mod tree;
+
+pub(super) use tokens::write_tokens;
 
 use super::journal::{Journal, without_records};
 use super::{Fallback, Inventory};
@@ -23,6 +26,8 @@ use log::LogJob;
 use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 use table::TableJob;
+use tokens::TokenJob;
+use tree::TreeJob;
 
 /// The segments that one checkpoint encrypts, before their plaintext is deleted.
 const ENCRYPTED_SEGMENTS_MAX: usize = 32;
@@ -125,7 +130,8 @@ pub struct Checkpoint {
     records: RecordWriter,
     tables: Vec<TableJob>,
     streams: Vec<StreamJob>,
-    /// The tables and streams whose work is done.
+    tokens: TokenJob,
+    /// The tables and streams whose work is done. The tokens come last.
     done: usize,
     slice: Slice,
     is_sealed: bool,
@@ -182,8 +188,9 @@ impl Journal {
         if let Some(shard) = region.shard.get() {
             shard.state().write_all(&mut records);
         }
+        let tokens = TokenJob::new(region, &pager, options.mode, &mut records).ok_or(Corrupt::Undecodable)?;
         for token in self.ledger.overlay(None).filter_map(|change| token_of(change.row, now)) {
-            records.token(&token)?;
+            records.token(&token);
         }
         self.versions.write(&mut records);
         let tables = self
@@ -219,6 +226,7 @@ impl Journal {
             records,
             tables,
             streams: streams.collect(),
+            tokens,
             pager,
             done: 0,
             slice: Slice::default(),
@@ -248,8 +256,13 @@ impl Journal {
         }
         self.catalogue_bytes = checkpoint.catalogue.map_or(0, |(location, _)| location.bytes as usize);
         let Checkpoint {
-            tables, streams, pager, ..
+            tables,
+            streams,
+            tokens,
+            pager,
+            ..
         } = checkpoint;
+        tokens.finish(paging::tokens_mut(region.cluster_mut()), &mut self.tokens);
         let mut rebase = Rebase::default();
         for table in tables {
             table.finish(region.cluster_mut(), &mut rebase);
@@ -301,6 +314,7 @@ impl Checkpoint {
             Ok(None) => {
                 let mut trees = Vec::new();
                 self.tables.iter_mut().for_each(|table| table.flushed(&mut trees));
+                self.tokens.flushed(&mut trees);
                 Ok(CheckpointStep::Flushed(trees))
             }
             Ok(Some((loaded, segment))) => {
@@ -314,6 +328,7 @@ impl Checkpoint {
     /// Installs the progress of merges so far. Later progress is left to the next checkpoint.
     pub fn seal(&mut self) {
         self.tables.iter_mut().for_each(TableJob::seal);
+        self.tokens.trees().for_each(TreeJob::seal);
         self.is_sealed = true;
     }
 
@@ -337,7 +352,7 @@ impl Checkpoint {
 
     /// Works until there is a segment to store; `None` at the end of the slice or of the work.
     fn flush(&mut self) -> Result<Option<Rc<Segment>>, Unread> {
-        while self.done < self.tables.len() + self.streams.len() && !self.slice.is_over(&self.pager) {
+        while self.done <= self.tables.len() + self.streams.len() && !self.slice.is_over(&self.pager) {
             self.fresh
                 .retain(|segment| segment.upgrade().is_some_and(|segment| segment.location().is_none()));
             let fresh = || self.fresh.iter().filter_map(Weak::upgrade);
@@ -383,7 +398,7 @@ impl Checkpoint {
             return table.work(&mut self.slice, &mut self.losses);
         }
         let Some(StreamJob { stream, chains, .. }) = self.streams.get_mut(self.done - tables) else {
-            return Ok(None);
+            return self.tokens.work(&mut self.slice, &mut self.losses);
         };
         for (_, job, _) in chains {
             let worked = job.work(&mut self.slice)?;
@@ -398,6 +413,7 @@ impl Checkpoint {
 
     fn segments(&mut self, visit: &mut dyn FnMut(&Rc<Segment>)) {
         self.tables.iter_mut().for_each(|table| table.segments(visit));
+        self.tokens.trees().for_each(|tree| tree.segments(visit));
         let chains = self.streams.iter().flat_map(|stream| &stream.chains);
         chains.flat_map(|(_, job, _)| job.log().segments()).for_each(visit);
     }
@@ -422,6 +438,7 @@ impl Checkpoint {
             }
             provisional.iter().for_each(|record| records.coming(stream.id, record));
         }
+        self.tokens.list(&mut records);
         let mut listed = Vec::new();
         self.segments(&mut |segment| listed.extend(segment.location().map(|location| location.name)));
         listed.iter().for_each(|name| inventory.list(*name));

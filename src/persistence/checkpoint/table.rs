@@ -59,7 +59,7 @@ impl TableJob {
             )
         });
         if mode == Mode::Salvage {
-            rows.salvage(table);
+            rows.salvage(Some(table));
             history.iter_mut().for_each(|(.., job)| job.salvage());
         }
         Some(TableJob {

@@ -3,6 +3,7 @@
 use super::Loss;
 use crate::rows::{Base, BuildProgress, Row, TableSnapshot};
 use crate::runs::{Entry, Run, RunWriter, Scan, Segment, Slice, Unread};
+use crate::store::token::Tokens;
 use crate::table::Table;
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
@@ -23,8 +24,8 @@ pub(super) struct TreeJob {
     backfilled_bytes: u64,
     /// That of an incomplete backfill, when the checkpoint was sealed.
     progress: Option<BuildProgress>,
-    /// Present in salvage mode, for the rows of this table.
-    salvage: Option<(Rc<Table>, Option<SalvageProgress>)>,
+    /// Present in salvage mode, for the rows of this table or for tokens.
+    salvage: Option<(Option<Rc<Table>>, Option<SalvageProgress>)>,
     successor: Option<Rc<Base>>,
 }
 
@@ -53,9 +54,9 @@ impl TreeJob {
         })
     }
 
-    /// Makes it copy the readable rows of a table to a new run.
-    pub fn salvage(&mut self, table: &Rc<Table>) {
-        self.salvage = Some((Rc::clone(table), None));
+    /// Makes it copy the readable rows to a new run. Without a table, they are idempotency tokens.
+    pub fn salvage(&mut self, table: Option<&Rc<Table>>) {
+        self.salvage = Some((table.cloned(), None));
     }
 
     /// Produces at most one segment. Returns `None` when it is done.
@@ -95,7 +96,12 @@ impl TreeJob {
                 Run::default(),
             )
         });
-        let name = || table.name.to_string();
+        let name = || {
+            table
+                .as_ref()
+                .map_or(Tokens::TABLE, |table| table.name.as_str())
+                .to_owned()
+        };
         while let Some(entry) = scan.next_entry()? {
             let Some(Ok(row)) = entry.value.map(|value| Row::decode(entry.key, value)) else {
                 continue;
@@ -104,7 +110,7 @@ impl TreeJob {
                 replaced: None,
                 ..entry
             });
-            if scan.may_be_outdated() {
+            if let Some(table) = table.as_ref().filter(|_| scan.may_be_outdated()) {
                 losses.push(Loss::Outdated(name(), table.key_of(row.item().attributes())));
             }
             if let Some(segment) = segment {

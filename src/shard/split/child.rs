@@ -11,6 +11,7 @@ use crate::shard::node::Node;
 use crate::shard::rows::{self, RowImage};
 use crate::shard::state::{Meta, Role, Section};
 use crate::shard::streams::{self, StreamShard};
+use crate::shard::transaction::tokens;
 use crate::time::Span;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -71,15 +72,15 @@ impl Piece {
         if node.state().get(&key) >= Some(self.number) && !is_in(Canary::ApplyLatePieces) {
             return Ok(());
         }
-        rows::admit_images(node, &self.images)?;
+        let estimate = rows::estimate(node, &self.images);
+        node.executor().admit(estimate)?;
         rows::apply(node, &self.images, Action::Migrate).await?;
-        let is_movable = |key: &[u8]| {
-            [Section::Token, Section::Sender]
-                .iter()
-                .any(|section| key.starts_with(&section.key(&[])))
-        };
-        for (key, value) in self.values.into_iter().filter(|(key, _)| is_movable(key)) {
-            node.state().put_bytes(key.into_vec(), value.into_vec());
+        for (key, value) in self.values {
+            if let Some(token) = tokens::decode_token(&key, &value) {
+                tokens::insert(node, token);
+            } else if key.starts_with(&Section::Sender.key(&[])) {
+                node.state().put_bytes(key.into_vec(), value.into_vec());
+            }
         }
         node.state().put(key, &self.number);
         Ok(())

@@ -7,7 +7,6 @@ use crate::request::plan::Source;
 use crate::rows::{Derivation, Derived, Rows};
 use crate::shard::catalog::{self, Definitions};
 use crate::shard::node::Node;
-use crate::shard::transaction::tokens;
 use crate::shard::{support, tracker};
 use crate::table::{IndexStatus, Table, TableStatus};
 use crate::time::Span;
@@ -82,7 +81,6 @@ pub async fn convert(node: &Node) -> Result<(), Error> {
             );
         }
     }
-    tokens::import(node);
     let (database, root) = (node.random().bits().max(1), node.settings.address.clone());
     node.update_meta(|meta| (meta.database, meta.root) = (database, root));
     node.set_definitions(definitions);

@@ -4,7 +4,9 @@
 //! whose reply is lost returns to it, so a later piece supersedes every earlier one that may still arrive.
 
 use super::{Piece, local_tables};
+use crate::cluster::paging;
 use crate::replica::{Canary, is_in};
+use crate::rows::TableSnapshot;
 use crate::shard::fence::Hold;
 use crate::shard::map::{HashRange, Route};
 use crate::shard::message::{Fault, Reply};
@@ -13,8 +15,10 @@ use crate::shard::retry::Backoff;
 use crate::shard::rows::{self, RowId, RowImage};
 use crate::shard::state::Section;
 use crate::shard::transaction::tokens;
+use crate::store::token::{StoredToken, is_live};
 use crate::time::Span;
 use crate::value::Item;
+use crate::value::key::KeyRange;
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,6 +27,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const PIECE_TOKENS: usize = 4_096;
 /// A split whose child is this far behind is abandoned.
 const UNSENT_BYTES_MAX: usize = 16 << 20;
+const UNSENT_TOKENS_MAX: usize = 16 * PIECE_TOKENS;
 /// How long writes are held for locks and index changes to drain.
 const DRAIN_TIMEOUT: Span = Span::from_ms(2_000);
 /// How long they are held in all.
@@ -37,7 +42,7 @@ pub struct Unsent {
     rows: BTreeMap<RowId, RowImage>,
     bytes: usize,
     has_overflowed: bool,
-    tokens: Vec<Vec<u8>>,
+    tokens: Vec<StoredToken>,
 }
 
 impl Unsent {
@@ -59,8 +64,11 @@ impl Unsent {
         }
     }
 
-    pub fn put_token(&mut self, hash: u64, key: &[u8]) {
-        self.tokens.extend((hash >= self.cut).then(|| key.to_vec()));
+    pub fn put_token(&mut self, token: StoredToken) {
+        self.has_overflowed |= self.tokens.len() >= UNSENT_TOKENS_MAX;
+        if token.hash.is_none_or(|hash| hash >= self.cut) && !self.has_overflowed {
+            self.tokens.push(token);
+        }
     }
 
     fn is_empty(&self) -> bool {
@@ -71,7 +79,7 @@ impl Unsent {
         self.bytes < PIECE_BYTES && self.tokens.len() <= PIECE_TOKENS
     }
 
-    fn take_piece(&mut self) -> (Vec<RowImage>, Vec<Vec<u8>>) {
+    fn take_piece(&mut self) -> (Vec<RowImage>, Vec<StoredToken>) {
         let (mut images, rest) = (Vec::new(), self.bytes.saturating_sub(PIECE_BYTES));
         while self.bytes > rest
             && let Some((_, image)) = self.rows.pop_first()
@@ -85,7 +93,7 @@ impl Unsent {
         )
     }
 
-    fn put_back(&mut self, images: Vec<RowImage>, tokens: Vec<Vec<u8>>) {
+    fn put_back(&mut self, images: Vec<RowImage>, tokens: Vec<StoredToken>) {
         for image in images {
             if !self.rows.contains_key(&image.row) {
                 self.insert(image);
@@ -121,16 +129,14 @@ impl Sender<'_> {
         let values = {
             let state = node.state();
             let has_senders = node.fence.holds_all() && !is_in(Canary::SplitWithoutSenders);
-            let senders = state
-                .section(Section::Sender)
-                .map(|(key, _)| key)
-                .filter(|_| has_senders);
-            let keys = tokens
-                .iter()
-                .filter(|_| !is_in(Canary::SplitWithoutTokens))
-                .chain(senders);
-            let value = |key: &Vec<u8>| Some((ByteBuf::from(key.clone()), ByteBuf::from(state.bytes(key)?)));
-            keys.filter_map(value).collect()
+            let senders = state.section(Section::Sender).filter(|_| has_senders);
+            // Tokens are sent in any order, so an expired one could replace its reuse.
+            let live = (tokens.iter())
+                .filter(|token| is_live(token.committed_ms, node.now()) && !is_in(Canary::SplitWithoutTokens));
+            (live.cloned().map(tokens::encode_token))
+                .chain(senders.map(|(key, value)| (key.clone(), value.clone())))
+                .map(|(key, value)| (ByteBuf::from(key), ByteBuf::from(value)))
+                .collect()
         };
         self.pieces += 1;
         let piece = Piece {
@@ -166,6 +172,23 @@ impl Sender<'_> {
                 for row in rows.map_err(|_| Fault::Busy)? {
                     let (row, item) = (RowId::new(table, row.key()), Some(row.item().clone()));
                     self.unsent(|unsent| unsent.insert(RowImage { row, item }))?;
+                }
+                self.catch_up().await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn scan_tokens(&mut self) -> Reply<()> {
+        let node = self.node;
+        let trees = paging::tokens(&node.executor().cluster).trees(node.now());
+        for tree in trees.into_iter().map(TableSnapshot::from) {
+            let mut range = KeyRange::all();
+            while !range.is_empty() {
+                let rows = node.wait(|| rows::scan_snapshot(&tree, &mut range, PIECE_BYTES)).await;
+                let rows = rows.map_err(|_| Fault::Busy)?;
+                for token in rows.iter().filter_map(|row| StoredToken::read(row, node.now())) {
+                    self.unsent(|unsent| unsent.put_token(token))?;
                 }
                 self.catch_up().await?;
             }
@@ -210,7 +233,7 @@ pub async fn hand_over(node: &Rc<Node>, child: Route) -> Reply<u64> {
         rows: BTreeMap::new(),
         bytes: 0,
         has_overflowed: false,
-        tokens: tokens::keys_from(node, child.first),
+        tokens: Vec::new(),
     };
     node.splitter.borrow_mut().unsent = Some(unsent);
     let mut sender = Sender {
@@ -219,6 +242,7 @@ pub async fn hand_over(node: &Rc<Node>, child: Route) -> Reply<u64> {
         pieces: 0,
         backoff: Backoff::default(),
     };
+    sender.scan_tokens().await?;
     sender.scan().await?;
     let mut backoff = Backoff::default();
     loop {

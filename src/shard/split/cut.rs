@@ -1,6 +1,7 @@
-//! Decides when and where a shard splits: at the median of its bytes, or of its recent requests.
+//! Decides when and where a shard splits: at the median of its bytes, of its stream records, or of its recent requests.
 
-use crate::cluster::{ImageVersion, paging};
+use super::records;
+use crate::cluster::{Cluster, ImageVersion, paging};
 use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
 use crate::runs::{Unread, read_all};
@@ -15,13 +16,18 @@ const SAMPLES: usize = 256;
 /// Neither half gets less than this fraction of the size limit or of the load. Otherwise one large or hot item collection, which cannot be
 /// divided, would shed tiny shards forever.
 const SMALLEST_SHARE: u64 = 8;
+/// The bounds of [`record_limit`]. Below the first, records cost less than a shard. The second leaves room for those of earlier splits.
+const RECORD_BYTES_MIN: u64 = 256 << 10;
+const RECORD_BYTES_MAX: u64 = 500_000_000;
+/// How often the records are sampled while so many bytes as that limit are added.
+const RECORD_CHECKS: u64 = 4;
 
 /// Measures the request rate, and samples the hashes of requests.
 #[derive(Debug, Default)]
 pub struct Load {
     since: Time,
     requests: u64,
-    samples: Vec<u64>,
+    samples: Vec<(u64, u64)>,
     /// Set after a window above the limit.
     cut: Option<u64>,
 }
@@ -42,24 +48,27 @@ impl Load {
         let stride = u64::from(settings.split_rate / 16).max(1);
         if self.requests.is_multiple_of(stride) {
             match self.samples.get_mut((self.requests / stride) as usize % SAMPLES) {
-                Some(sample) => *sample = hash,
-                None => self.samples.push(hash),
+                Some(sample) => *sample = (hash, 1),
+                None => self.samples.push((hash, 1)),
             }
         }
         self.requests += 1;
     }
 }
 
-/// The sampled hash that divides the samples most evenly.
-fn median(mut samples: Vec<u64>) -> Option<u64> {
-    sort::by_key(&mut samples, |hash| *hash);
-    let count = samples.len();
-    let starts = (1..count).filter(|at| samples.get(at - 1) != samples.get(*at));
-    let at = starts.max_by_key(|at| (*at).min(count - at))?;
-    samples
-        .get(at)
-        .copied()
-        .filter(|_| at.min(count - at) as u64 * SMALLEST_SHARE >= count as u64)
+fn weight(samples: &[(u64, u64)]) -> u64 {
+    samples.iter().map(|(_, weight)| weight).sum()
+}
+
+/// The hash that divides weighted samples most evenly.
+fn median(mut samples: Vec<(u64, u64)>) -> Option<u64> {
+    sort::by_key(&mut samples, |(hash, _)| *hash);
+    let (total, mut below, mut best) = (weight(&samples), 0, None);
+    for same in samples.chunk_by(|a, b| a.0 == b.0) {
+        best = best.max(Some((below.min(total - below), same.first()?.0)));
+        below += weight(same);
+    }
+    best.and_then(|(smaller, hash)| (smaller * SMALLEST_SHARE >= total).then_some(hash))
 }
 
 /// Watches the size of a shard.
@@ -68,11 +77,14 @@ pub struct SizeTrigger {
     measured: Option<ImageVersion>,
     /// The size at which no cut was found.
     indivisible_bytes: u64,
+    /// See [`records::measure`].
+    record_progress: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub enum Reason {
     Size,
+    Records,
     Load(u64),
 }
 
@@ -90,6 +102,20 @@ pub fn trees(node: &Node) -> Vec<TableSnapshot> {
 
 fn size(node: &Node) -> u64 {
     trees(node).iter().map(|tree| tree.counts().bytes).sum()
+}
+
+/// The size of its own keys' stream records at which a shard splits. It is below the size limit, because they stay while more are added.
+fn record_limit(node: &Node) -> u64 {
+    (node.settings.split_bytes / 2).clamp(RECORD_BYTES_MIN, RECORD_BYTES_MAX)
+}
+
+fn measure_records(node: &Node, cluster: &Cluster) -> (u64, u64) {
+    records::measure(cluster, (record_limit(node) / RECORD_CHECKS).max(RECORD_BYTES_MIN))
+}
+
+/// Notes the records of a shard that has just been loaded, so that only new ones cause sampling.
+pub fn start_measuring(node: &Node, cluster: &Cluster) {
+    node.splitter.borrow_mut().trigger.record_progress = measure_records(node, cluster).1;
 }
 
 /// Why the shard should split now.
@@ -110,10 +136,17 @@ pub fn reason(node: &Node) -> Option<Reason> {
     if trigger.measured == version {
         return None;
     }
-    let bytes = size(node);
-    let is_due = bytes >= node.settings.split_bytes && bytes.abs_diff(trigger.indivisible_bytes) > bytes / 16;
-    trigger.measured = version.filter(|_| !is_due);
-    is_due.then_some(Reason::Size)
+    let (bytes, limit) = (size(node), node.settings.split_bytes);
+    let (record_bytes, progress) = measure_records(node, &node.executor().cluster);
+    // Records count for at most half of the limit. Otherwise those that stay would cause one split after the other.
+    let stored_bytes = bytes + record_bytes.saturating_sub(RECORD_BYTES_MIN).min(limit / 2);
+    if stored_bytes >= limit && bytes.abs_diff(trigger.indivisible_bytes) > bytes / 16 {
+        trigger.measured = None;
+        return Some(Reason::Size);
+    }
+    trigger.measured = version;
+    let has_grown = std::mem::replace(&mut trigger.record_progress, progress) != progress;
+    (has_grown && record_bytes >= record_limit(node)).then_some(Reason::Records)
 }
 
 /// The size of the rows in a range of hashes.
@@ -150,6 +183,10 @@ async fn by_size(node: &Node) -> Option<u64> {
 pub async fn find(node: &Node, reason: Reason) -> Option<u64> {
     let cut = match reason {
         Reason::Load(cut) => Some(cut),
+        Reason::Records => {
+            let samples = records::sample(node).await;
+            (weight(&samples) >= record_limit(node)).then(|| median(samples))?
+        }
         Reason::Size => {
             let cut = by_size(node).await;
             node.splitter.borrow_mut().trigger.indivisible_bytes = if cut.is_none() { size(node) } else { 0 };

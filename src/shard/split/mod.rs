@@ -7,9 +7,10 @@ mod child;
 mod convert;
 mod copy;
 mod cut;
+mod records;
 
 pub use child::{Activate, Begin, Piece, erase_if_orphaned};
-pub use cut::{Load, trees};
+pub use cut::{Load, start_measuring, trees};
 
 use super::backfill::SLICE_PAUSE;
 use super::destroy::Erase;
@@ -22,6 +23,7 @@ use super::state::{Meta, Role, Section};
 use super::streams::{self, StreamShard};
 use crate::request::plan::Action;
 use crate::rows::Row;
+use crate::store::token::StoredToken;
 use crate::table::TableId;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -76,9 +78,9 @@ impl Splitter {
     }
 
     /// Notes a new idempotency token.
-    pub fn record_token(&mut self, hash: u64, key: &[u8]) {
+    pub fn record_token(&mut self, token: &StoredToken) {
         if let Some(unsent) = &mut self.unsent {
-            unsent.put_token(hash, key);
+            unsent.put_token(token.clone());
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::shard::retry::{REQUEST_TIMEOUT, Retry, no_response, unconfirmed};
 use crate::shard::rollback;
 use crate::shard::rows::{self, RowId, RowImage};
 use crate::shard::state::{Section, decode, encode};
+use crate::store::token::StoredToken;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
@@ -110,7 +111,12 @@ fn incomplete(node: &Node, id: TransactionId) -> Option<Error> {
 }
 
 /// The outcome of a transaction whose token is known already.
-fn replay(node: &Node, (name, content): &(String, ContentDigest), retry: &Retry) -> Option<Reply<Outcome>> {
+fn replay(
+    node: &Node,
+    (name, content): &(String, ContentDigest),
+    stored: Option<StoredToken>,
+    retry: &Retry,
+) -> Option<Reply<Outcome>> {
     let transactions = node.transactions.borrow();
     let mut running = (transactions.attempts.iter()).filter_map(|(id, attempt)| Some((*id, attempt.token.as_ref()?)));
     let (known, result) = match running.find(|(_, (other, _))| other == name) {
@@ -119,9 +125,7 @@ fn replay(node: &Node, (name, content): &(String, ContentDigest), retry: &Retry)
             let error = incomplete(node, id).unwrap_or(Error::TransactionInProgressException);
             (*known, Err(error.into()))
         }
-        None => {
-            tokens::find(node, name).map(|token| (ContentDigest(token.content), Ok(Outcome::Replayed(token.images))))?
-        }
+        None => stored.map(|token| (ContentDigest(token.content), Ok(Outcome::Replayed(token.images))))?,
     };
     Some(if known == *content {
         result
@@ -189,20 +193,26 @@ pub async fn write(node: &Rc<Node>, transaction: &TransactWrite, retry: &mut Ret
             .filter(|row| node.fence.serves(row.hash()))
             .cloned()
             .collect();
-        rows::await_admission(node, &own).await;
+        rows::await_admission(node, &own, true).await;
     }
+    let token = (transaction.token.as_ref()).map(|token| (token.name(), token.content));
+    // Nothing may wait between this lookup and the start of the attempt.
+    let stored = match &token {
+        Some((name, _)) => tokens::find(node, name).await?,
+        None => None,
+    };
     node.check_owner([hash])?;
     if node.fence.holds(hash) {
         return Err(Fault::Busy);
     }
-    let token = (transaction.token.as_ref()).map(|token| (tokens::name(token), token.content));
-    if let Some(replayed) = token.as_ref().and_then(|token| replay(node, token, retry)) {
+    if let Some(replayed) = token.as_ref().and_then(|token| replay(node, token, stored, retry)) {
         return replayed;
     }
 
     let id = TransactionId::new(node);
     begin(node, id, hash, token.clone());
-    let shares = locking::acquire(node, id, &rows, retry).await;
+    let grows = |at: usize| writes.get(at).is_some_and(|write| rows::grows(write));
+    let shares = locking::acquire(node, id, &rows, &grows, retry).await;
     let decided = tally(transaction, &shares).and_then(|written| {
         node.check_active()?;
         rollback::check(node, false)?;

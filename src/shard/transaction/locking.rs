@@ -6,6 +6,7 @@
 
 use super::TransactionId;
 use super::participant::{CurrentRow, Decide, Prepare, Vote};
+use crate::error::Error;
 use crate::shard::map::ShardNumber;
 use crate::shard::message::{Fault, Reply};
 use crate::shard::node::Node;
@@ -47,18 +48,69 @@ pub struct QueuedPrepare {
 
 impl QueuedPrepare {
     pub(in crate::shard) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Vote> {
+        self.vote(node, from, true).await
+    }
+
+    async fn vote(self, node: &Rc<Node>, from: ShardNumber, may_grow: bool) -> Reply<Vote> {
         let wait = Span::from_micros(self.wait_micros).min(CONFLICT_TIMEOUT);
         let waiter = node.fence.enqueue(&self.prepare.rows, false);
         // A split waits for this transaction to end.
         let is_held = || self.prepare.rows.iter().any(|row| node.fence.holds(row.hash()));
         node.within(wait, || waiter.is_next() || is_held()).await;
         drop(waiter);
-        self.prepare.handle(node, from).await
+        self.prepare.vote(node, from, may_grow).await
     }
 }
 
-/// Asks for all locks. The shares that were not asked come last.
-pub async fn acquire(node: &Rc<Node>, id: TransactionId, rows: &[RowId], retry: &mut Retry) -> Vec<Share> {
+/// A [`QueuedPrepare`] of rows that are only read or deleted, which a full shard accepts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ShrinkingPrepare(QueuedPrepare);
+
+impl ShrinkingPrepare {
+    pub(in crate::shard) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Vote> {
+        self.0.vote(node, from, false).await
+    }
+}
+
+/// Asks one shard for its locks. With `wait`, the request queues for them.
+async fn ask(node: &Rc<Node>, shard: ShardNumber, prepare: Prepare, wait: Option<Span>, grows: bool) -> Reply<Vote> {
+    let queued = || QueuedPrepare {
+        prepare: prepare.clone(),
+        wait_micros: wait.map_or(0, Span::micros),
+    };
+    let vote = match wait {
+        Some(_) => node.call_if_known(shard, queued()).await.transpose(),
+        None => None,
+    };
+    let vote = match vote {
+        Some(vote) => vote,
+        None => node.call(shard, prepare.clone()).await,
+    };
+    // Earlier releases lack this message, so it is not the first choice.
+    if !grows
+        && matches!(
+            vote,
+            Err(Fault::Error(
+                Error::ServiceUnavailable(_) | Error::ThrottlingException { .. }
+            ))
+        )
+    {
+        return node
+            .call_if_known(shard, ShrinkingPrepare(queued()))
+            .await?
+            .map_or(vote, Ok);
+    }
+    vote
+}
+
+/// Asks for all locks. `grows` says whether the row at a position is put or updated. The shares that were not asked come last.
+pub async fn acquire(
+    node: &Rc<Node>,
+    id: TransactionId,
+    rows: &[RowId],
+    grows: &dyn Fn(usize) -> bool,
+    retry: &mut Retry,
+) -> Vec<Share> {
     if rows.iter().any(|row| node.fence.is_locked(row)) {
         retry.contended.insert(node.number());
     }
@@ -72,27 +124,21 @@ pub async fn acquire(node: &Rc<Node>, id: TransactionId, rows: &[RowId], retry: 
     let (mut queued, mut others): (Vec<Share>, Vec<Share>) =
         (groups.into_iter().map(share)).partition(|share| may_queue && retry.contended.contains(&share.shard));
     sort::by_key(&mut queued, |share| Some(rows.get(*share.positions.first()?)?.hash()));
-    let prepare = |share: &Share| Prepare {
-        id,
-        rows: rows::select(rows, &share.positions),
+    let prepare = |share: &Share, wait| {
+        let rows = rows::select(rows, &share.positions);
+        let grows = share.positions.iter().any(|at| grows(*at));
+        ask(node, share.shard, Prepare { id, rows }, wait, grows)
     };
     let mut wait_max = CONFLICT_TIMEOUT;
     for share in &mut queued {
-        let message = QueuedPrepare {
-            prepare: prepare(share),
-            wait_micros: retry.lock_wait(node).min(wait_max).micros(),
-        };
-        share.vote = match node.call_if_known(share.shard, message).await.transpose() {
-            Some(vote) => vote,
-            None => node.call(share.shard, prepare(share)).await,
-        };
+        share.vote = prepare(share, Some(retry.lock_wait(node).min(wait_max))).await;
         if !share.is_locked() {
             break;
         }
         wait_max = HOLDING_WAIT;
     }
     if queued.iter().all(Share::is_locked) {
-        let calls = others.iter().map(|share| node.call(share.shard, prepare(share)));
+        let calls = others.iter().map(|share| prepare(share, None));
         let votes = node.join(calls).await;
         for (share, vote) in others.iter_mut().zip(votes) {
             share.vote = vote;

@@ -10,7 +10,7 @@ mod read;
 pub mod tokens;
 
 pub use lead::{Inquire, write};
-pub use locking::QueuedPrepare;
+pub use locking::{QueuedPrepare, ShrinkingPrepare};
 pub use participant::{Commit, Decide, Prepare, Vote};
 pub use read::{Observation, Observe, Validate, read};
 #[cfg(test)]
@@ -20,7 +20,6 @@ use super::map::ShardNumber;
 use super::node::Node;
 use super::rows::RowId;
 use crate::ordered::OrderedMap;
-use crate::time::Time;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
@@ -47,8 +46,6 @@ pub struct Transactions {
     prepared: OrderedMap<TransactionId, participant::Locks>,
     /// The read transactions that have not validated yet.
     watches: OrderedMap<TransactionId, read::Watch>,
-    /// When expired tokens are next deleted.
-    next_sweep: Time,
 }
 
 impl Transactions {

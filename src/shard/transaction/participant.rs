@@ -138,12 +138,20 @@ pub fn check_size<'a>(items: impl Iterator<Item = &'a Item>) -> Result<(), Error
 
 impl Prepare {
     pub(in crate::shard) async fn handle(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Vote> {
+        self.vote(node, from, true).await
+    }
+
+    /// A decision is applied whatever it costs, so this is the last point at which a full shard can reject rows that `may_grow`.
+    pub(super) async fn vote(self, node: &Rc<Node>, from: ShardNumber, may_grow: bool) -> Reply<Vote> {
         let Prepare { id, rows } = self;
         if nonce(node, id).is_some() {
             return Err(Fault::Busy);
         }
-        rows::admit_writes(node, &rows)?;
-        node.executor().admit(MemoryEstimate::Delete)?;
+        rows::admit_writes(node, &rows, may_grow)?;
+        node.executor().admit(match may_grow {
+            true => MemoryEstimate::Grow(rows.len() * rows::ROW_OVERHEAD_BYTES),
+            false => MemoryEstimate::Delete,
+        })?;
         let items = rows::read_all(node, &rows).await?;
         check_size(items.iter().flatten())?;
         let current = |(row, item): (&RowId, Option<Item>)| CurrentRow {

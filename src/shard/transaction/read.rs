@@ -94,7 +94,7 @@ async fn read_locked(node: &Rc<Node>, rows: &[RowId], retry: &mut Retry) -> Opti
     let (id, first) = (TransactionId::new(node), node.meta().range.first);
     // It stores nothing here, so no split has to wait for it.
     lead::begin(node, id, first, None);
-    let shares = locking::acquire(node, id, rows, retry).await;
+    let shares = locking::acquire(node, id, rows, &|_| false, retry).await;
     let is_consistent = shares.iter().all(Share::is_locked) && lead::is_open(node, id);
     locking::release(node, id, &shares).await;
     let rows = locking::rows_of(&shares).ok().filter(|_| is_consistent)?;
