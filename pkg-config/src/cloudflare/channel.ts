@@ -141,8 +141,8 @@ export class ObjectChannel implements RequestChannel {
   }
 
   /** Sends an opaque operation that changes nothing, and returns the bytes of its response. */
-  inquire(operation: string): Promise<Uint8Array> {
-    return this.#roundTrip(operation, requestFrame(operation, new Uint8Array(0)), 'read', () => false);
+  inquire(operation: string, body: Uint8Array = new Uint8Array(0)): Promise<Uint8Array> {
+    return this.#roundTrip(operation, requestFrame(operation, body), 'read', () => false);
   }
 
   subscribe(): never {

@@ -20,7 +20,7 @@ import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { READY, SHARDS, STORED_BYTES } from './protocol.js';
+import { READY, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
@@ -89,7 +89,7 @@ export class ObjectConnection {
 
   /** Returns the objects that store the database, in hash order. Without `spread`, there is one. */
   async shards(): Promise<Shard[]> {
-    const shards = (await this.#inquire<ListedShard[]>(SHARDS)) ?? [
+    const shards = (await this.#inquire<ListedShard[]>(SHARDS, Uint8Array.of(WITH_STORED_BYTES))) ?? [
       {
         from: FIRST_HASH,
         to: LAST_HASH,
@@ -107,9 +107,9 @@ export class ObjectConnection {
   }
 
   /** Undefined if the object does not know the operation, because it has no `spread` or is of an earlier release. */
-  async #inquire<Result>(operation: string): Promise<Result | undefined> {
+  async #inquire<Result>(operation: string, body?: Uint8Array): Promise<Result | undefined> {
     try {
-      return JSON.parse(new TextDecoder().decode(await this.#channel.inquire(operation)));
+      return JSON.parse(new TextDecoder().decode(await this.#channel.inquire(operation, body)));
     } catch (error) {
       if (isUnknownOperation(error as Error)) return undefined;
       throw error;

@@ -24,6 +24,8 @@ const ROUTED_HEADER_BYTES = HEADER_BYTES + 4;
 
 /** The operation that lists the shards. An object without `spread` rejects it with any client error. */
 export const SHARDS = '#shards';
+/** Its body, to also measure the shards. That takes another call to each. */
+export const WITH_STORED_BYTES = 1;
 
 /** The stored size of one object. Its response is a JSON number. */
 export const STORED_BYTES = '#storedBytes';

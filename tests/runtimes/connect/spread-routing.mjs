@@ -55,7 +55,8 @@ test('with a current map, a request within one shard takes one RPC', async () =>
 test('shards() names the objects, whose ranges cover all hashes', async () => {
   await open().putItem({ TableName: 'KeysS', Item: { id: { S: 'x'.repeat(98) } } });
   const shards = await open().shards();
-  assert.deepEqual(Object.keys(shards[1]), ['name', 'from', 'to', 'bytes']);
+  assert.deepEqual(Object.keys(shards[1]), ['name', 'from', 'to', 'bytes', 'storedBytes']);
+  assert.ok(shards.every(({ bytes, storedBytes }) => storedBytes > bytes));
   assert.equal(shards[0].name, name);
   assert.equal(new Set(shards.map(({ name }) => name)).size, shards.length);
   const ends = shards.map(({ to }) => BigInt(`0x${to}`) + 1n);

@@ -10,7 +10,7 @@ import { putRecord } from '../../storage/durable-object.js';
 import { NEVER, type SharedAlarm } from '../alarm.js';
 import type { Instance } from '../host.js';
 import type { Namespace, ObjectState } from '../platform.js';
-import { failureFrame, goneFrame, SHARDS, successFrame, withRouting } from '../protocol.js';
+import { failureFrame, goneFrame, SHARDS, successFrame, WITH_STORED_BYTES, withRouting } from '../protocol.js';
 import type { Schema } from '../schema.js';
 import { type Hint, needsRouting, ROOT, shardName } from '../shard-map.js';
 import { storedBytesOf } from '../stored-bytes.js';
@@ -128,7 +128,8 @@ export class Spread implements Maintainer {
 
   /** Executes an operation whose name starts with `#`, and returns the frame of its response. */
   async execute(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    if (name === SHARDS) return successFrame(encodeJson(await this.#measureShards()));
+    if (name === SHARDS)
+      return successFrame(encodeJson(await (bytes[0] === WITH_STORED_BYTES ? this.#measureShards() : this.#listShards())));
     const call = parseCall(name);
     switch (call?.operation) {
       case 'begin':
