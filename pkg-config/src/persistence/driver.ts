@@ -59,6 +59,8 @@ export class Driver {
   /** The cause of the last failure, or of the final one. */
   #error: unknown;
   #isErrorFinal = false;
+  /** Counts the events. */
+  #events = 0;
   #stop: { readonly reason: unknown; readonly drained: Deferred } | undefined;
 
   constructor(
@@ -121,6 +123,14 @@ export class Driver {
     this.#poll();
   }
 
+  /** The engine retries a merge without an event, and frees space by itself. A failed merge retains obsolete data as a failed checkpoint does. */
+  #failSegment(error: unknown, action: number): void {
+    const events = this.#events;
+    this.fail(error, action);
+    if (this.#events === events && this.#stop === undefined && reasonOf(error) !== 'full')
+      this.#emit({ kind: 'checkpointFailed' });
+  }
+
   /** Never calls the engine again, and rejects its jobs. A batch in flight keeps its own outcome. Resolves when only loads are in flight. */
   stop(reason: unknown): Promise<void> {
     this.#stop ??= { reason, drained: deferred() };
@@ -149,6 +159,7 @@ export class Driver {
   }
 
   #emit(event: DatabaseEvent): void {
+    this.#events += 1;
     if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
     else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
     else if (event.kind === 'committed' || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
@@ -205,7 +216,8 @@ export class Driver {
       if (this.#stop !== undefined) void this.stop(this.#stop.reason);
       this.listener.onProgress?.();
     };
-    const fail = (error: unknown): void => end(() => this.fail(error, id));
+    const fail = (error: unknown): void =>
+      end(() => (action.kind === 'writeSegment' ? this.#failSegment(error, id) : this.fail(error, id)));
     const succeed = (result?: Result): void =>
       end(() => {
         if (this.#stop !== undefined) this.#take(job)?.resolve();

@@ -88,6 +88,21 @@ test('a merge whose reads fail backs off, is reported, and recovers', async () =
   await assertStored(storage, state.count);
 });
 
+test('a merge whose write fails emits an event', async () => {
+  const storage = new AppendingStorage();
+  const state = await opened(storage);
+  const [events, error] = [[], new Error('I/O error')];
+  state.db.on('storage', (event) => events.push(event));
+  // Only the output of a merge has so many parts.
+  const { batch } = storage;
+  storage.batch = (operations) =>
+    operations.some(({ key, value }) => value && key.endsWith('.20')) ? Promise.reject(error) : batch.call(storage, operations);
+  for (let run = 0; run < 4; run += 1) await state.flush();
+  await state.db.close();
+  assert.deepEqual(events, [{ state: 'growing', reason: 'failed', error }, { state: 'saved' }]);
+  await assertStored(storage, state.count);
+});
+
 test('only the first checkpoints of an owner list the storage', async (t) => {
   const storage = new AppendingStorage();
   const { db, flush } = await opened(storage);
