@@ -208,6 +208,19 @@ inEachBrowser('OPFS', (browser) => {
     });
     assert.deepEqual(names, ['%4Dy%2Fcopy', 'r%40eu-west-1', 'r%40us-east-1', 'snowglobe']);
 
+    const report = await inWorker(tab, async () => {
+      const handle = await (await file()).createSyncAccessHandle();
+      const [header, byte] = [new Uint32Array(6), new Uint8Array(1)];
+      handle.read(header, { at: 0 });
+      // In the first record of the directory log.
+      const at = header[5] * 4_096 + 16;
+      handle.read(byte, { at });
+      handle.write(Uint8Array.of(byte[0] ^ 1), { at });
+      handle.close();
+      return db.constructor.salvage({ storage: 'opfs' }, { name: 'corrected' });
+    });
+    assert.deepEqual(report, { losses: [], skipped: [], repaired: ['snowglobe'] });
+
     await inWorker(tab, async () => {
       const handle = await (await file()).createSyncAccessHandle();
       handle.truncate(10_000);

@@ -81,8 +81,12 @@ export async function salvageDatabase(args: string[]): Promise<void> {
   }
 }
 
-async function report({ losses, damagedJournal: cut, skipped }: SalvageReport, directory: string): Promise<void> {
+async function report(
+  { losses, damagedJournal: cut, skipped, repaired = [] }: SalvageReport,
+  directory: string,
+): Promise<void> {
   for (const { key, error } of skipped) console.error(`snowglobe: skipped ${key}: ${(error as Error).message}`);
+  for (const key of repaired) console.log(`Corrected a flipped bit in ${key}`);
   const line = (loss: SalvageLoss): string => `${loss.table}: ${describe(loss)}`;
   if (cut !== undefined) console.log(`The journal is damaged: the latest writes, in or after ${cut}, are lost`);
   for (const loss of losses) if (loss.kind !== 'outdated') console.log(line(loss));

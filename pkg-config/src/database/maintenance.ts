@@ -16,6 +16,8 @@ export interface SalvageReport {
   readonly losses: readonly Loss[];
   /** The key of the value in or after which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
   readonly damagedJournal?: string;
+  /** The keys of the values in which a flipped bit was corrected. Absent if there are none. */
+  readonly repaired?: readonly string[];
   /** The values that could not be read or decrypted. If a failure was temporary, another salvage loses less. */
   readonly skipped: readonly { readonly key: string; readonly error: unknown }[];
 }

@@ -35,6 +35,7 @@ import { getValue } from '../storage/values.js';
 import type { HeldLock } from '../storage/web-lock.js';
 import { sharedOptions } from '../tabs/options.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
+import { Corrections } from './correction/corrections.js';
 import { openJointly } from './joint-opening.js';
 import { lazyModule } from './lazy-modules.js';
 import { compact, type SalvageReport } from './maintenance.js';
@@ -313,8 +314,9 @@ export async function salvageDatabase(from: Settings, to: Settings): Promise<Sal
   if (isCore) throw missingFeature('salvage');
   return withShared(to.storage, async () => {
     const format = formatOf(await engineModule());
+    const corrections = new Corrections(from.name);
     // A resident database would load its segments in each trial recovery.
-    const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined });
+    const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined }, corrections);
     const report = await storeReadable(format, source, to).finally(() => source.close());
     // The damaged segments are garbage only for the next owner.
     const copy = withSession(await openAlone(to), to);
@@ -325,7 +327,7 @@ export async function salvageDatabase(from: Settings, to: Settings): Promise<Sal
       await copy.backend.drain(false);
       await copy.close();
     }
-    return report;
+    return { ...report, ...(corrections.repaired.size > 0 && { repaired: [...corrections.repaired] }) };
   });
 }
 

@@ -32,15 +32,16 @@ import {
 import { OpfsStorage } from '../storage/opfs.js';
 import { Overlay } from '../storage/overlay.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
+import type { Corrections } from './correction/corrections.js';
 import { lazyModule } from './lazy-modules.js';
 
 export type Format = StoredFormat<Engine & StoredEngine>;
 export type Recovered = Found<unknown> & { readonly engine: Engine & StoredEngine };
 
-async function readerOf({ storage, name }: Settings): Promise<StorageReader> {
+async function readerOf({ storage, name }: Settings, corrections?: Corrections): Promise<StorageReader> {
   if (isStorageAdapter(storage)) return storage;
   if (typeof storage === 'object') return FolderReader.open(storage.directory);
-  if (storage === 'opfs') return OpfsStorage.open(name, instantiate);
+  if (storage === 'opfs') return corrections?.openOpfs() ?? OpfsStorage.open(name, instantiate);
   if ('indexedDB' in globalThis) return indexedDbReader(name);
   throw noIndexedDb();
 }
@@ -63,18 +64,20 @@ export class Source implements OpenedState {
     readonly format: Format,
     readonly settings: Settings,
     private readonly storage: StorageAdapter,
+    private readonly corrections: Corrections | undefined,
   ) {
     this.reads = new ReadSet(storage, settings.name, format.manifestPrefix(settings.name));
     this.segments = storage;
   }
 
-  static async open(format: Format, settings: Settings): Promise<Source> {
+  static async open(format: Format, settings: Settings, corrections?: Corrections): Promise<Source> {
     // All writes end in an overlay, so the missing methods are never called.
-    const reader = share((await readerOf(settings)) as StorageAdapter);
+    const reader = share((await readerOf(settings, corrections)) as StorageAdapter);
     return new Source(
       format,
       settings,
       new ReadDeadline(settings).around(reader, () => release(reader)),
+      corrections,
     );
   }
 
@@ -86,8 +89,9 @@ export class Source implements OpenedState {
     await plain.batch(edits);
     const surveyed = await survey(format, plain, name);
     this.#deletedTerm = surveyed.deletedTerm;
-    const storage = await this.#decrypted(plain, surveyed);
-    if (storage === undefined) return undefined;
+    const decrypted = await this.#decrypted(plain, surveyed);
+    if (decrypted === undefined) return undefined;
+    const storage = this.corrections?.around(decrypted) ?? decrypted;
     if (storage !== plain) this.segments = storage;
     this.log = new LogReader(storage, plain, name, surveyed.deletedTerm);
     const shared = await this.log.read(format.manifestPrefix(name));
@@ -96,6 +100,7 @@ export class Source implements OpenedState {
     const layout = new Overlay(storage, this.#isShared || plain.isExclusive);
     const hidden = this.#isShared ? await stateKeys(format, plain, name) : [sharedMarkerKey(name)];
     await layout.batch([...hidden.map((key) => ({ key })), ...(shared ?? [])]);
+    await this.corrections?.followRoots(layout, format.manifestPrefix(name));
     const { engine, ...found } = await recover(format, layout, name, () => storedEngineOptions(settings), settings);
     return engine && { ...found, engine };
   }
@@ -112,7 +117,8 @@ export class Source implements OpenedState {
       throw new StorageError('key', `the database "${name}" is not encrypted, or its data key is missing`);
     }
     const { EncryptedStorage } = await lazyModule('encryption');
-    return EncryptedStorage.open(plain, name, encryptionKey, surveyed, async () => {});
+    const open = () => EncryptedStorage.open(plain, name, encryptionKey, surveyed, async () => {});
+    return this.corrections?.decrypted(plain, encryptionKey, open) ?? open();
   }
 
   /** Whether the last recovery has found a state that the database had meanwhile. */

@@ -35,7 +35,7 @@ import { Segments } from './segments.js';
 
 const SNAPSHOT_FORMAT = 2;
 const JOURNAL_FORMAT = 3;
-const SEGMENT_FORMAT = 10;
+export const SEGMENT_FORMAT = 10;
 /** The offsets of a value's format version, and of the number of a journal value's first batch. */
 const VERSION_AT = 8;
 const FIRST_BATCH_AT = 16;
@@ -484,7 +484,7 @@ class Reader<Engine> {
   }
 }
 
-const startsWithBatch = ({ buffer, byteOffset, length }: Uint8Array, number: number): boolean =>
+export const startsWithBatch = ({ buffer, byteOffset, length }: Uint8Array, number: number): boolean =>
   length >= FIRST_BATCH_AT + 8 && Number(new DataView(buffer, byteOffset).getBigUint64(FIRST_BATCH_AT, true)) === number;
 
 /** Has the engine read stored bytes. @throws StorageError if it rejects them */

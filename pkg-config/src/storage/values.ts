@@ -32,7 +32,11 @@ export function partsOf(
 }
 
 /** Reads a value of `bytes` bytes from its parts. Returns undefined if a part is missing. */
-export async function getWhole(storage: StorageAdapter, key: string, bytes: number): Promise<Uint8Array | undefined> {
+export async function getWhole(
+  storage: Pick<StorageAdapter, 'get'>,
+  key: string,
+  bytes: number,
+): Promise<Uint8Array | undefined> {
   const parts: Uint8Array[] = [];
   for (let length = 0; length < bytes || parts.length === 0; length += parts.at(-1)!.length) {
     const part = await getValue(storage, partKey(key, parts.length));

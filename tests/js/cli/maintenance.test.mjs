@@ -135,7 +135,7 @@ test('salvage cuts a damaged journal off, and leaves nothing behind if it fails'
   const flip = (kind) => async (storage) => {
     const key = (await storage.list(`snowglobe/${kind}/`)).at(-1);
     const value = await storage.get(key);
-    value[36] ^= 1;
+    value[36] ^= 3;
     await storage.put(key, value);
   };
   await contents(data, flip('journal'));

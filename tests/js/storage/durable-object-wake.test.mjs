@@ -113,3 +113,18 @@ for (const [values, hasCheckpoint] of [
     assert.equal([...data.keys()].some(isRoot), hasCheckpoint);
   });
 }
+
+test('a closed database that has lost the end of its journal is damaged, and can be salvaged in its object', async () => {
+  const data = new Map();
+  const storage = new DurableObjectStorage(hostStorage(data));
+  const db = await Snowglobe.open({ storage, template: ID_TABLE });
+  for (const id of [1, 2]) await db.documentClient().put({ TableName, Item: { id } });
+  await db.close();
+  const key = journalKeys(data).at(-1);
+  data.set(key, data.get(key).slice(0, -1));
+  await assert.rejects(Snowglobe.open({ storage }), { reason: 'damaged' });
+  assert.equal((await Snowglobe.salvage({ storage }, { name: 'copy' })).damagedJournal, key);
+  const copy = await Snowglobe.open({ storage, name: 'copy' });
+  assert.deepEqual([(await copy.documentClient().scan({ TableName })).Items, await copy.verify()], [[{ id: 1 }], []]);
+  await copy.close();
+});

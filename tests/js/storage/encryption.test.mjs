@@ -154,7 +154,7 @@ describe('encryption', () => {
           const changed = Buffer.from(value);
           changed[at] ^= 1 << (at % 8);
           const found = await opened(new Storage({ entries: storage.entries.set(name, changed) }), KEY);
-          assert.equal(found, name === 'snowglobe/key' ? 'key' : 'damaged', `${name}, byte ${at}`);
+          assert.equal(found, 'damaged', `${name}, byte ${at}`);
         }
       }
     });

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
-import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
+import { AppendingStorage, CrashingStorage, isRoot } from '../../support/storage.mjs';
 
 const FIXTURES = new URL('../../released/fixtures/', import.meta.url);
 /** Formats 2 to 9. Those from 5 on are encrypted. */
@@ -65,6 +65,16 @@ function placeOf(found, states, when) {
   assert.ok(at >= 0, `${when}: what is found was never there`);
   return at;
 }
+
+test('the loss of the only root after a migration is damage', async () => {
+  for (const release of RELEASES.slice(0, 2)) {
+    const { entries, options } = await fixture(release);
+    const storage = new AppendingStorage({ entries });
+    await live(options, storage, steps.length - 1);
+    await storage.delete([...entries.keys()].find(isRoot));
+    await assert.rejects(Snowglobe.open({ ...options, storage }), { reason: 'damaged' }, release);
+  }
+});
 
 const TEARS = ['nothing', 'part', 'all'];
 

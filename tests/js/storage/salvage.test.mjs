@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Store } from '../shared/store.mjs';
-import { ADD_INDEX, fill, flipBit, ids, keysIn, LAYOUTS, put, range, VARIANTS, withDatabase } from '../support/layouts.mjs';
+import { ADD_INDEX, corrupt, fill, ids, keysIn, LAYOUTS, put, range, VARIANTS, withDatabase } from '../support/layouts.mjs';
 
 for (const [title, adapterOf, keys] of VARIANTS) {
   test(`${title}: a damaged block costs only its items, and the copy is an ordinary database`, async () => {
@@ -16,7 +16,7 @@ for (const [title, adapterOf, keys] of VARIANTS) {
     await Snowglobe.delete(copy);
     await fill(options, 150, 2);
     await withDatabase(options, (db) => db.updateTable(ADD_INDEX));
-    flipBit(
+    corrupt(
       store,
       keysIn(store, 'segment').find((key) => key.endsWith('.1')),
     );
@@ -50,7 +50,7 @@ for (const [title, adapterOf, keys] of VARIANTS) {
       const values = [...keysIn(store, 'journal'), ...keysIn(store, 'slot')];
       const key = values.at(-5) ?? values[0];
       // Later slots have copies of earlier ones.
-      for (const damaged of key.includes('/slot/') ? values.slice(-5) : [key]) flipBit(store, damaged);
+      for (const damaged of key.includes('/slot/') ? values.slice(-5) : [key]) corrupt(store, damaged);
       await assert.rejects(Snowglobe.open(options), { reason: 'damaged' });
       const storage = new MemoryStorage();
       assert.deepEqual(await Snowglobe.salvage(options, { storage }), { losses: [], skipped: [], damagedJournal: key });
@@ -69,7 +69,7 @@ test('a salvage that cannot succeed leaves the target empty', async () => {
   await assert.rejects(Snowglobe.salvage(options, {}), /already exists/);
   await assert.rejects(salvage({ maxValueBytes: 1_000 }), /too large for the target/);
   await assert.rejects(salvage({ before: (method) => method === 'put' && fill(options, 20, 1) }), { reason: 'taken' });
-  flipBit(store, keysIn(store, 'manifest')[0]);
+  corrupt(store, keysIn(store, 'manifest')[0]);
   await assert.rejects(salvage(), { reason: 'damaged' });
   assert.equal(target.values.size, 0);
 });

@@ -62,6 +62,11 @@ export function flipBit(store, key, at = store.values.get(key).length >> 1, bit 
   store.values.set(key, value);
 }
 
+/** Damage that salvage cannot correct. */
+export function corrupt(store, key) {
+  for (const bit of [0, 1]) flipBit(store, key, undefined, bit);
+}
+
 export async function temporaryDirectory(t) {
   const directory = await mkdtemp(join(tmpdir(), 'snowglobe-'));
   t.after(() => rm(directory, { recursive: true, force: true }));

@@ -8,24 +8,27 @@
 // Each session derives its own key from the data key and a random salt. So a nonce is never reused with one key, even if a copied
 // folder is opened twice. The name of a value is associated data, so swapped values are detected.
 import { joined } from '../../base/bytes.js';
+import { isCore } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
 import { ballotPrefix, cipherKey } from '../keys.js';
 import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js';
 import { getValue, type JournalStorage } from '../values.js';
 import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } from './cipher.js';
+import * as correction from './correction.js';
 import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
-import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, startsValue } from './header.js';
+import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
 import { KeyStore, type Survey } from './key-store.js';
 import type { DataKey, MasterKey } from './wrapped-key.js';
 
 export { databaseKey } from './key-store.js';
+export { correctKey } from './wrapped-key.js';
 export type { MasterKey, Survey };
+export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;
 
 /** An encryption key: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 
-const SALT_BYTES = 16;
 /** The overhead of an encrypted value. */
 const OVERHEAD_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
 
@@ -40,6 +43,8 @@ export class EncryptedStorage implements StorageAdapter {
   readonly sync?: () => Promise<void>;
   /** Set if other databases share the master key. It rotates the key of all of them. */
   onKeyChange: ((key: MasterKey) => Promise<void>) | undefined;
+  /** Set by salvage. Its result, if any, replaces a stored value. */
+  correct: ((name: string, ...value: Parameters<typeof correctValue>) => Promise<Uint8Array | undefined>) | undefined;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #keys: KeyStore;
@@ -137,11 +142,14 @@ export class EncryptedStorage implements StorageAdapter {
   async get(name: string): Promise<Uint8Array | undefined> {
     // Callers read the data key only to detect encryption without a key, so it is hidden here.
     if (name === cipherKey(this.#database) || name.startsWith(ballotPrefix(this.#database))) return undefined;
-    const value = await getValue(this.#storage, name);
-    if (value === undefined) return undefined;
+    const stored = await getValue(this.#storage, name);
+    if (stored === undefined) return undefined;
+    const context = this.#context(name);
+    const value =
+      (!isCore && this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.#key, salt), context))) ||
+      stored;
     const cipher = () => this.#cipher(value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES));
     const frames = value.subarray(HEADER_BYTES + SALT_BYTES);
-    const context = this.#context(name);
     if (isEncrypted(value)) {
       const opened = kindOf(value) === Kind.Value ? await openFrames(await cipher(), frames, context) : undefined;
       if (opened !== undefined) return opened;

@@ -86,14 +86,14 @@ function isAlmostHead(bytes: Uint8Array): boolean {
   return false;
 }
 
-function hasHead(bytes: Uint8Array): boolean {
+export function hasHead(bytes: Uint8Array): boolean {
   if (bytes.length < FRAME_HEAD_BYTES) return false;
   return crc32(bytes.subarray(0, CHECKED_BYTES)) === viewOf(bytes).getUint32(CHECKED_BYTES, true);
 }
 
-const frameBytes = (frame: Uint8Array): number => FRAME_HEAD_BYTES + viewOf(frame).getUint32(0, true);
+export const frameBytes = (frame: Uint8Array): number => FRAME_HEAD_BYTES + viewOf(frame).getUint32(0, true);
 
-function nonceOf(frame: Uint8Array): Uint8Array {
+export function nonceOf(frame: Uint8Array): Uint8Array {
   const nonce = new Uint8Array(NONCE_BYTES);
   nonce.set(frame.subarray(4, CHECKED_BYTES));
   return nonce;

@@ -6,6 +6,8 @@ const VERSION = 8;
 const KIND = 10;
 const CIPHER = 11;
 export const HEADER_BYTES = 12;
+/** In an ordinary value, the salt follows the header. */
+export const SALT_BYTES = 16;
 
 /** An ordinary value, or the wrapped data key. */
 export const Kind = { Value: 0, Key: 1 } as const;

@@ -7,7 +7,7 @@ import { Ballots } from './ballots.js';
 import { KEY_BYTES, randomBytes } from './cipher.js';
 import { isEncrypted } from './header.js';
 import { type KeyVersion, KeyVersions } from './key-versions.js';
-import { type DataKey, type MasterKey, unwrapKey, wrapKey } from './wrapped-key.js';
+import { correctKey, type DataKey, type MasterKey, unwrapKey, WRAPPED_BYTES, wrapKey } from './wrapped-key.js';
 
 /** The metadata of a stored database that is readable without its data key. */
 export interface Survey {
@@ -37,6 +37,9 @@ async function unlock(
 ): Promise<DataKey> {
   const key = (await unwrapKey(wrapped, masterKey)) ?? (await unwrapKey(await readPrepared(), masterKey));
   if (key !== undefined) return key;
+  // Other damage cannot be told from a wrong master key.
+  if (wrapped.length < WRAPPED_BYTES || (await correctKey(wrapped, masterKey)))
+    throw new StorageError('damaged', `the data key of the database "${database}" is damaged`);
   throw new StorageError('key', `the database "${database}" is encrypted with a different key. Nothing was changed`);
 }
 

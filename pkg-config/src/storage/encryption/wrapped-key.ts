@@ -1,5 +1,6 @@
 // The stored form of a data key: `header isWhole:u8 nonce:12 sealed`.
 import { joined } from '../../base/bytes.js';
+import { correctByTrial } from '../../base/flipped-bit.js';
 import { type CryptoKey, cipherOf, KEY_BYTES, randomBytes, TAG_BYTES } from './cipher.js';
 import { NONCE_BYTES } from './frames.js';
 import { HEADER_BYTES, headerOf, isEncrypted, Kind, kindOf } from './header.js';
@@ -20,6 +21,12 @@ export async function wrapKey({ key, isWhole }: DataKey, masterKey: MasterKey): 
   const head = joined([headerOf(Kind.Key), Uint8Array.of(isWhole ? 1 : 0)]);
   const nonce = randomBytes(NONCE_BYTES);
   return joined([head, nonce, await (await cipherOf(masterKey)).seal(key, nonce, head)]);
+}
+
+/** The value that the master key unwraps, if `stored` differs from it in one bit. */
+export async function correctKey(stored: Uint8Array, masterKey: MasterKey): Promise<Uint8Array | undefined> {
+  if (await unwrapKey(stored, masterKey)) return undefined;
+  return correctByTrial(stored, WRAPPED_BYTES, (candidate) => unwrapKey(candidate, masterKey));
 }
 
 export async function unwrapKey(stored: Uint8Array | undefined, masterKey: MasterKey): Promise<DataKey | undefined> {
