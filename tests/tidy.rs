@@ -71,6 +71,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "fast_path",
     "faults",
     "inspect",
+    "changes",
     "snapshot",
     "restore",
     "backup",

@@ -92,11 +92,46 @@ impl<'t, R: Row> Side<'t, R> {
 
 impl<'t, R: Row> Diff<'t, R> {
     pub(super) fn new(before: Option<&'t Node<R>>, after: Option<&'t Node<R>>) -> Self {
-        Diff {
-            before: Side::new(before),
-            after: Side::new(after),
+        let mut diff = Diff {
+            before: Side::new(None),
+            after: Side::new(None),
+        };
+        match (before, after) {
+            (Some(before), Some(after)) if before.is(after) => {}
+            (Some(before), Some(after)) => diff.open_both(before, after),
+            _ => (diff.before, diff.after) = (Side::new(before), Side::new(after)),
         }
+        diff
     }
+
+    /// Continues with two subtrees, without the children or rows that they share at either end.
+    fn open_both(&mut self, before: &'t Node<R>, after: &'t Node<R>) {
+        let (before, after) = match (before, after) {
+            (Node::Leaf(before), Node::Leaf(after)) => {
+                (self.before.rows, self.after.rows) = unshared(before.rows(), after.rows(), R::is_identical);
+                return;
+            }
+            (Node::Branch(before), Node::Branch(after)) => unshared(before.children(), after.children(), Node::is),
+            _ => (std::slice::from_ref(before), std::slice::from_ref(after)),
+        };
+        self.before.nodes.extend(before.iter().rev());
+        self.after.nodes.extend(after.iter().rev());
+    }
+}
+
+/// Two slices without their common prefix and suffix.
+fn unshared<'t, T>(mut a: &'t [T], mut b: &'t [T], is_same: impl Fn(&T, &T) -> bool) -> (&'t [T], &'t [T]) {
+    while let ([own, rest @ ..], [other, others @ ..]) = (a, b)
+        && is_same(own, other)
+    {
+        (a, b) = (rest, others);
+    }
+    while let ([rest @ .., own], [others @ .., other]) = (a, b)
+        && is_same(own, other)
+    {
+        (a, b) = (rest, others);
+    }
+    (a, b)
 }
 
 impl<'t, R: Row> Iterator for Diff<'t, R> {
@@ -151,8 +186,9 @@ impl<'t, R: Row> Iterator for Diff<'t, R> {
                         Ordering::Greater => self.before.open(),
                         Ordering::Less => self.after.open(),
                         Ordering::Equal => {
-                            self.before.open();
-                            self.after.open();
+                            self.before.pass();
+                            self.after.pass();
+                            self.open_both(before, after);
                         }
                     }
                 }

@@ -76,8 +76,7 @@ impl Counters<'_> {
 
     /// The table whose stream a shard chain belongs to.
     pub fn table_of(&self, chain: ShardChainId) -> Option<Rc<Table>> {
-        let (catalog, id) = (self.router.catalog(), self.consumers.shard_chains.get(chain)?.stream());
-        let stream = catalog.streams().iter().find(|stream| stream.id == id)?;
-        catalog.get(stream.table_name.as_str()).cloned()
+        let name = self.consumers.shard_chains.get(chain)?.table_name();
+        self.router.catalog().get(name.as_str()).cloned()
     }
 }

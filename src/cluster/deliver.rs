@@ -180,7 +180,7 @@ impl Cluster {
                         let position = applied.map(Replica::applied).unwrap_or_default();
                         chain.subscribe(route, position, self.replicas.get_mut(route.leader));
                     }
-                    self.consumers.shard_chains.push(chain.id(), *chain);
+                    self.consumers.start_shard_chain(*chain);
                 }
                 Effect::EndShardChain(end) => {
                     let source = self.faults.most_advanced(&self.replicas, &end.partition);

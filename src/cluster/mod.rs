@@ -27,6 +27,7 @@
 //! | `fast_path` | reads and writes without messages |
 //! | `faults` | fault injection and the life cycle of replicas |
 //! | `inspect` | descriptions, the event log, watching |
+//! | `changes` | the tables that have changed |
 //! | `snapshot` | snapshots of committed state |
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
@@ -39,6 +40,7 @@
 mod admin;
 mod admission;
 pub mod backup;
+mod changes;
 mod consumers;
 mod contributors;
 mod counters;
@@ -63,6 +65,7 @@ mod transaction;
 pub use admin::{AdminOptions, REPLICAS};
 pub(crate) use admission::{Claim, End, Kind, end, throttled};
 pub use admission::{MinuteDemand, Replayed, Trial, replay};
+pub use changes::{ChangeCursor, ChangedTables};
 pub use consumers::propagator::Propagator;
 pub use consumers::stream::{RETENTION, ShardChain, retained_from};
 pub use consumers::ttl::SWEEP_STEP;
@@ -94,7 +97,7 @@ use crate::metrics::Metrics;
 use crate::replica::{Replica, ToLeader};
 use crate::request::plan::Work;
 use crate::runs::Pager;
-use crate::table::Catalog;
+use crate::table::{Catalog, TableId};
 use crate::time::{CallersClock, Span, Time};
 use admin::Admin;
 use backup::BackupStore;
@@ -141,6 +144,8 @@ pub struct Cluster {
     backups: BackupStore,
     /// Number of changes that leaders have applied.
     changes: u64,
+    /// The position of the last [`fix_record_times`].
+    record_times: ChangeCursor,
     split_bytes: u64,
     /// Set by [`Cluster::step_by_message`].
     is_stepped: bool,
@@ -160,6 +165,7 @@ impl Clone for Cluster {
             consumers: copied(&self.consumers),
             faults: copied(&self.faults),
             backups: copied(&self.backups),
+            record_times: copied(&self.record_times),
             watcher: copied(&self.watcher),
             suspended: None,
             ..*self
@@ -190,6 +196,7 @@ impl Cluster {
             faults: Faults::default(),
             backups: BackupStore::default(),
             changes: 0,
+            record_times: ChangeCursor::default(),
             split_bytes: options.split_bytes.unwrap_or(limits::PARTITION_BYTES_MAX),
             is_stepped: false,
             watcher: None,
@@ -435,6 +442,10 @@ impl Cluster {
     /// The shard chains of all streams, in id order.
     pub fn shard_chains(&self) -> impl Iterator<Item = &ShardChain> {
         self.consumers.shard_chains.iter()
+    }
+    /// The shard chains of one table's streams, in id order.
+    pub fn shard_chains_of(&self, table: TableId) -> impl Iterator<Item = &ShardChain> {
+        self.consumers.shard_chains_of(table)
     }
     /// A wrapping count of stream records, for detecting new ones.
     pub fn recorded(&self) -> u32 {

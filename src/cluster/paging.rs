@@ -1,5 +1,6 @@
 //! A cluster on stored rows: delivery that waits for blocks, loading for writes, and the cluster's part in a checkpoint.
 
+use super::changes::has_prepared;
 use super::message::{ActorId, ControlMessage, Envelope, Message, Step, Ticket};
 use super::runtime::budget::WorkBudget;
 use super::snapshot_read::leader;
@@ -12,7 +13,7 @@ use crate::request::plan::{ShardRead, Source, Work};
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
 use crate::runs::{Log, Pager, Reader, Round, Unread};
 use crate::store::token::Tokens;
-use crate::table::{FedIndex, StreamId, TableId};
+use crate::table::{ChangeStream, FedIndex, TableId};
 use crate::time::Time;
 use std::rc::Rc;
 
@@ -343,7 +344,7 @@ pub fn derived_snapshot(cluster: &Cluster, derivation: &Derivation, rows: &Table
     };
     let entries = cluster.snapshot(&derivation.table, source);
     // An index that is waiting for its table to become ACTIVE has no partitions yet.
-    if !is_caught_up(cluster) || !entries.has_partitions() {
+    if !is_caught_up(cluster, derivation.table.id) || !entries.has_partitions() {
         return derivation.snapshot(rows);
     }
     debug_assert!(
@@ -362,12 +363,8 @@ pub fn may_lag(cluster: &Cluster) -> bool {
     !cluster.runtime.is_caught_up()
 }
 
-fn is_caught_up(cluster: &Cluster) -> bool {
-    let has_rows = |replica: &&Replica| !matches!(replica.likeness(), Likeness::Mirror(_));
-    let mut replicas = cluster.replicas.iter().filter(has_rows);
-    cluster.runtime.is_caught_up()
-        && !cluster.admin.is_splitting()
-        && replicas.all(|replica| replica.prepared().is_empty())
+fn is_caught_up(cluster: &Cluster, table: TableId) -> bool {
+    cluster.runtime.is_caught_up() && !cluster.admin.is_splitting() && !has_prepared(cluster, table)
 }
 
 /// A second before which no committed row of a table expires, if its sweepers know one.
@@ -375,13 +372,15 @@ pub fn earliest_expiry(cluster: &Cluster, table: TableId) -> Option<u64> {
     cluster
         .consumers
         .earliest_expiry(table, cluster.now())
-        .filter(|_| is_caught_up(cluster))
+        .filter(|_| is_caught_up(cluster, table))
 }
 
 /// Replaces the stored records of a shard chain.
-pub fn set_stream_log(cluster: &mut Cluster, stream: StreamId, lane: u32, log: Log) {
-    let mut chains = cluster.consumers.shard_chains.iter_mut();
-    if let Some(chain) = chains.find(|chain| (chain.stream(), chain.history().lane()) == (stream, lane)) {
+pub fn set_stream_log(cluster: &mut Cluster, stream: &ChangeStream, lane: u32, log: Log) {
+    let id = (cluster.shard_chains_of(stream.table))
+        .find(|chain| (chain.stream(), chain.history().lane()) == (stream.id, lane))
+        .map(|chain| chain.id());
+    if let Some(chain) = id.and_then(|id| cluster.consumers.shard_chains.get_mut(id)) {
         chain.set_log(log);
     }
 }

@@ -4,16 +4,16 @@
 //! indexes: they are derived from the rows.
 
 use super::Cluster;
+use super::changes::ChangedTables;
 use super::consumers::stream::{ShardChain, retained_from};
 use super::topology::{Partition, TableOrIndex};
 use super::transaction::ledger::{Progress, Record};
-use crate::ordered::OrderedMap;
 use crate::replica::{Ballot, Change, Entry, Prepared, Replica};
 use crate::request::plan::Source;
 use crate::rows::TableSnapshot;
 use crate::sort;
 use crate::store::snapshot::{RegionImage, RegionRecord, StreamImage, TableImage};
-use crate::table::{ChangeStream, History, RecordNumber, StreamId, StreamRecord, Table, TableStatus};
+use crate::table::{ChangeStream, History, RecordNumber, StreamRecord, Table, TableStatus};
 use std::rc::Rc;
 
 /// The committed state of a cluster at one point in time.
@@ -54,19 +54,22 @@ pub struct ImageVersion {
 impl Cluster {
     /// The committed state. Later writes do not change it.
     pub fn committed(&self, seed: u64) -> Committed {
+        self.committed_part(seed, &ChangedTables::All)
+    }
+
+    /// The same with only these tables and their streams.
+    pub fn committed_part(&self, seed: u64, changed: &ChangedTables) -> Committed {
         let (generator, [next_table, next_index, next_stream]) = self.admin.counters();
         let catalog = self.admin.catalog();
-        let tables = catalog.after(None).filter(|table| match table.status {
+        let tables = changed.tables(self).into_iter().filter(|table| match table.status {
             TableStatus::Creating | TableStatus::Updating | TableStatus::Active => true,
             TableStatus::Deleting => false,
         });
-        let mut chains: OrderedMap<StreamId, Vec<ShardChainSnapshot>> = OrderedMap::new();
-        for chain in self.shard_chains() {
-            let snapshot = ShardChainSnapshot::of(chain, self);
-            chains.get_or_insert_with(chain.stream(), Vec::new).push(snapshot);
-        }
-        let streams = catalog.streams().iter().map(|stream| {
-            let mut chains = chains.remove(&stream.id).unwrap_or_default();
+        let streams = changed.streams(self).into_iter().map(|stream| {
+            let chains = self
+                .shard_chains_of(stream.table)
+                .filter(|chain| chain.stream() == stream.id);
+            let mut chains: Vec<_> = chains.map(|chain| ShardChainSnapshot::of(chain, self)).collect();
             sort::by_key(&mut chains, |chain| chain.history.first_hash);
             (Rc::clone(stream), chains)
         });
@@ -170,8 +173,17 @@ fn source_of<'a>(chain: &ShardChain, cluster: &'a Cluster) -> Option<&'a Replica
 
 /// Assigns the current time to the stream records that a commit batch stores before their shard chains have created them.
 pub fn fix_record_times(cluster: &mut Cluster) {
-    let last_entry = |chain: &ShardChain| Some((chain.id(), source_of(chain, cluster)?.applied()));
-    let (last_entries, now): (Vec<_>, _) = (cluster.shard_chains().filter_map(last_entry).collect(), cluster.now());
+    if cluster.latest_catalog().streams().is_empty() {
+        return;
+    }
+    let mut cursor = std::mem::take(&mut cluster.record_times);
+    let last_unreceived = |chain: &ShardChain| {
+        let last = source_of(chain, cluster)?.applied();
+        (chain.subscription()?.received()? < last).then_some((chain.id(), last))
+    };
+    let chains = cursor.advance(cluster).shard_chains(cluster).into_iter();
+    let (last_entries, now): (Vec<_>, _) = (chains.filter_map(last_unreceived).collect(), cluster.now());
+    cluster.record_times = cursor;
     for (id, last) in last_entries {
         if let Some(chain) = cluster.consumers.shard_chains.get_mut(id) {
             chain.fix_times(last, now);

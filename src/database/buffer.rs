@@ -12,6 +12,9 @@ const JOURNAL_VALUES: u64 = 256;
 const SHARED_JOURNAL_VALUES: u64 = 128;
 /// Each checkpoint rewrites the catalog, so a large one raises the limits until the journal is this many times as long.
 const JOURNAL_PER_CATALOG: u64 = 2;
+/// A checkpoint also visits every table, index and stream. So a single owner's limits are at least this much for each of them.
+const BYTES_PER_TREE: u64 = 1024;
+const VALUES_PER_TREE: u64 = 4;
 /// The buffer grows to at most this size, and to these shares of the cache, the stored data and the memory limit.
 const GROWN_BYTES_MAX: u64 = 16 << 20;
 const CACHE_SHARE: u64 = 2;
@@ -32,6 +35,7 @@ pub(super) struct Buffer {
     value_bytes: u64,
     divisor: u64,
     may_grow: bool,
+    is_shared: bool,
 }
 
 impl Buffer {
@@ -42,12 +46,8 @@ impl Buffer {
             capacity: 0,
             is_overrun: false,
             limit: 0,
-            value_bytes: JOURNAL_BYTES
-                / if is_shared {
-                    SHARED_JOURNAL_VALUES
-                } else {
-                    JOURNAL_VALUES
-                },
+            value_bytes: JOURNAL_BYTES / SHARED_JOURNAL_VALUES,
+            is_shared,
             divisor: options.journal_divisor,
             may_grow: options.has_timers && !is_shared,
         };
@@ -62,7 +62,14 @@ impl Buffer {
             .min(journal.inventory.listed_bytes() / STORED_SHARE)
             .min(region.executor.memory().limit_bytes() / MEMORY_SHARE)
             .min(GROWN_BYTES_MAX / self.divisor);
-        self.limit = JOURNAL_BYTES.max(JOURNAL_PER_CATALOG * journal.catalogue_bytes as u64) / self.divisor;
+        let mut limit = JOURNAL_BYTES.max(JOURNAL_PER_CATALOG * journal.catalogue_bytes as u64);
+        if !self.is_shared {
+            let cluster = region.cluster();
+            let trees = (cluster.layout().iter().count() + cluster.latest_catalog().streams().len()) as u64;
+            limit = limit.max(trees * BYTES_PER_TREE);
+            self.value_bytes = (JOURNAL_BYTES / JOURNAL_VALUES).min(limit / (trees * VALUES_PER_TREE).max(1));
+        }
+        self.limit = limit / self.divisor;
         self.capacity = self.limit.max(grown);
     }
 

@@ -41,7 +41,7 @@ impl Durability {
 
     /// Whether other regions depend on a catalog being stored: it has a global table, or had one.
     pub fn is_relevant(&self, catalog: &Catalog) -> bool {
-        let has_global = |catalog: &Catalog| catalog.after(None).any(|table| table.concerns_other_regions());
+        let has_global = |catalog: &Catalog| catalog.replicated().next().is_some();
         !self.unstored.is_empty() || has_global(catalog) || has_global(&self.stored_catalog)
     }
 

@@ -177,7 +177,7 @@ fn latest<'e>(executor: &'e Executor, name: &TableName) -> Option<&'e Rc<Table>>
 
 /// The latest definitions of the tables that have replicas in other regions.
 fn global_tables(executor: &Executor) -> Vec<Rc<Table>> {
-    let tables = executor.cluster.latest_catalog().after(None);
+    let tables = executor.cluster.latest_catalog().replicated();
     tables.filter(|table| table.global.is_some()).cloned().collect()
 }
 

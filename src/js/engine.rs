@@ -14,7 +14,7 @@ use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
 use crate::features::Feature;
 use crate::http::{Edge, Exchange, Now, Routed, is_from_console, is_retry};
-use crate::live::{LiveId, list_streams};
+use crate::live::{LiveId, list_streams_of};
 use crate::ordered::OrderedQueue;
 use crate::persistence::{Journal, Preload};
 use crate::region::Region;
@@ -340,14 +340,17 @@ impl Engine {
         self.database.region.now().as_ms()
     }
 
-    /// Every stream that can be read, with iterators that do not expire, as a JS array.
+    /// Every stream that can be read, or those of one table, with iterators that do not expire, as a JS array.
     ///
     /// # Errors
     /// None that data can cause.
-    pub fn feeds(&mut self) -> Result<JsValue, JsValue> {
+    pub fn feeds(&mut self, table: Option<String>) -> Result<JsValue, JsValue> {
         // Without a readable state, subscribers get the error when they read a shard.
-        let feeds = self.database.readable().map(|region| list_streams(&region.executor));
-        let feeds = feeds.unwrap_or_else(|_| list_streams(&self.database.region.executor));
+        let feeds = self
+            .database
+            .readable()
+            .map(|region| list_streams_of(&region.executor, table.as_deref()));
+        let feeds = feeds.unwrap_or_else(|_| list_streams_of(&self.database.region.executor, table.as_deref()));
         to_js(&feeds)
     }
 

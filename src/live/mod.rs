@@ -7,7 +7,7 @@
 mod query;
 mod streams;
 
-pub use streams::{ShardInfo, StreamInfo, list_streams};
+pub use streams::{ShardInfo, StreamInfo, list_streams, list_streams_of};
 
 use crate::cluster::ImageVersion;
 use crate::error::spread::{SpreadFault, Unsupported};

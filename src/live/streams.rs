@@ -46,7 +46,15 @@ pub struct ShardInfo {
 
 /// Every readable stream, including those to Kinesis.
 pub fn list_streams(executor: &Executor) -> Vec<StreamInfo> {
-    let streams = executor.catalog().streams().iter();
+    list_streams_of(executor, None)
+}
+
+/// The same for one table, if it is named.
+pub fn list_streams_of(executor: &Executor, table: Option<&str>) -> Vec<StreamInfo> {
+    let catalog = executor.catalog();
+    let streams = table
+        .map_or(catalog.streams(), |table| catalog.streams_of(table))
+        .iter();
     streams.map(|stream| StreamInfo::of(stream, executor)).collect()
 }
 
@@ -56,7 +64,7 @@ impl StreamInfo {
         let chains = || {
             executor
                 .cluster
-                .shard_chains()
+                .shard_chains_of(stream.table)
                 .filter(|chain| chain.stream() == stream.id)
         };
         let table = executor.catalog().get(stream.table_name.as_str());

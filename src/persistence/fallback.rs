@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 /// Decides which state the readers of a stored region see.
 #[derive(Debug, Default)]
 pub struct Fallback {
-    /// The stored state, then those of the batches in flight, each with its revision. Empty if reads never fall back.
+    /// The stored state, then the changes of the batches in flight, each with its revision. Empty if reads never fall back.
     states: VecDeque<(u32, StoredState)>,
     /// Present while requests do not go to the region itself.
     outage: Option<Box<Outage>>,
@@ -62,7 +62,7 @@ impl Fallback {
         self.states.clear();
     }
 
-    /// Records the state of the batch that the journal has just written.
+    /// Records the state of the batch that the journal has just written. It must be called for every batch.
     pub fn capture(&mut self, journal: &Journal, region: &Region, revision: u32) {
         if !self.states.is_empty() {
             self.states.push_back((revision, StoredState::of(journal, region)));
@@ -71,8 +71,11 @@ impl Fallback {
 
     /// Makes the state that was captured at `revision` the one to fall back to.
     pub fn mark_stored(&mut self, revision: u32) {
-        if let Some(stored) = self.states.iter().rposition(|(captured, _)| *captured == revision) {
-            self.states.drain(..stored);
+        if let Some(count) = self.states.iter().rposition(|(captured, _)| *captured == revision)
+            && let Some((_, mut state)) = self.states.pop_front()
+        {
+            self.states.drain(..count).for_each(|(_, next)| state.apply(next));
+            self.states.push_front((revision, state));
         }
     }
 

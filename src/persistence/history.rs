@@ -16,7 +16,7 @@ use crate::time::Time;
 pub(super) struct StoredHistory {
     /// [`PitrHistory::epoch`] of the history.
     pub epoch: u64,
-    /// The second that was open at the last commit batch.
+    /// The second that was open when a commit batch last compared the table.
     pub second: u64,
 }
 

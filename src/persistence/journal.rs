@@ -1,13 +1,15 @@
 //! Tracks the persisted state of a region, and writes commit batches.
 //!
-//! A commit batch is the difference between the committed state and that of the previous batch. Both are snapshots, so computing it costs
-//! only what has changed. Replication and elections leave no trace in it. A transaction is in a batch whole or not at all, because a
-//! snapshot includes every transaction that has a commit decision.
+//! A commit batch is the difference between the committed state and that of the previous batch. Both are snapshots, and idle tables are
+//! skipped, so it costs only what has changed. Replication and elections leave no trace in it. A transaction is in a batch whole or not at
+//! all, because a snapshot includes every transaction that has a commit decision.
 
 use super::checkpoint::write_tokens;
 use super::history::StoredHistory;
 use super::{DedupCache, Inventory, Subscriptions};
-use crate::cluster::{Cluster, Committed, ShardChainSnapshot, backup, even_shares, paging, token_of};
+use crate::cluster::{
+    ChangeCursor, ChangedTables, Cluster, Committed, ShardChainSnapshot, backup, even_shares, paging, token_of,
+};
 use crate::features::Feature;
 use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
@@ -16,6 +18,7 @@ use crate::request::plan::Source;
 use crate::rows::{Rows, TableSnapshot};
 use crate::runs::Log;
 use crate::shard::ShardState;
+use crate::sort;
 use crate::store::Corrupt;
 use crate::store::records::{Extensions, RecordWriter};
 use crate::store::snapshot::RegionRecord;
@@ -43,6 +46,12 @@ pub struct Journal {
     pub(super) region: Option<RegionRecord>,
     /// The catalogue version of the last batch.
     catalog: Option<u64>,
+    /// The position of the last batch.
+    cursor: ChangeCursor,
+    /// The tables that the last batch has compared.
+    pub compared: ChangedTables,
+    /// Their streams.
+    pub(super) compared_streams: Vec<StreamId>,
     pub(super) tables: OrderedMap<TableId, StoredTable>,
     pub(super) streams: OrderedMap<StreamId, StoredStream>,
     /// Export and import jobs.
@@ -58,7 +67,7 @@ pub struct Journal {
 }
 
 /// A persisted table or backup. A backup's rows are stored like a table's.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct StoredTable {
     pub table: Rc<Table>,
     /// Present for a backup.
@@ -73,7 +82,7 @@ pub(super) struct StoredTable {
 }
 
 /// A persisted stream.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct StoredStream {
     pub stream: Rc<ChangeStream>,
     /// Its shard chains, without their records: holding those would make the next write copy them all.
@@ -129,7 +138,10 @@ impl Journal {
     /// # Errors
     /// None that data can cause.
     pub fn write_batch(&mut self, region: &Region, out: &mut RecordWriter) -> Result<bool, Corrupt> {
-        let (cluster, committed) = (region.cluster(), region.executor.committed());
+        let (cluster, committed) = (region.cluster(), self.take_changed(region));
+        if self.compared.needs_cross_check(cluster) {
+            self.check_skipped(region)?;
+        }
         let before = out.len();
         if let Some(time) = self.set_back.take() {
             out.set_back(time);
@@ -166,17 +178,53 @@ impl Journal {
         if has_changed {
             self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
             out.time(region.now());
-            for (id, stored) in self.streams.iter() {
-                stored.provisional.iter().for_each(|record| out.coming(*id, record));
+            for stored in self.compared_streams.iter().filter_map(|id| self.streams.get(id)) {
+                stored
+                    .provisional
+                    .iter()
+                    .for_each(|record| out.coming(stored.stream.id, record));
             }
         }
         Ok(has_changed)
     }
 
+    /// The committed state of the tables that may have changed since the last call.
+    fn take_changed(&mut self, region: &Region) -> Committed {
+        self.compared = self.cursor.advance(region.cluster());
+        let committed = region.cluster().committed_part(region.executor.seed(), &self.compared);
+        self.compared_streams = committed.streams.iter().map(|(stream, _)| stream.id).collect();
+        committed
+    }
+
+    /// Asserts that the skipped tables and streams would add nothing to the batch. It works on a copy, so that all builds store the same.
+    fn check_skipped(&self, region: &Region) -> Result<(), Corrupt> {
+        let (committed, mut out) = (region.executor.committed(), RecordWriter::new());
+        let mut copy = Journal {
+            tables: self.tables.clone(),
+            streams: self.streams.clone(),
+            ..Journal::new()
+        };
+        for (table, rows) in committed.tables {
+            if !self.compared.contains(table.id) {
+                copy.write_table(region.cluster(), table, rows, &mut out)?;
+            }
+        }
+        for (stream, chains) in committed.streams {
+            if !self.compared_streams.contains(&stream.id) {
+                let is_final = chains.iter().all(|chain| chain.provisional.is_empty());
+                assert!(is_final, "a batch repeats all provisional records");
+                copy.write_stream(stream, chains, &mut out)?;
+            }
+        }
+        assert!(out.is_empty(), "a batch skips only unchanged tables and streams");
+        Ok(())
+    }
+
     /// Marks the current state as persisted, for a checkpoint that must begin before anything changes. Otherwise a region that was loaded
     /// from elsewhere would become one batch of its whole size.
     pub fn mark_persisted(&mut self, region: &Region) {
-        let (cluster, committed) = (region.cluster(), region.executor.committed());
+        self.cursor = ChangeCursor::default();
+        let (cluster, committed) = (region.cluster(), self.take_changed(region));
         self.region = Some(committed.region);
         self.catalog = Some(committed.catalog);
         self.ledger = committed.ledger;
@@ -268,18 +316,20 @@ impl Journal {
 
     /// Drops precede creations, because a new table may reuse a name.
     fn write_dropped(&mut self, cluster: &Cluster, committed: &Committed, out: &mut RecordWriter) {
-        self.tables.retain(|id, stored| {
-            let exists = match &stored.backup {
-                None => committed.tables.iter().any(|(table, _)| table.id == *id),
-                Some(_) => backup::list(cluster).any(|(backup, _)| backup.rows == *id),
-            };
+        let mut tables: Vec<u32> = committed.tables.iter().map(|(table, _)| table.id.0).collect();
+        tables.extend(backup::list(cluster).map(|(backup, _)| backup.rows.0));
+        let mut streams: Vec<u32> = committed.streams.iter().map(|(stream, _)| stream.id.0).collect();
+        sort::ascending(&mut tables);
+        sort::ascending(&mut streams);
+        self.tables.retain(|id, _| {
+            let exists = tables.binary_search(&id.0).is_ok();
             if !exists {
                 out.dropped(*id);
             }
             exists
         });
         self.streams.retain(|id, _| {
-            let exists = committed.streams.iter().any(|(stream, _)| stream.id == *id);
+            let exists = streams.binary_search(&id.0).is_ok();
             if !exists {
                 out.forgotten(*id);
             }

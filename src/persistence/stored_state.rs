@@ -1,14 +1,15 @@
 //! The state of a region as of one commit batch, and the read-only region that can be built from it.
 
 use super::Journal;
+use super::journal::{StoredStream, StoredTable};
 use crate::cluster::backup::{self, PitrHistory, jobs};
-use crate::cluster::{Cluster, TableBuilder, paging};
+use crate::cluster::{ChangedTables, Cluster, TableBuilder, paging};
 use crate::error::Error;
 use crate::executor::{MemoryEstimate, is_eventual_read};
 use crate::region::{Region, RegionOptions};
 use crate::request::plan::{Get, Source, Walk, Work};
 use crate::rows::{Rebase, TableSnapshot};
-use crate::table::{Backup, ChangeStream, History, Recovery, Table, TableStatus, Transfer};
+use crate::table::{Backup, ChangeStream, History, Recovery, Table, TableId, TableStatus, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
 
@@ -22,6 +23,11 @@ const RESERVED_BYTES: usize = 1024 * 1024;
 #[derive(Debug)]
 pub(super) struct StoredState {
     time: Time,
+    /// The open second of the PITR histories. It also advances in the tables that a batch skips.
+    second: u64,
+    /// Whether it has only the tables and streams that may differ from the previous state. It must then be [applied](StoredState::apply).
+    is_partial: bool,
+    /// By id, like the streams.
     tables: Vec<TableState>,
     streams: Vec<(Rc<ChangeStream>, Vec<History>)>,
     transfers: Vec<Rc<Transfer>>,
@@ -41,22 +47,52 @@ struct TableState {
 impl StoredState {
     /// The state of the batch that the journal has just written.
     pub fn of(journal: &Journal, region: &Region) -> Self {
-        let tables = journal.tables.values().map(|stored| TableState {
-            table: Rc::clone(&stored.table),
-            backup: stored.backup.clone(),
-            rows: stored.rows.clone(),
-            recovery: stored.recovery,
-            position: (stored.history.epoch, stored.history.second),
-        });
-        let streams = journal.streams.values();
-        StoredState {
+        let mut state = StoredState {
             time: region.now(),
-            tables: tables.collect(),
-            streams: streams
-                .map(|stored| (Rc::clone(&stored.stream), stored.histories.clone()))
-                .collect(),
-            transfers: journal.transfers.clone(),
+            second: region.cluster().backups().open_second(),
+            is_partial: false,
+            tables: Vec::new(),
+            streams: Vec::new(),
+            transfers: Vec::new(),
+        };
+        let stream = |stored: &StoredStream| (Rc::clone(&stored.stream), stored.histories.clone());
+        if let ChangedTables::Only(ids) = &journal.compared {
+            let streams = journal.compared_streams.iter().filter_map(|id| journal.streams.get(id));
+            state
+                .tables
+                .extend(ids.iter().filter_map(|id| journal.tables.get(id)).map(TableState::of));
+            state.streams.extend(streams.map(stream));
+            state.is_partial = true;
+        } else {
+            state.tables.extend(journal.tables.values().map(TableState::of));
+            state.streams.extend(journal.streams.values().map(stream));
+            state.transfers.clone_from(&journal.transfers);
         }
+        state
+    }
+
+    /// Advances to the state of the next batch.
+    pub fn apply(&mut self, next: StoredState) {
+        if !next.is_partial {
+            *self = next;
+            return;
+        }
+        (self.time, self.second) = (next.time, next.second);
+        for table in next.tables {
+            if let Some(own) = self.position(table.table.id).and_then(|at| self.tables.get_mut(at)) {
+                *own = table;
+            }
+        }
+        for stream in next.streams {
+            let at = self.streams.binary_search_by_key(&stream.0.id, |(own, _)| own.id);
+            if let Some(own) = at.ok().and_then(|at| self.streams.get_mut(at)) {
+                *own = stream;
+            }
+        }
+    }
+
+    fn position(&self, table: TableId) -> Option<usize> {
+        self.tables.binary_search_by_key(&table, |state| state.table.id).ok()
     }
 
     /// Moves its rows to a new checkpoint.
@@ -73,8 +109,8 @@ impl StoredState {
             return false;
         }
         let versions = |table: &Rc<Table>, source| {
-            let mut tables = self.tables.iter().filter(|state| state.backup.is_none());
-            let stored = &tables.find(|state| reads_alike(&state.table, table, source))?.rows;
+            let state = self.tables.get(self.position(table.id)?);
+            let stored = &state.filter(|state| reads_alike(&state.table, table, source))?.rows;
             let rows = cluster.snapshot(table, Source::Table);
             let is_comparable = rows.is_partitioned_like(stored) && Rc::ptr_eq(rows.base()?, stored.base()?);
             (is_comparable && table.global.is_none()).then_some((stored, rows))
@@ -139,7 +175,7 @@ impl StoredState {
             }
             let restored = cluster.restore(TableBuilder::with_rows(Table::clone(&state.table), state.rows.clone()));
             restored.map_err(|_| Error::InternalServerError)?;
-            if let Some((recovery, history)) = state.history(live, self.time) {
+            if let Some((recovery, history)) = state.history(live, self.time, self.second) {
                 backup::load_history(cluster, state.table.id, recovery, history);
             }
         }
@@ -180,8 +216,18 @@ fn reads_alike(stored: &Rc<Table>, table: &Rc<Table>, source: Source) -> bool {
 }
 
 impl TableState {
+    fn of(stored: &StoredTable) -> Self {
+        TableState {
+            table: Rc::clone(&stored.table),
+            backup: stored.backup.clone(),
+            rows: stored.rows.clone(),
+            recovery: stored.recovery,
+            position: (stored.history.epoch, stored.history.second),
+        }
+    }
+
     /// Its PITR history up to `time`. If an unstored change has discarded that history, it begins at `time`.
-    fn history(&self, live: &Region, time: Time) -> Option<(Recovery, PitrHistory)> {
+    fn history(&self, live: &Region, time: Time, open_second: u64) -> Option<(Recovery, PitrHistory)> {
         let recovery = self.recovery?;
         let (epoch, second) = self.position;
         let history = live
@@ -190,7 +236,7 @@ impl TableState {
             .history(self.table.id)
             .filter(|history| history.epoch() == epoch);
         Some(match history {
-            Some(history) => (recovery, history.truncated(second)),
+            Some(history) => (recovery, history.truncated(second.max(open_second))),
             None => {
                 let since_ms = time.whole_ms();
                 let history = PitrHistory::new(epoch, since_ms / 1000, self.rows.clone());

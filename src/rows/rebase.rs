@@ -4,11 +4,14 @@ use super::{Base, Rows, TableSnapshot};
 use crate::ordered::OrderedMap;
 use std::rc::Rc;
 
+/// An insertion into an [`OrderedMap`] takes linear time, so thousands of bases are divided among several.
+const BUCKETS: usize = 31;
+
 /// The successor of each base that a checkpoint has replaced.
 #[derive(Debug, Default)]
 pub struct Rebase {
     /// By the address of the old base.
-    successors: OrderedMap<usize, Successor>,
+    successors: [OrderedMap<usize, Successor>; BUCKETS],
 }
 
 #[derive(Debug)]
@@ -21,15 +24,17 @@ struct Successor {
 impl Rebase {
     /// Adds a base that has the rows of `image`.
     pub fn add(&mut self, image: TableSnapshot, base: Rc<Base>) {
-        if let Some(old) = image.base() {
-            self.successors
-                .insert(Rc::as_ptr(old).addr(), Successor { image, base });
+        if let Some(address) = image.base().map(|old| Rc::as_ptr(old).addr())
+            && let Some(bucket) = self.successors.get_mut(address % BUCKETS)
+        {
+            bucket.insert(address, Successor { image, base });
         }
     }
 
     /// The successor of a base, and its rows as an overlay on that base.
     pub fn successor(&self, old: &Rc<Base>) -> Option<(&Rc<Base>, &TableSnapshot)> {
-        let successor = self.successors.get(&Rc::as_ptr(old).addr())?;
+        let address = Rc::as_ptr(old).addr();
+        let successor = self.successors.get(address % BUCKETS)?.get(&address)?;
         Some((&successor.base, &successor.image))
     }
 

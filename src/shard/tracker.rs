@@ -3,7 +3,7 @@
 
 use super::node::Node;
 use super::rows::RowId;
-use crate::cluster::{Cluster, ImageVersion};
+use crate::cluster::{ChangeCursor, Cluster, ImageVersion};
 use crate::ordered::OrderedMap;
 use crate::request::plan::Source;
 use crate::rows::{Rebase, TableSnapshot};
@@ -13,6 +13,7 @@ use crate::table::TableId;
 #[derive(Debug, Default)]
 pub struct Tracker {
     version: Option<ImageVersion>,
+    cursor: ChangeCursor,
     tables: OrderedMap<TableId, TableSnapshot>,
 }
 
@@ -31,7 +32,7 @@ pub fn track(node: &Node, cluster: &Cluster) {
     }
     let (definitions, catalog) = (node.definitions(), cluster.latest_catalog());
     let mut has_writes = false;
-    for local in catalog.after(None) {
+    for local in tracker.cursor.advance(cluster).tables(cluster) {
         let rows = cluster.snapshot(local, Source::Table);
         let Some(older) = tracker.tables.insert(local.id, rows.clone()) else {
             continue;

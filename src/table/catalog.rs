@@ -5,14 +5,20 @@ use super::{
     TransferId,
 };
 use crate::ordered::{OrderedMap, OrderedSet};
+use crate::sort;
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 /// The tables of a region, in the order of their names, and the streams of their changes.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     tables: OrderedMap<TableName, Rc<Table>>,
+    /// Those that concern other regions.
+    replicated: OrderedMap<TableName, Rc<Table>>,
     /// In the order in which they were enabled. Few: one for a table that has one, and those disabled within a day.
     streams: Vec<Rc<ChangeStream>>,
+    /// The same, sorted by table name on first use.
+    streams_by_table: OnceCell<Rc<Vec<Rc<ChangeStream>>>>,
     /// In the order in which they were made.
     backups: Vec<Rc<Backup>>,
     /// Of tables whose point-in-time recovery is on.
@@ -43,11 +49,17 @@ impl Catalog {
     /// Publishes a snapshot of a table, replacing the one of that name.
     pub fn insert(&mut self, table: Rc<Table>) {
         self.version += 1;
+        if table.concerns_other_regions() {
+            self.replicated.insert(table.name.clone(), Rc::clone(&table));
+        } else {
+            self.replicated.remove(table.name.as_str());
+        }
         self.tables.insert(table.name.clone(), table);
     }
     /// Forgets a table that was deleted.
     pub fn remove(&mut self, name: &str) -> Option<Rc<Table>> {
         self.version += 1;
+        self.replicated.remove(name);
         self.tables.remove(name)
     }
     /// The table that a caller means by `name_or_arn`, whatever its status.
@@ -70,6 +82,11 @@ impl Catalog {
         tables.iter().map(|(_, table)| table)
     }
 
+    /// The tables that [concern other regions](Table::concerns_other_regions), in the order of their names.
+    pub fn replicated(&self) -> impl Iterator<Item = &Rc<Table>> {
+        self.replicated.values()
+    }
+
     /// Counts its changes: while it is the same, so are the tables and streams.
     pub fn version(&self) -> u64 {
         self.version
@@ -82,7 +99,19 @@ impl Catalog {
     /// Those streams, to be changed.
     pub fn streams_mut(&mut self) -> &mut Vec<Rc<ChangeStream>> {
         self.version += 1;
+        self.streams_by_table.take();
         &mut self.streams
+    }
+    /// The streams of the tables that have or had this name, in the order in which they were enabled.
+    pub fn streams_of(&self, table: &str) -> &[Rc<ChangeStream>] {
+        let sorted = self.streams_by_table.get_or_init(|| {
+            let mut streams = self.streams.clone();
+            sort::by(&mut streams, |a, b| a.table_name.as_str().cmp(b.table_name.as_str()));
+            Rc::new(streams)
+        });
+        let (_, rest) = sorted.split_at(sorted.partition_point(|stream| stream.table_name.as_str() < table));
+        rest.split_at(rest.partition_point(|stream| stream.table_name.as_str() == table))
+            .0
     }
     /// The backups, in the order in which they were made.
     pub fn backups(&self) -> &[Rc<Backup>] {
@@ -174,9 +203,9 @@ impl Catalog {
     pub fn stream(&self, arn: &str) -> Option<&Rc<ChangeStream>> {
         let (_, path) = arn.strip_prefix("arn:")?.split_once(":table/")?;
         let (table, label) = path.split_once("/stream/")?;
-        self.streams
+        self.streams_of(table)
             .iter()
-            .find(|stream| stream.table_name.as_str() == table && Label(stream.label_ms).to_string() == label)
+            .find(|stream| Label(stream.label_ms).to_string() == label)
     }
 }
 

@@ -259,8 +259,8 @@ export abstract class Backend {
   }
 
   /** Every stream that can be read, regardless of the simulated network. */
-  feeds(): readonly Feed[] {
-    return this.use((state) => state.feeds()) as readonly Feed[];
+  feeds(table?: string): readonly Feed[] {
+    return this.use((state) => state.feeds(table)) as readonly Feed[];
   }
 
   /** Switches the collection of messages and traffic for `cluster.watch()` on or off. */

@@ -43,7 +43,7 @@ export interface Engine {
   describe(): unknown;
   contributors(table: string, index?: string): unknown;
   /** Every stream that can be read, with iterators that do not expire: a list of `Feed`. */
-  feeds(): unknown;
+  feeds(table?: string): unknown;
   /** Runs a command on the stored position of a named subscription: see `streams/positions.ts`. */
   subscriptions(action: string, source: string, name: string, shards: string[], places: string[]): string[];
   /** The events after the first `after`: an `EventLog`. */

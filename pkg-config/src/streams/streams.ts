@@ -117,6 +117,7 @@ export class Streams {
     const { arn } = feed;
     return this.start(table, options, {
       ...delivery,
+      table,
       select: isNamed ? own : (feeds) => feeds.filter((one) => one.arn === arn),
       isReadFromOldest: (one) => one.arn === arn && options.startingPosition === 'TRIM_HORIZON',
     });

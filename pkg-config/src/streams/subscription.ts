@@ -18,6 +18,8 @@ import { sleep, streamsAdvanced } from './waits.js';
 
 /** What a subscription is to do. */
 export interface Plan<Item> {
+  /** Set if all of its streams belong to one table. */
+  readonly table?: string;
   /** The streams to read, among those there are: the oldest first. */
   select(feeds: readonly Feed[]): readonly Feed[];
   /** Whether a new subscription reads the records that a stream has already. */
@@ -197,7 +199,7 @@ export class StreamSubscription {
   }
 
   private selected(): readonly Feed[] {
-    return this.plan.select(this.reach.backend.feeds());
+    return this.plan.select(this.reach.backend.feeds(this.plan.table));
   }
 
   /**

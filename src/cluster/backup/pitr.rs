@@ -81,6 +81,16 @@ impl PitrHistory {
         }
     }
 
+    /// [`PitrHistory::advance`] for a table without unrecorded changes.
+    pub(super) fn skip_to(&mut self, second: u64) {
+        self.current = self.current.max(second);
+    }
+
+    /// Whether all changes up to `rows` are recorded.
+    pub(super) fn ends_with(&self, rows: &TableSnapshot) -> bool {
+        rows.changes_since(&self.rows).iter().next().is_none()
+    }
+
     /// Records the changes that lead to `rows`, dated to `second` or to the open second if that is later.
     pub fn record(&mut self, second: u64, rows: TableSnapshot) {
         self.current = self.current.max(second);

@@ -1,8 +1,8 @@
 //! The state behind backups, PITR and exports. It reads the cluster's rows and never changes the cluster.
 
 use super::PitrHistory;
-use crate::cluster::Cluster;
 use crate::cluster::admin::Exported;
+use crate::cluster::{ChangeCursor, ChangedTables, Cluster};
 use crate::features::Feature;
 use crate::ordered::OrderedMap;
 use crate::request::plan::{RestoreSource, Source};
@@ -11,6 +11,9 @@ use crate::table::{Table, TableId, TransferId};
 use crate::time::Time;
 use std::ops::Range;
 use std::rc::Rc;
+
+/// The retention period is applied to idle tables at this interval, in seconds.
+const IDLE_EXPIRY_SECONDS: u64 = 3600;
 
 /// The rows of backups, PITR histories and pending exports. Their definitions are in the catalogue.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +29,10 @@ pub struct BackupStore {
     first_seconds: OrderedMap<TableId, TableSnapshot>,
     /// The open second of the histories; `None` without any.
     second: Option<u64>,
+    /// The last second in which PITR was enabled for a table.
+    last_enabled: u64,
+    /// The position at which the open second began.
+    cursor: ChangeCursor,
 }
 
 /// The content of an export.
@@ -41,6 +48,11 @@ impl BackupStore {
     /// The PITR history of a table, if PITR is enabled.
     pub fn history(&self, table: TableId) -> Option<&PitrHistory> {
         self.histories.get(&table).filter(|_| Feature::Backups.is_built())
+    }
+
+    /// No history has an open second before this one.
+    pub fn open_second(&self) -> u64 {
+        self.second.unwrap_or(0)
     }
 
     /// Whether the open second has ended. Checked before every change, so it must stay trivial.
@@ -65,6 +77,7 @@ impl BackupStore {
 
     /// Starts or drops a table's history, to match its PITR setting.
     pub(super) fn set_pitr(&mut self, cluster: &Cluster, id: TableId, since_ms: Option<u64>) {
+        self.last_enabled = self.last_enabled.max(since_ms.unwrap_or(0) / 1000);
         match since_ms {
             None => {
                 self.histories.remove(&id);
@@ -91,7 +104,21 @@ impl BackupStore {
             return;
         }
         let now_ms = cluster.now().whole_ms();
+        let (mut changed, open) = (self.cursor.advance(cluster), self.open_second());
+        if open <= self.last_enabled || open / IDLE_EXPIRY_SECONDS < now_ms / 1000 / IDLE_EXPIRY_SECONDS {
+            changed = ChangedTables::All;
+        }
         for (id, history) in self.histories.iter_mut() {
+            if !changed.contains(*id) {
+                if changed.needs_cross_check(cluster)
+                    && let Some(table) = cluster.admin.table(*id)
+                {
+                    let rows = cluster.snapshot(table, Source::Table);
+                    assert!(history.ends_with(&rows), "PITR skips only unchanged tables");
+                }
+                history.skip_to(now_ms / 1000);
+                continue;
+            }
             let rows = cluster.admin.table(*id).map(|table| {
                 let rows = cluster.snapshot(table, Source::Table);
                 history.advance(now_ms / 1000, rows.clone());

@@ -28,6 +28,25 @@ pub struct Consumers {
     pub sweepers: Slots<Sweeper>,
     /// Number of stream records written; wraps.
     pub recorded: u32,
+    shard_chain_ids: IdsByTable,
+    sweeper_ids: IdsByTable,
+}
+
+/// The slots of each table's actors, in ascending order. It includes those that have become empty.
+#[derive(Clone, Debug, Default)]
+struct IdsByTable(Vec<(TableId, u32)>);
+
+impl IdsByTable {
+    fn add(&mut self, table: TableId, id: u32) {
+        self.0
+            .insert(self.0.partition_point(|(own, _)| *own <= table), (table, id));
+    }
+
+    #[inline(never)]
+    fn of(&self, table: TableId) -> &[(TableId, u32)] {
+        let (_, rest) = self.0.split_at(self.0.partition_point(|(own, _)| *own < table));
+        rest.split_at(rest.partition_point(|(own, _)| *own == table)).0
+    }
 }
 
 impl SlotId<Propagator> for PropagatorId {
@@ -51,18 +70,30 @@ impl Consumers {
         self.propagators.push(id, Propagator::new(id));
     }
     pub fn start_sweeper(&mut self, sweeper: Sweeper) {
+        self.sweeper_ids.add(sweeper.table(), sweeper.id().0);
         self.sweepers.push(sweeper.id(), sweeper);
+    }
+    pub fn start_shard_chain(&mut self, chain: ShardChain) {
+        self.shard_chain_ids.add(chain.table(), chain.id().0);
+        self.shard_chains.push(chain.id(), chain);
+    }
+
+    pub fn shard_chains_of(&self, table: TableId) -> impl Iterator<Item = &ShardChain> {
+        let ids = self.shard_chain_ids.of(table).iter();
+        ids.filter_map(|(_, id)| self.shard_chains.get(ShardChainId(*id)))
     }
 
     /// Starts a sweep in each partition that has expired items. Returns the time of the next sweep.
     pub fn expedite_sweeps(&mut self, out: &mut Runtime) -> Option<Time> {
+        out.cancel_maintenance_timers_of(&|actor| matches!(actor, ActorId::Sweeper(_)));
         let sweepers = self.sweepers.iter_mut();
         sweepers.filter_map(|sweeper| sweeper.expedite(out)).min()
     }
 
     /// A second before which no row of a table expires, as far as its sweepers have read the log. `None` if they cannot tell.
     pub fn earliest_expiry(&self, table: TableId, now: Time) -> Option<u64> {
-        let sweepers = self.sweepers.iter().filter(|sweeper| sweeper.table() == table);
+        let ids = self.sweeper_ids.of(table).iter();
+        let sweepers = ids.filter_map(|(_, id)| self.sweepers.get(SweeperId(*id)));
         sweepers.map(|sweeper| sweeper.earliest_stated(now)).min().flatten()
     }
 

@@ -38,6 +38,8 @@ pub struct Runtime {
     sent: u64,
     due: VecDeque<Due>,
     delayed: BinaryHeap<Delayed>,
+    /// How many of those are not timers.
+    in_transit: usize,
     network: Network,
     links: Links,
     /// Present while any partition is active.
@@ -131,6 +133,7 @@ impl Runtime {
             sent: 0,
             due: VecDeque::new(),
             delayed: BinaryHeap::new(),
+            in_transit: 0,
             network,
             links: Links::default(),
             faults: None,
@@ -350,8 +353,13 @@ impl Runtime {
 
     /// Cancels the timers that an actor needs only while its partition is active.
     pub fn cancel_maintenance_timers(&mut self, actor: ActorId) {
+        self.cancel_maintenance_timers_of(&|own| own == actor);
+    }
+
+    /// The same for several actors, in one pass over the queue.
+    pub fn cancel_maintenance_timers_of(&mut self, is_selected: &dyn Fn(ActorId) -> bool) {
         let is_maintenance_timer = |Envelope { from, to, message }: &Envelope| {
-            *from == actor && *to == actor && message.is_maintenance_timer()
+            from == to && is_selected(*to) && message.is_maintenance_timer()
         };
         self.delayed.retain(|delayed| !is_maintenance_timer(&delayed.envelope));
     }
@@ -362,6 +370,7 @@ impl Runtime {
         } else {
             self.sent += 1;
             let order = DeliveryOrder { at, sent: self.sent };
+            self.in_transit += usize::from(envelope.from != envelope.to);
             self.delayed.push(Delayed { order, envelope });
         }
     }
@@ -409,7 +418,9 @@ impl Runtime {
             (Some(_), None) => self.due.pop_front()?.envelope,
             (_, Some(delayed)) if delayed.at <= until.max(self.now) => {
                 self.now = self.now.max(delayed.at);
-                self.delayed.pop()?.envelope
+                let envelope = self.delayed.pop()?.envelope;
+                self.in_transit -= usize::from(envelope.from != envelope.to);
+                envelope
             }
             (_, Some(_) | None) => return None,
         };

@@ -111,8 +111,7 @@ impl Runtime {
 
     /// Whether every log consumer has processed every committed entry.
     pub fn is_caught_up(&self) -> bool {
-        let is_timer = |envelope: &Envelope| envelope.from == envelope.to;
         let is_idle = self.due.is_empty() && !self.is_stalled() && !self.budget.has_postponed_rows();
-        self.is_instant && is_idle && self.delayed.iter().all(|delayed| is_timer(&delayed.envelope))
+        self.is_instant && is_idle && self.in_transit == 0
     }
 }

@@ -160,6 +160,8 @@ pub fn even_shares(count: u32) -> impl Iterator<Item = PartitionHash> {
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
     places: OrderedMap<TableOrIndex, Rc<Partitions>>,
+    /// The table or index of each of those partitions.
+    owners: OrderedMap<PartitionId, TableOrIndex>,
     splits: Vec<Rc<PartitionSplit>>,
 }
 
@@ -171,31 +173,44 @@ impl Layout {
     }
     /// Adds a table or index.
     pub fn insert(&mut self, place: TableOrIndex, partitions: Partitions) {
+        self.remove(place);
+        for partition in partitions.all() {
+            self.owners.insert(partition.id, place);
+        }
         self.places.insert(place, Rc::new(partitions));
     }
     /// Removes a table or index.
     pub fn remove(&mut self, place: TableOrIndex) -> Option<Rc<Partitions>> {
-        self.places.remove(&place)
+        let partitions = self.places.remove(&place)?;
+        for partition in partitions.all() {
+            self.owners.remove(&partition.id);
+        }
+        Some(partitions)
+    }
+    /// The table or index of a partition.
+    pub fn owner_of(&self, id: PartitionId) -> Option<TableOrIndex> {
+        self.owners.get(&id).copied()
     }
     /// A partition by id, for modification.
     pub fn partition_mut(&mut self, id: PartitionId) -> Option<&mut Partition> {
-        let mut places = self.places.iter_mut();
-        let (_, partitions) = places.find(|(_, partitions)| partitions.0.iter().any(|known| known.id == id))?;
+        let partitions = self.places.get_mut(self.owners.get(&id)?)?;
         Rc::make_mut(partitions).0.iter_mut().find(|known| known.id == id)
     }
     /// A partition by id, with its table or index.
     pub fn find(&self, id: PartitionId) -> Option<(TableOrIndex, &Partition)> {
-        let mut all = self.places.iter().flat_map(|(place, partitions)| {
-            let of = *place;
-            partitions.all().iter().map(move |partition| (of, partition))
-        });
-        all.find(|(_, partition)| partition.id == id)
+        let owner = self.owner_of(id)?;
+        let mut partitions = self.places.get(&owner)?.all().iter();
+        Some((owner, partitions.find(|partition| partition.id == id)?))
     }
     /// Replaces a partition with its two children.
     pub fn split(&mut self, of: TableOrIndex, split: Rc<PartitionSplit>, children: [Partition; 2]) {
         if let Some(partitions) = self.places.get_mut(&of) {
             let known = &mut Rc::make_mut(partitions).0;
             if let Some(at) = known.iter().position(|known| known.id == split.parent) {
+                self.owners.remove(&split.parent);
+                for child in &children {
+                    self.owners.insert(child.id, of);
+                }
                 known.splice(at..=at, children);
                 self.splits.push(split);
             }

@@ -269,7 +269,7 @@ impl Journal {
         }
         for StreamJob { stream, chains, .. } in streams {
             for (history, job, _) in chains {
-                paging::set_stream_log(region.cluster_mut(), stream.id, history.lane(), job.log().clone());
+                paging::set_stream_log(region.cluster_mut(), &stream, history.lane(), job.log().clone());
             }
         }
         paging::rebase(region.cluster_mut(), &rebase);

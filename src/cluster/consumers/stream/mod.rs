@@ -15,7 +15,7 @@ use crate::cluster::runtime::Runtime;
 use crate::error::Error;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::runs::{Log, Unread};
-use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView, TableName};
+use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView, TableId, TableName};
 use crate::time::{Span, Time};
 use record_times::RecordTimes;
 use std::rc::Rc;
@@ -36,7 +36,9 @@ const SHARD_LIFE_MS: u64 = 4 * 60 * 60 * 1000;
 pub struct Recording {
     /// The stream.
     pub stream: StreamId,
-    /// The table, for errors.
+    /// The table.
+    pub table_id: TableId,
+    /// Its name, for errors.
     pub table: TableName,
     /// The table's key schema.
     pub schema: KeySchema,
@@ -49,6 +51,7 @@ impl Recording {
     pub fn of(stream: &ChangeStream) -> Rc<Self> {
         Rc::new(Recording {
             stream: stream.id,
+            table_id: stream.table,
             table: stream.table_name.clone(),
             schema: stream.schema.clone(),
             view: stream.view,
@@ -90,6 +93,14 @@ impl ShardChain {
     pub fn stream(&self) -> StreamId {
         self.recording.stream
     }
+    /// The table of that stream, which may have been deleted.
+    pub fn table(&self) -> TableId {
+        self.recording.table_id
+    }
+    /// The name of that table.
+    pub fn table_name(&self) -> &TableName {
+        &self.recording.table
+    }
     /// Its shards and records.
     pub fn history(&self) -> &History {
         &self.history
@@ -103,11 +114,9 @@ impl ShardChain {
         self.subscription.as_ref()
     }
 
-    /// Assigns `now` to the log entries up to `last` that it has not received, unless they have a time.
+    /// Assigns `now` to the log entries up to `last`, which it has not received, unless they have a time.
     pub(in crate::cluster) fn fix_times(&mut self, last: SequenceNumber, now: Time) {
-        if (self.subscription().and_then(Subscription::received)).is_some_and(|received| received < last) {
-            self.times.fix(last, now);
-        }
+        self.times.fix(last, now);
     }
 
     /// Its history with `entries`, which it has not received yet, as if they arrived at `now`.

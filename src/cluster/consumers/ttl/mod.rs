@@ -266,12 +266,11 @@ impl Sweeper {
         self.arm_timer(out);
     }
 
-    /// Replaces the timer: with an immediate sweep if a row has expired, or else with one for the earliest expiry.
+    /// Replaces its cancelled timer: with an immediate sweep if a row has expired, or else with one for the earliest expiry.
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
         let has_expired = self.has_expired(now);
-        out.cancel_maintenance_timers(own);
         self.deadline = has_expired.then_some(now);
         if has_expired {
             out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
