@@ -25,7 +25,8 @@ export function partsOf(
   value: Uint8Array,
   bytesMax = storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES,
 ): { key: string; value: Uint8Array }[] {
-  return Array.from({ length: Math.max(Math.ceil(value.length / bytesMax), 1) }, (_, part) => ({
+  if (value.length <= bytesMax) return [{ key, value }];
+  return Array.from({ length: Math.ceil(value.length / bytesMax) }, (_, part) => ({
     key: partKey(key, part),
     value: value.subarray(part * bytesMax, (part + 1) * bytesMax),
   }));
