@@ -14,7 +14,7 @@ const SHARED_JOURNAL_VALUES: u64 = 128;
 const JOURNAL_PER_CATALOG: u64 = 2;
 /// A checkpoint also visits every table, index and stream. So a single owner's limits are at least this much for each of them.
 const BYTES_PER_TREE: u64 = 1024;
-const VALUES_PER_TREE: u64 = 4;
+const VALUES_PER_TREE: u64 = 2;
 /// The buffer grows to at most this size, and to these shares of the cache, the stored data and the memory limit.
 const GROWN_BYTES_MAX: u64 = 16 << 20;
 const CACHE_SHARE: u64 = 2;

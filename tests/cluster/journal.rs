@@ -3,7 +3,7 @@
 use super::door::{Door, network, put_body};
 use super::storage::snapshot;
 use oorandom::Rand64;
-use snowglobe::cluster::{Network, Target};
+use snowglobe::cluster::{ChangedTables, Network, Target};
 use snowglobe::persistence::{Batch, BatchSequencer, CheckpointOptions, CheckpointStep, Fallback, Journal, Replay};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
@@ -297,6 +297,25 @@ fn options(seed: u64, network: Network) -> RegionOptions {
         partitions: 1 + (seed % 3) as u32,
         ..RegionOptions::default()
     }
+}
+
+#[test]
+fn a_batch_compares_only_the_tables_that_were_used() {
+    let mut owner = Owner::new(RegionOptions::default());
+    for name in ["Idle", "Things", "Unused"] {
+        let definition = TABLE.replace("\"T\"", &format!("\"{name}\""));
+        owner.door.ok(Operation::CreateTable, &definition);
+    }
+    owner.door.settle();
+    owner.save();
+    for number in 0..5 {
+        owner.door.put(number, "red");
+        assert!(owner.save());
+        assert!(matches!(&owner.journal.compared, ChangedTables::Only(ids) if ids.len() == 1));
+    }
+    assert!(!owner.save());
+    assert_eq!(owner.journal.compared, ChangedTables::Only(Vec::new()));
+    assert_same(&owner.reopen(RegionOptions::default()), &owner, "after the puts");
 }
 
 #[test]
