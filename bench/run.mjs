@@ -1,7 +1,7 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,overwrites,slow-storage,
-// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread`
-// selects sections; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
+// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,soak`
+// selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 
 import { spawnSync } from 'node:child_process';
@@ -15,6 +15,7 @@ import { measureFiles } from './files.mjs';
 import { measureFirst } from './first.mjs';
 import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
+import { measureIdleTables } from './idle-tables.mjs';
 import { measureCapacity, measureLarge } from './large.mjs';
 import { measureLive } from './live.mjs';
 import { measureOverwrites } from './overwrites.mjs';
@@ -58,11 +59,12 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,large,ycsb,overwrites,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,idle-tables,large,ycsb,overwrites,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
 
-const { values: options } = parseArgs({
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     quick: { type: 'boolean', default: false },
     only: { type: 'string' },
@@ -73,7 +75,12 @@ const { values: options } = parseArgs({
     items: { type: 'string', default: '1000' },
   },
 });
-const sections = new Set((options.only ?? (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS)).split(','));
+const selected = [...positionals, ...(options.only?.split(',') ?? [])];
+const unknown = positionals.find((name) => !`${SECTIONS},capacity,large-object,10gb,soak`.split(',').includes(name));
+if (unknown !== undefined) throw new RangeError(`There is no section ${unknown}`);
+const sections = new Set(
+  selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
+);
 const scale = Number(options.scale ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE));
 if (!(scale > 0 && Number.isFinite(scale))) throw new RangeError(`--scale expects a positive number, got ${options.scale}`);
 if (options.write) writeTablesToPage();
@@ -88,6 +95,8 @@ if (options.baseline) await againstBaseline();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
+if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
+if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('ycsb')) await measureYcsb({ scale, rounds });
 if (sections.has('overwrites')) await measureOverwrites({ scale });
@@ -285,5 +294,5 @@ async function overHttp() {
   printComparison('Over HTTP, with the AWS SDK', results, OPERATIONS, 'stub (canned bodies)', HTTP_TARGETS);
   for (const subject of subjects) await subject.close();
   // Sockets that the SDK keeps alive are no reason to stay.
-  process.exit(0);
+  process.exit();
 }
