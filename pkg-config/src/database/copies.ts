@@ -48,19 +48,43 @@ export function shareStorage({ loader }: Session, copy: Engine): Loader | undefi
 }
 
 /** Loads the stored rows of a copy if they fit in memory, because it may outlive its origin. */
+async function pin(copy: Engine): Promise<void> {
+  const loader = loaders.get(copy);
+  await loader?.until(() => {
+    loader.throwIfUnavailable();
+    return copy.pin() || undefined;
+  });
+}
+
 async function pinned(session: Session, copy: Engine): Promise<LocalDatabase> {
-  const loader = shareStorage(session, copy);
+  shareStorage(session, copy);
   try {
-    await loader?.until(() => {
-      loader.throwIfUnavailable();
-      return copy.pin() || undefined;
-    });
+    await pin(copy);
   } catch (error) {
     if (!isTrap(error)) copy.free();
     session.check();
     throw error;
   }
   return inMemory(session.module, copy);
+}
+
+/** The views of each session that read on demand. One that the application has dropped must not retain stored data. */
+const lazyViews = /* @__PURE__ */ new WeakMap<Session, WeakRef<Engine>[]>();
+
+/** Lets a view read on demand, and loads it only if it is still open when its origin closes. */
+function pinnedAtClose(session: Session, view: Engine): LocalDatabase {
+  shareStorage(session, view);
+  const isOpen = (engine?: Engine): engine is Engine => engine !== undefined && !loaders.get(engine)!.isStopped;
+  const views = [...(lazyViews.get(session) ?? []).filter((other) => isOpen(other.deref())), new WeakRef(view)];
+  lazyViews.set(session, views);
+  session.beforeClose = async () => {
+    for (const reference of views) {
+      const engine = reference.deref();
+      // The view's own reads report a failure.
+      if (isOpen(engine) && !session.hasFailed) await pin(engine).catch(() => {});
+    }
+  };
+  return inMemory(session.module, view);
 }
 
 /** A fork of an engine, with its schema version. */
@@ -78,8 +102,11 @@ export async function forkOf(session: Session): Promise<Copy> {
   };
 }
 
-/** @throws RangeError if the time is in the future, or outside the PITR history of every table */
-export async function pastOf(session: Session, ms: number): Promise<Copy> {
+/**
+ * @param isPermanent whether the session keeps its storage until it is closed. An eviction or a failover leaves no time to load the view.
+ * @throws RangeError if the time is in the future, or outside the PITR history of every table
+ */
+export async function pastOf(session: Session, ms: number, isPermanent: boolean): Promise<Copy> {
   const time = new Date(ms).toISOString();
   if (ms > session.time()) throw new RangeError(`${time} is in the future: db.at() requires a past time`);
   const engine = await storedCopy(session, (present) => present.at(Math.floor(ms / 1000)));
@@ -90,7 +117,8 @@ export async function pastOf(session: Session, ms: number): Promise<Copy> {
     );
   }
   const clock = session.clock.fork();
-  return { local: await session.holdStorage(() => pinned(session, engine)), clock };
+  const isLazy = isPermanent && session.isOpen && session.loader !== undefined && typeof WeakRef === 'function';
+  return { local: isLazy ? pinnedAtClose(session, engine) : await session.holdStorage(() => pinned(session, engine)), clock };
 }
 
 /** Takes a snapshot. Its chunks are read on demand, and `end` releases it. */

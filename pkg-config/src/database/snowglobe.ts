@@ -395,7 +395,7 @@ export class Snowglobe {
     this.shards?.checkMethod('at');
     const ms = typeof time === 'number' ? time : time?.getTime?.();
     if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or epoch milliseconds, not ${String(time)}`);
-    const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms));
+    const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms, session === this.backend));
     const past = await this.openCopy(copy);
     // A snapshot does not record that it is read-only.
     if (!('local' in copy))

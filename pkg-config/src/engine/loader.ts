@@ -58,6 +58,10 @@ export class Loader {
     readonly source: SegmentSource,
   ) {}
 
+  get isStopped(): boolean {
+    return this.#stopped !== undefined;
+  }
+
   /** The round that has been in flight for the longest time. */
   get oldestRound(): object | undefined {
     return this.#rounds.keys().next().value;

@@ -47,6 +47,8 @@ export interface SessionPersistence {
   probe?(): Promise<void>;
   /** Why newer checkpoints than the one that was opened could not be read. */
   readonly damagedCheckpoints?: readonly Error[];
+  /** Whether it was opened in an earlier format, which the first write migrates. */
+  readonly isLegacy?: boolean;
   /** Resolves once the current state is stored. */
   save(): Promise<void>;
   /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */
@@ -146,6 +148,8 @@ export class Session extends Backend implements EncodedResponse {
   private readonly heldResponses = new Set<object>();
   private onReleased: (() => void) | undefined;
   private held: Promise<void> | undefined;
+  /** Runs at `close()`, while the storage is still readable. It must not reject. */
+  beforeClose: (() => Promise<void>) | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -680,6 +684,11 @@ export class Session extends Backend implements EncodedResponse {
     if (this.watchers.size > 0) this.notify();
   }
 
+  /** Sets the TTL timer without a request. Overdue items are deleted in the next tick, so that the caller can subscribe to a stream first. */
+  resumeTtl(): void {
+    if (this.isOpen && !Number.isNaN(this.use((engine) => engine.sweep()))) this.schedule();
+  }
+
   /** Resolves after the next event that is due. */
   nextTick(): Promise<void> {
     return new Promise((resolve) => {
@@ -846,6 +855,7 @@ export class Session extends Backend implements EncodedResponse {
     // After a trap, this only waits until the storage is closed.
     try {
       if (this.held !== undefined) await this.held;
+      if (this.beforeClose !== undefined) await this.beforeClose();
       if (this.heldResponses.size > 0) await new Promise<void>((resolve) => (this.onReleased = resolve));
       await this.persistence?.close();
     } finally {
