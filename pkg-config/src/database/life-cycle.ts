@@ -1,5 +1,6 @@
 // The life cycle of a database around its opening: the upgrade of its schema, and its deletion.
 
+import { isVirtual } from '../base/clock.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { nodeModule } from '../base/node-modules.js';
@@ -54,10 +55,17 @@ export function openMigrated(settings: Settings, open: () => Promise<DatabaseHan
       }
       location?.add(handle);
       handle.serve();
+      resumeTtl(settings, handle);
       if (settings.persistentStorage) requestPersistence(settings);
       return handle.db;
     }
   });
+}
+
+/** For a single owner; other backends schedule their own work. An opening alone must not migrate the stored format. */
+function resumeTtl({ clock }: Settings, { opened: { backend } }: DatabaseHandle): void {
+  const { session } = backend;
+  if (session === backend && session.persistence?.isLegacy === false && !isVirtual(clock)) session.resumeTtl();
 }
 
 /** Lets a deletion close a database that was opened in another way. */

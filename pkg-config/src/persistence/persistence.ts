@@ -55,6 +55,7 @@ export async function abandonedStores(): Promise<void> {
 /** Stores the changes of one engine. */
 export class Persistence<Engine extends StoredEngine> {
   readonly damagedCheckpoints: readonly Error[];
+  readonly isLegacy: boolean;
   /** Set by the owner of the engine. */
   onTrap: (cause: unknown) => void = () => {};
   /** Set likewise. Called when changes were stored, or could not be. */
@@ -120,6 +121,7 @@ export class Persistence<Engine extends StoredEngine> {
     loaders.set(engine, this.#loader);
     const { checkpoint, journalBytes, journalValues } = found;
     const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';
+    this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
     this.#hasRoot = checkpoint?.pages.size === 0;
     engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,

@@ -70,6 +70,8 @@ export interface Found<Engine> {
   readonly journalBytes: number;
   /** How many values that is. */
   readonly journalValues: number;
+  /** Whether the last of them has a format before 10. */
+  readonly hasLegacyJournal?: boolean;
   /** The latest term that was claimed. */
   readonly term: number;
   /** The latest term that has a journal value or a root. */
@@ -440,7 +442,8 @@ class Reader<Engine> {
     return { generation, group, pages };
   }
 
-  private async journal(job: ReplayJob<Engine>, rootTerm: number): Promise<{ journalBytes: number; journalValues: number }> {
+  private async journal(job: ReplayJob<Engine>, rootTerm: number) {
+    let hasLegacyJournal = false;
     let journalBytes = 0;
     let journalValues = 0;
     // A checkpoint begins where a journal value ends.
@@ -462,11 +465,12 @@ class Reader<Engine> {
         this.rejectFlippedVersion(key, read.value, (repaired) => startsWithBatch(repaired, first));
         journalBytes += read.value.length;
         journalValues += 1;
+        hasLegacyJournal = read.value[VERSION_AT]! < SEGMENT_FORMAT;
         this.checked(() => job.journal(term, first, read.value));
         await this.breath(read.value.length);
       }
     }
-    return { journalBytes, journalValues };
+    return { journalBytes, journalValues, hasLegacyJournal };
   }
 
   private async journalValue(key: string): Promise<Uint8Array> {

@@ -55,6 +55,26 @@ testQueue('the backfill of an index without entries resumes after a restart', as
   assert.ok(restarts > 0);
 });
 
+testQueue('db.at() reads on demand, and its view outlives the database', async (context) => {
+  await context.reopen({ history: 1 });
+  const { db, doc } = context;
+  await host.sleep(2_000);
+  const before = Date.now();
+  await host.sleep(2_000);
+  await deleteJobs(doc, range(600));
+  await host.sleep(2_000);
+  const { readBytes } = await db.storageStats();
+  await (await db.at(before)).close();
+  const past = await db.at(before);
+  const get = async (sk) => (await past.documentClient().get({ TableName, Key: { pk: 'queue', sk } })).Item;
+  assert.deepEqual(await get(0), job(0));
+  const read = (await db.storageStats()).readBytes - readBytes;
+  assert.ok(read < 2 * MB, `${read} bytes`);
+  await db.close();
+  assert.deepEqual(await get(JOBS - 1), job(JOBS - 1));
+  await past.close();
+});
+
 const test = await testsOn([], { cacheBytes: MB });
 const enableTtl = (db) => db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } });
 const expiring = (numbers, seconds, text = '') =>
@@ -67,6 +87,60 @@ test('TTL keeps up with 500 items per second', async ({ db, doc }) => {
     await Promise.all([putAll(doc, expiring(range(500, 500 * second), 1)), host.sleep(1_000)]);
     assert.ok((await itemCount(db)) <= 7 * 500);
   }
+});
+
+/** Counts the storage's writes from now on. */
+function countWrites(storage) {
+  const [counter, batch] = [{ writes: 0 }, storage.batch.bind(storage)];
+  storage.batch = (operations) => {
+    counter.writes += 1;
+    return batch(operations);
+  };
+  return counter;
+}
+
+test('TTL runs after an opening without a request, and writes nothing before an item expires', async (context) => {
+  await enableTtl(context.db);
+  await putAll(context.doc, expiring(range(10), 60));
+  await context.db.compact();
+  await context.db.close();
+  const counter = countWrites(context.storage);
+  await context.reopen();
+  await host.sleep(50_000);
+  assert.equal(counter.writes, 0);
+  await host.sleep(20_000);
+  await context.reopen({ readOnly: true });
+  assert.equal(await itemCount(context.db), 0);
+});
+
+test('a short opening deletes the items that expired while the database was closed', async (context) => {
+  await enableTtl(context.db);
+  await context.db.updateTable({ TableName, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } });
+  await putAll(context.doc, expiring(range(10), 60));
+  const now = Date.now() + 3_600_000;
+  await context.reopen({ clock: () => now });
+  const events = [];
+  context.db.streams.subscribe(TableName, ({ Records }) => void events.push(...Records.map(({ eventName }) => eventName)));
+  await host.sleep(100);
+  assert.deepEqual(events, Array(10).fill('REMOVE'));
+});
+
+test('after a long sleep, a failed read does not repeat every missed sweep', async (context) => {
+  await enableTtl(context.db);
+  await putAll(context.doc, expiring(range(100), 60));
+  await context.db.compact();
+  let now = Date.now();
+  await context.reopen({ clock: () => now });
+  const { db, storage } = context;
+  db.on('storage', () => {});
+  storage.gate = () => Promise.reject(new Error('offline'));
+  now += 24 * 3_600_000;
+  await db.listTables();
+  const [job] = (await db.storageStats()).jobs;
+  assert.ok(job.failures <= 3, JSON.stringify(job));
+  storage.gate = () => {};
+  now += 120_000;
+  assert.equal(await itemCount(db), 0);
 });
 
 test('TTL deletes a backlog only as fast as the storage commits it', async (context) => {

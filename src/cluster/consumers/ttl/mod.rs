@@ -117,9 +117,14 @@ impl Sweeper {
         })
     }
 
-    fn note_failure(&mut self, now: Time) {
+    /// The delay counts from the time that the region is advancing to. Otherwise every retry that a sleep has missed would run at once.
+    fn note_failure(&mut self, out: &Runtime) {
         if !std::mem::replace(&mut self.has_failed, true) {
-            self.backoff.fail(now.micros(), RETRY_DELAY.micros());
+            let present = out
+                .paging
+                .as_ref()
+                .map_or(out.now(), |paging| paging.until.max(out.now()));
+            self.backoff.fail(present.micros(), RETRY_DELAY.micros());
         }
     }
 
@@ -140,7 +145,7 @@ impl Sweeper {
             // A damaged block must not delay the other items, so only sweeps that delete nothing back off.
             Message::Control(ControlMessage::Tick) if !self.backoff.is_due(out.now().micros()) && !self.has_deleted => {
                 self.deadline = None;
-                self.arm_timer(out);
+                self.arm_timer_after(Time::from_micros(self.backoff.retry_at - 1), out);
             }
             Message::Control(ControlMessage::Tick) if out.budget().is_bounded() && !out.budget().may_sweep() => {
                 out.budget().postpone_sweep(own)
@@ -157,7 +162,7 @@ impl Sweeper {
                 }
                 (self.has_failed, self.has_deleted) = (false, false);
                 if self.queue.is_unreadable {
-                    self.note_failure(out.now());
+                    self.note_failure(out);
                 } else if due.is_empty() {
                     self.deleted = 0;
                 }
@@ -233,7 +238,7 @@ impl Sweeper {
                     counts.add(Metric::TimeToLiveDeletedItemCount, 1);
                 }
             }
-            Reply::Failed { error, .. } if matches!(*error, Error::Unreadable { .. }) => self.note_failure(now),
+            Reply::Failed { error, .. } if matches!(*error, Error::Unreadable { .. }) => self.note_failure(out),
             Reply::Wrote { .. } | Reply::Failed { .. } | Reply::NotServed(_) => {}
             other => Message::Reply(other).unexpected(),
         }
@@ -319,10 +324,14 @@ impl Sweeper {
 
     /// Sets a timer for the earliest expiry, unless an earlier one is set.
     fn arm_timer(&mut self, out: &mut Runtime) {
+        self.arm_timer_after(out.now(), out);
+    }
+
+    fn arm_timer_after(&mut self, time: Time, out: &mut Runtime) {
         let Some(first) = self.queue.earliest(out.now()) else {
             return;
         };
-        let expired = (Time::from_whole_ms(first.0.saturating_mul(1000)) + lag(out)).max(out.now());
+        let expired = (Time::from_whole_ms(first.0.saturating_mul(1000)) + lag(out)).max(time);
         let step = SWEEP_STEP.micros();
         let deadline = Time::from_micros((expired.micros() / step + 1).saturating_mul(step));
         if self.deadline.is_none_or(|set| deadline < set) {
