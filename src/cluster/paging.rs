@@ -9,7 +9,7 @@ use super::{Cluster, suspended};
 use crate::error::Error;
 use crate::job::JobStatus;
 use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
-use crate::request::plan::{ShardRead, Source, Work};
+use crate::request::plan::{ShardRead, Source, Work, Write};
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
 use crate::runs::{Log, Pager, Reader, Round, Unread};
 use crate::store::token::Tokens;
@@ -74,6 +74,46 @@ pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
 pub fn resume_sweeps(cluster: &mut Cluster) {
     let budget = cluster.runtime.budget();
     (budget.swept_bytes, budget.batched_changes) = (0, cluster.changes);
+}
+
+/// Limits the size of new segments, and the space that background jobs take.
+pub fn set_space(cluster: &mut Cluster, segment_bytes: usize, deletable_bytes: u64, lacks_space: bool) {
+    let catalog = cluster.admin.catalog();
+    if let Some(paging) = &mut cluster.runtime.paging {
+        paging.pager.segment_bytes.set(segment_bytes);
+        (paging.deletable_bytes, paging.lacks_space) = (deletable_bytes, lacks_space);
+        if paging.logged.1 != catalog.version() {
+            let logged =
+                (catalog.after(None)).filter(|table| table.has_stream() || catalog.recovery(table.id).is_some());
+            paging.logged = (logged.map(|table| table.id).collect(), catalog.version());
+        }
+    }
+}
+
+/// The size of the item that a write replaces, if it `looks_up` and the item is in memory. Otherwise the average of its partition.
+pub fn row_bytes(cluster: &Cluster, write: &Write, looks_up: bool) -> u64 {
+    let Some((leader, _)) = leader(cluster, TableOrIndex::table(write.table.id), write.key.hash) else {
+        return 0;
+    };
+    match looks_up.then(|| leader.rows().item_bytes(write.key.bytes.as_bytes())) {
+        Some(Ok(bytes)) => bytes as u64,
+        Some(Err(_)) | None => {
+            let counts = leader.rows().counts();
+            counts.bytes / counts.items.max(1)
+        }
+    }
+}
+
+/// Whether stored data becomes obsolete without another write: logs and tokens expire, and a backfill ends.
+pub fn has_expiring_data(cluster: &Cluster) -> bool {
+    let has_history =
+        |id: &TableId| (cluster.backups().history(*id)).is_some_and(|history| history.parts().0.last().is_some());
+    is_building(cluster)
+        || !tokens(cluster).is_empty()
+        || cluster
+            .shard_chains()
+            .any(|chain| chain.history().stored.last().is_some())
+        || cluster.latest_catalog().recoveries().keys().any(has_history)
 }
 
 /// Stops TTL and auto scaling. Backfills complete in memory, because no checkpoint will store them.

@@ -4,11 +4,13 @@
 
 use super::Contents;
 use super::buffer::Buffer;
-use super::merger::Merger;
+use super::debt::Debt;
+use super::merger::{Goal, Merger, Room};
 use super::outbox::{Outbox, ensure};
 use super::protocol::{
     Action, Event, Failure, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
 };
+use super::space::{Phase, Space};
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal, Loss, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
@@ -21,6 +23,8 @@ const OVERDUE_FACTOR: u64 = 2;
 const BUSY_SHARE: u64 = 4;
 /// How long a flush waits for a read that it can do without.
 const PATIENCE_MS: u64 = 1_000;
+/// A full storage has a tree rewritten if this share of it is obsolete.
+const RECLAIMED_SHARE: i64 = 256;
 /// The generations of one epoch.
 const ROOTS_PER_EPOCH: u64 = 1 << 20;
 
@@ -45,14 +49,27 @@ struct Running {
     batch_bytes: u64,
     /// True from the end of its flush until it is sealed: see [`Maintenance::defers_root`].
     awaits_merges: bool,
-    /// Whether it has left merges to a later checkpoint.
-    is_unfinished: bool,
+    goal: Goal,
+    ending: Ending,
     /// Set once everything else is stored.
     root: Option<(RootId, Vec<u8>)>,
     /// How often the write of the root has failed.
     failures: u64,
     /// A root that has failed is retried only when the journal has grown by its limit again, or on request.
     is_paused: bool,
+}
+
+/// What follows from a checkpoint once its garbage is deleted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Ending {
+    /// Whether it has left merges to a later checkpoint.
+    is_unfinished: bool,
+    /// The output of its merges, in bytes.
+    merged: u64,
+    /// Whether it was started to reclaim space.
+    reclaims: bool,
+    /// Whether it deletes the dropped tables of a database that is closing.
+    drops: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,9 +92,7 @@ enum Cleanup {
 enum Occasion {
     /// Before a checkpoint writes, or after a claim.
     Preparation,
-    Root {
-        is_unfinished: bool,
-    },
+    Root(Ending),
     /// An abandoned checkpoint may have filled the storage.
     Full,
 }
@@ -99,6 +114,8 @@ pub(super) struct Maintenance {
     pub checkpointed: u64,
     pub losses: Vec<Loss>,
     pub merger: Merger,
+    pub space: Space,
+    pub debt: Debt,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
@@ -111,6 +128,8 @@ pub(super) struct Maintenance {
     running: Option<Running>,
     is_checkpoint_requested: bool,
     compaction: Option<(Id, Compaction)>,
+    /// The goal of the last one that was requested.
+    goal: Goal,
     cleanup: Cleanup,
     occasion: Occasion,
     has_listed_leftovers: bool,
@@ -121,6 +140,8 @@ pub(super) struct Maintenance {
     /// Whether earlier owners crashed before they completed a checkpoint.
     is_overdue: bool,
     is_closing: bool,
+    /// Whether closing may still start a checkpoint for dropped tables.
+    may_drop: bool,
     /// Set once no write can succeed any more.
     is_halted: bool,
     step: Option<(Id, Step)>,
@@ -134,6 +155,10 @@ impl Maintenance {
             options,
             epoch: options.epoch.unwrap_or_default(),
             merger: Merger::default(),
+            space: Space::new(&options, region, journal),
+            debt: Debt::new(journal, options.ownership != Ownership::Fenced),
+            goal: Goal::Compact,
+            may_drop: false,
             buffer: Buffer::new(&options, region, journal),
             is_grown: false,
             current: options.root,
@@ -175,7 +200,13 @@ impl Maintenance {
     }
 
     fn is_compaction_due(&self) -> bool {
-        matches!(self.compaction, Some((_, Compaction::Requested))) && self.running.is_none()
+        matches!(self.compaction, Some((_, Compaction::Requested)))
+            && self.running.is_none()
+            && self.space.phase == Phase::Idle
+    }
+
+    fn is_drop_due(&self) -> bool {
+        self.may_drop && self.epoch > 0 && self.debt.has_dropped()
     }
 
     fn move_compaction(&mut self, from: Compaction, to: Compaction) {
@@ -186,13 +217,19 @@ impl Maintenance {
 
     /// Whether a checkpoint waits for the next commit to start it.
     pub fn is_requested(&self) -> bool {
-        let is_last = self.is_closing && (self.is_grown || self.merger.has_uninstalled());
+        let is_last = self.is_closing && (self.is_grown || self.merger.has_uninstalled() || self.is_drop_due());
         let is_needed = self.is_checkpoint_requested || self.is_compaction_due() || self.merger.needs_root() || is_last;
-        is_needed && self.can_start()
+        (is_needed || self.space.is_reclaiming()) && self.can_start()
     }
 
     fn can_start(&self) -> bool {
-        self.running.is_none() && self.step.is_none()
+        // The end of one checkpoint decides whether reclaiming needs another.
+        let has_space = match self.space.phase {
+            Phase::Idle => true,
+            Phase::Flushing | Phase::Merging => !matches!(self.occasion, Occasion::Root(_)),
+            Phase::Releasing | Phase::Refilling | Phase::Returning(_) => false,
+        };
+        self.running.is_none() && self.step.is_none() && has_space
     }
 
     pub fn request_checkpoint(&mut self) {
@@ -209,12 +246,15 @@ impl Maintenance {
         self.merger.has_uninstalled() && !self.merger.has_debt && !self.awaits_merges()
     }
 
-    pub fn close(&mut self) {
-        self.is_closing = true;
+    pub fn close(&mut self, region: &Region) {
+        (self.is_closing, self.may_drop) = (true, !self.is_shared());
+        self.space.settle(region);
     }
 
-    pub fn request_compaction(&mut self, out: &mut Outbox) -> Id {
+    pub fn request_compaction(&mut self, goal: Goal, out: &mut Outbox) -> Id {
         self.retry_root();
+        self.space.allow_reclaiming();
+        self.merger.is_compaction_unfinished &= std::mem::replace(&mut self.goal, goal) == goal;
         self.compaction
             .get_or_insert_with(|| (out.new_id(), Compaction::Requested))
             .0
@@ -268,12 +308,17 @@ impl Maintenance {
             if self.buffer.exceeds(1 + self.root_failures()) {
                 self.retry_root();
             }
+        } else if self.space.is_reclaiming() {
+            self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
         } else if self.is_compaction_due() {
             self.move_compaction(Compaction::Requested, Compaction::Writing);
+            if !self.merger.is_compaction_unfinished {
+                self.debt.begin();
+            }
             self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
         } else if self.is_requested() || is_long || self.must_migrate {
             let migrates = self.options.layout == Layout::Pages && self.current == self.options.root;
-            let purpose = if migrates || self.is_shared() {
+            let purpose = if migrates || self.is_shared() || self.is_drop_due() {
                 Purpose::Replace
             } else {
                 Purpose::Routine
@@ -324,13 +369,37 @@ impl Maintenance {
         ensure(self.step.is_none(), "checkpoints do not overlap")?;
         let options = self.checkpoint_options(mode);
         let checkpoint = contents.journal.begin_checkpoint(contents.region, options);
+        let ending = Ending {
+            reclaims: self.space.is_reclaiming() || self.space.has_shortage,
+            drops: self.is_drop_due(),
+            ..Ending::default()
+        };
+        self.may_drop &= !ending.drops;
+        let is_thorough = self.compaction.is_some() && matches!(self.goal, Goal::ERASE | Goal::Compact);
+        let phase = if self.space.has_shortage {
+            Phase::Merging
+        } else {
+            self.space.phase
+        };
+        let goal = match (phase, mode) {
+            (Phase::Merging, Mode::Compact) if !is_thorough => Goal::Obsolete(RECLAIMED_SHARE),
+            (Phase::Idle | Phase::Merging, Mode::Compact) => self.goal,
+            (Phase::Idle, _) => Goal::Routine,
+            _ => Goal::Deferred,
+        };
+        if self.space.phase == Phase::Flushing {
+            // The previous checkpoint is deleted before this one writes.
+            contents.journal.inventory.release_previous();
+            (self.spare, self.may_have_orphans, self.merger.is_compaction_unfinished) = (None, true, false);
+        }
         self.running = Some(Running {
             checkpoint: checkpoint.map_err(unencodable)?,
             purpose,
             replaced: std::mem::take(&mut self.buffer.size),
             batch_bytes,
             awaits_merges: false,
-            is_unfinished: false,
+            goal,
+            ending,
             root: None,
             failures: 0,
             is_paused: false,
@@ -355,7 +424,27 @@ impl Maintenance {
 
     /// Whether the host should wait before it closes the storage.
     pub fn is_busy(&self) -> bool {
-        self.has_work() || self.merger.writing().is_some() || self.merger.is_active() && !self.is_closing
+        let is_merging = self.merger.writing().is_some() || self.merger.is_active() && !self.is_closing;
+        self.has_work() || is_merging || self.space.is_busy()
+    }
+
+    /// Continues the work on the reserve.
+    pub fn step_space(&mut self, contents: &Contents<'_>, is_working: bool, out: &mut Outbox) -> Result<(), Violation> {
+        let is_deleting = self.space.phase == Phase::Refilling && self.occasion == Occasion::Full;
+        let is_quiet = self.step.is_none() && self.merger.writing().is_none() && !is_deleting;
+        if !self.is_halted {
+            self.space.step(contents, is_working, is_quiet, out)?;
+        }
+        if self.space.phase == Phase::Releasing {
+            self.merger.cancel();
+            self.retry_root();
+        }
+        Ok(())
+    }
+
+    /// See [`Space::publish`].
+    pub fn publish_limits(&self, region: &mut Region, is_working: bool) -> bool {
+        (self.space).publish(region, self.buffer.capacity, is_working, self.has_work())
     }
 
     /// After [`Maintenance::start_commit`]: whether the commit is incomplete. A single owner's includes the deletion of earlier data,
@@ -386,7 +475,7 @@ impl Maintenance {
     }
 
     /// Begins to delete the segments of an abandoned checkpoint, and the output of merges that no root has.
-    pub fn reclaim(&mut self) {
+    pub fn discard_output(&mut self) {
         self.merger.cancel();
         if self.running.is_none() && !self.has_work() && !self.is_shared() {
             (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Full);
@@ -420,7 +509,12 @@ impl Maintenance {
         let ends_merges = self.ends_merges();
         let Some(running) = &mut self.running else { return };
         running.checkpoint.seal();
-        (running.awaits_merges, running.is_unfinished) = (false, self.merger.note_install());
+        running.awaits_merges = false;
+        (running.ending.merged, running.ending.is_unfinished) = self.merger.note_install();
+        // Otherwise a read that hangs would be tried for good.
+        if running.ending.reclaims && running.goal.is_forced() {
+            running.ending.is_unfinished &= running.ending.merged > 0;
+        }
         if ends_merges || running.checkpoint.options.mode == Mode::Salvage {
             self.merger.cancel();
         }
@@ -428,7 +522,7 @@ impl Maintenance {
 
     /// Sends at most one action, because the host takes the pager's requests with each load.
     pub fn step(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(), Violation> {
-        while out.is_empty() && !self.is_halted {
+        while out.is_empty() && !self.is_halted && self.space.phase != Phase::Releasing {
             if self.merger.has_debt && (!self.is_closing || self.awaits_merges()) {
                 self.step_merger(contents, out)?;
             }
@@ -508,10 +602,16 @@ impl Maintenance {
             }
             (Ok(CheckpointStep::Yield), _) => return Ok(Some((Step::Flush, Action::Yield))),
             (Ok(CheckpointStep::Flushed(trees)), _) => {
-                let is_forced = running.checkpoint.options.mode == Mode::Compact;
+                if self.space.is_reclaiming() && !running.ending.reclaims {
+                    running.goal = Goal::Deferred;
+                }
+                self.merger.room = running.ending.reclaims.then_some(Room {
+                    bytes: self.space.merge_room,
+                    first_checkpoint: self.space.first_checkpoint,
+                });
                 (self.merger).add_flush(
                     trees,
-                    is_forced,
+                    running.goal,
                     inventory.listed_bytes(),
                     self.buffer.capacity,
                     running.batch_bytes,
@@ -586,13 +686,13 @@ impl Maintenance {
             }
             (Some(Step::CommitRoot), _) => self.finish(contents)?,
             // Other instances still read the previous root, so the next checkpoint deletes its segments.
-            (Some(Step::ListGarbage), _) if self.is_shared() => self.end_cleanup(out),
+            (Some(Step::ListGarbage), _) if self.is_shared() => self.end_cleanup(contents, out),
             (Some(Step::ListGarbage), _) => self.delete_segments(contents.journal),
             (Some(Step::DeleteGarbage), outcome) => {
                 if let (Cleanup::Delete(_, names), Outcome::Done) = (&mut self.cleanup, outcome) {
                     inventory.forget(names);
                 }
-                self.end_cleanup(out);
+                self.end_cleanup(contents, out);
             }
             (Some(Step::ListLeftovers) | None, _) => return Err(Violation("an outcome fits its action")),
         }
@@ -604,21 +704,22 @@ impl Maintenance {
         let Some(Running {
             mut checkpoint,
             purpose,
-            is_unfinished,
+            mut ending,
             root: Some((root, _)),
             ..
         }) = self.running.take()
         else {
             return Err(Violation("an outcome fits its action"));
         };
-        let (keeps_previous, is_unfinished) =
-            (purpose == Purpose::Routine, is_unfinished || checkpoint.is_unfinished());
+        let keeps_previous = purpose == Purpose::Routine;
+        ending.is_unfinished |= checkpoint.is_unfinished();
         self.losses = std::mem::take(&mut checkpoint.losses);
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
         self.buffer.resize(contents.region, contents.journal);
+        self.space.note_root(contents, self.buffer.size.bytes);
         self.spare = Some(self.current.replace(root)).filter(|_| keeps_previous);
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
-        (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root { is_unfinished });
+        (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root(ending));
         Ok(())
     }
 
@@ -634,13 +735,34 @@ impl Maintenance {
         self.cleanup = Cleanup::Delete(segments, names);
     }
 
-    fn end_cleanup(&mut self, out: &mut Outbox) {
+    fn end_cleanup(&mut self, contents: &Contents<'_>, out: &mut Outbox) {
         self.cleanup = Cleanup::Idle;
-        if let Occasion::Root { is_unfinished } = std::mem::replace(&mut self.occasion, Occasion::Preparation) {
-            let compaction = self.compaction.take_if(|(_, stage)| *stage == Compaction::Deleting);
-            let job = compaction.map(|(job, _)| job);
-            out.emit(Event::Checkpointed { job, is_unfinished });
+        let Occasion::Root(ending) = std::mem::replace(&mut self.occasion, Occasion::Preparation) else {
+            return;
+        };
+        let compaction = self.compaction.take_if(|(_, stage)| *stage == Compaction::Deleting);
+        let (job, is_unfinished) = (compaction.map(|(job, _)| job), ending.is_unfinished);
+        // In a shared store, later checkpoints delete the garbage.
+        let is_compacted = job.is_some() && !is_unfinished && !self.is_shared();
+        if ending.reclaims {
+            self.space.note_round(ending.merged, is_unfinished);
         }
+        if job.is_some() {
+            self.debt.note_progress();
+        }
+        if ending.drops {
+            self.debt.forget_dropped();
+        }
+        if is_compacted {
+            let inventory = &contents.journal.inventory;
+            let has_garbage = inventory.bytes() > inventory.listed_bytes();
+            self.debt.finish(contents.region, self.merger.has_erased(), has_garbage);
+            self.space.probe();
+        }
+        if is_compacted || self.is_closing {
+            self.space.settle(contents.region);
+        }
+        out.emit(Event::Checkpointed { job, is_unfinished });
     }
 
     /// Takes the failure of a merge's action. Returns whether the checkpoint that waits for the merge fails with it.
@@ -648,13 +770,13 @@ impl Maintenance {
         self.merger.complete(action, false);
         let is_full = failure == Failure::Full;
         let fails_checkpoint = self.awaits_merges() && (is_full || self.is_shared() || self.is_compacting());
-        if is_full && !fails_checkpoint {
-            self.reclaim();
+        if is_full && !fails_checkpoint && !self.space.note_exhaustion() {
+            self.discard_output();
         }
         fails_checkpoint
     }
 
-    /// Takes the failure of the action in flight. Returns whether that belonged to [`Maintenance::reclaim`].
+    /// Takes the failure of the action in flight. Returns whether that belonged to [`Maintenance::discard_output`].
     pub fn fail(&mut self, out: &mut Outbox) -> bool {
         let retries_root = !self.is_shared();
         match self
@@ -670,7 +792,12 @@ impl Maintenance {
             }
         }
         (self.step, self.cleanup) = (None, Cleanup::Idle);
-        self.reject_compaction(out);
+        self.space.note_round(0, false);
+        match &mut self.compaction {
+            // It continues once space is reclaimed.
+            Some((_, stage)) if self.space.phase == Phase::Releasing => *stage = Compaction::Requested,
+            _ => self.reject_compaction(out),
+        }
         std::mem::replace(&mut self.occasion, Occasion::Preparation) == Occasion::Full
     }
 }

@@ -8,12 +8,14 @@ use super::protocol::{Action, Id, Violation};
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::persistence::{CheckpointOptions, FlushedTree, Inventory};
 use crate::rows::{Base, MergeDebt};
-use crate::runs::{Location, Merge, Run, Slice, Unread};
+use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
 
 /// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
 const DEBT_PER_BYTE: u64 = 16;
 /// The segments that a compaction writes per tree and checkpoint, before the old ones are deleted.
 const COMPACTED_SEGMENTS: u64 = 16;
+/// The same for a cleanup, which nobody has asked to wait for. A smaller tree is rewritten for any obsolete entry.
+const CLEANED_SEGMENTS: u64 = 4;
 /// The smallest size class is this share of a segment.
 const CLASS_SHARE: u64 = 64;
 /// Inputs stay stored until a root has installed the output. So merges pause after this many segments, or this share of the stored data.
@@ -23,6 +25,36 @@ const UNINSTALLED_SHARE: u64 = 16;
 const PAYOFF_CHECKPOINTS: u64 = 2;
 /// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
 const PATIENCE_MS_PER_RUN: u64 = 100;
+
+/// What the merges of a checkpoint achieve.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// Nothing, because there is no space.
+    Deferred,
+    /// They work off the debt of flushes.
+    #[default]
+    Routine,
+    /// No merge is due, and at most one in so many entries or bytes of a tree is obsolete.
+    Obsolete(i64),
+    /// Each tree is one run.
+    Compact,
+}
+
+impl Goal {
+    pub const ERASE: Goal = Goal::Obsolete(i64::MAX);
+
+    pub fn is_forced(self) -> bool {
+        matches!(self, Goal::Obsolete(_) | Goal::Compact)
+    }
+}
+
+/// The free space of a storage that is nearly full.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Room {
+    pub bytes: u64,
+    /// The segments from this checkpoint on are as small as they can be.
+    pub first_checkpoint: u64,
+}
 
 /// The action in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +74,13 @@ pub(super) struct Merger {
     turn: usize,
     /// Whether a merge may be due.
     pub has_debt: bool,
-    /// Whether a compaction merges all runs.
-    is_forced: bool,
+    goal: Goal,
+    /// Set while space is reclaimed.
+    pub room: Option<Room>,
     /// Whether the next forced flush continues a compaction.
     pub is_compaction_unfinished: bool,
+    /// The [`Merger::unmerged_trees`] of the database that it continues from.
+    pub inherited: String,
     /// Whether a tree has worked off its debt while a merge was due.
     is_cut_short: bool,
     /// Counts the flushes. It is the clock of the backoff.
@@ -66,12 +101,16 @@ pub(super) struct Merger {
     allowed: i64,
 }
 
+fn name_of(tree: &FlushedTree) -> String {
+    [tree.table.as_str(), "/", tree.index.as_deref().unwrap_or_default()].concat()
+}
+
 impl Merger {
     /// Continues on the trees of a new checkpoint. `batch_bytes` is the length of its last batch.
     pub fn add_flush(
         &mut self,
         mut trees: Vec<FlushedTree>,
-        is_forced: bool,
+        goal: Goal,
         stored_bytes: u64,
         buffer_bytes: u64,
         batch_bytes: u64,
@@ -83,14 +122,21 @@ impl Merger {
             let mut debt = base.debt.get();
             overdue += debt.bytes;
             debt.bytes += tree.bytes * DEBT_PER_BYTE;
-            if is_forced {
-                debt.bytes = COMPACTED_SEGMENTS * self.segment_bytes;
-                debt.needs_full_merge |= !self.is_compaction_unfinished;
-            }
+            debt.bytes = match goal {
+                Goal::Deferred => 0,
+                Goal::Routine => debt.bytes,
+                Goal::Obsolete(_) => (CLEANED_SEGMENTS * self.segment_bytes).max(stored_bytes / CLASS_SHARE),
+                Goal::Compact => COMPACTED_SEGMENTS * self.segment_bytes,
+            };
+            debt.needs_full_merge |= goal.is_forced()
+                && (!self.is_compaction_unfinished || self.inherited.split(' ').any(|name| name == name_of(tree)));
             base.debt.set(debt);
             debt.bytes > 0 || debt.backoff.failures > 0
         });
-        (self.trees, self.has_debt, self.is_forced, self.is_cut_short) = (trees, true, is_forced, false);
+        (self.trees, self.has_debt, self.goal, self.is_cut_short) = (trees, true, goal, goal == Goal::Deferred);
+        if self.room.is_some() {
+            self.skip_shared_trees();
+        }
         self.flushes += 1;
         self.rate = (overdue / PAYOFF_CHECKPOINTS / buffer_bytes.max(batch_bytes)).min(2 * DEBT_PER_BYTE);
         // A large batch gets only one root for all of its debt.
@@ -99,14 +145,55 @@ impl Merger {
             .max(batch_bytes * DEBT_PER_BYTE);
     }
 
-    /// Records that a catalog has the progress so far. Returns whether merges are left.
-    pub fn note_install(&mut self) -> bool {
-        self.uninstalled = 0;
+    /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it.
+    fn skip_shared_trees(&self) {
+        let bases = || self.trees.iter().filter_map(|tree| tree.base.upgrade());
+        let mut names = Vec::new();
+        for base in bases() {
+            base.segments(&mut |segment| names.extend(segment.location().map(|location| location.name)));
+        }
+        crate::sort::ascending(&mut names);
+        for base in bases() {
+            let runs = base.parts().0;
+            let mut gain = runs.sums().gross_bytes.saturating_sub(runs.sums().bytes);
+            for location in runs.segments().filter_map(|segment| segment.location()) {
+                let second = names.get(names.partition_point(|name| *name < location.name) + 1);
+                gain = gain.saturating_sub(i64::from(second == Some(&location.name)) * i64::from(location.bytes));
+            }
+            if gain < 0 {
+                base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
+            }
+        }
+    }
+
+    /// Records that a catalog has the progress so far. Returns its size, and whether merges are left.
+    pub fn note_install(&mut self) -> (u64, bool) {
         let is_unfinished = self.has_debt || self.is_cut_short;
-        if self.is_forced {
+        if self.goal.is_forced() {
             self.is_compaction_unfinished = is_unfinished;
         }
-        is_unfinished
+        (std::mem::take(&mut self.uninstalled), is_unfinished)
+    }
+
+    /// The names of the trees that still need a merge of all runs.
+    pub fn unmerged_trees(&self) -> String {
+        let mut names = String::new();
+        for tree in &self.trees {
+            if tree.base.upgrade().is_some_and(|base| base.debt.get().needs_full_merge) {
+                names.push_str(&name_of(tree));
+                names.push(' ');
+            }
+        }
+        names
+    }
+
+    /// After forced merges: whether no tree has an entry that was obsolete when they began.
+    pub fn has_erased(&self) -> bool {
+        let is_thorough = matches!(self.goal, Goal::ERASE | Goal::Compact);
+        self.trees
+            .iter()
+            .filter_map(|tree| tree.base.upgrade())
+            .all(|base| is_thorough && base.debt.get().backoff.failures == 0 || !base.parts().0.is_obsolete(i64::MAX))
     }
 
     /// Drops the debt, and the progress that is not installed. The outcome of a read in flight is ignored.
@@ -115,7 +202,7 @@ impl Merger {
             base.take_merged();
             base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
         }
-        (self.merge, self.has_debt, self.uninstalled) = (None, false, 0);
+        (self.merge, self.has_debt, self.uninstalled, self.is_cut_short) = (None, false, 0, true);
         self.step = self.step.filter(|_| self.writing().is_some());
     }
 
@@ -125,7 +212,7 @@ impl Merger {
 
     /// Whether it has paused until a root installs its progress.
     pub fn needs_root(&self) -> bool {
-        self.has_debt && !self.is_forced && self.uninstalled > self.uninstalled_max
+        self.has_debt && !self.goal.is_forced() && self.uninstalled > self.uninstalled_max
     }
 
     /// Whether it has an action in flight that is worth waiting for.
@@ -175,7 +262,7 @@ impl Merger {
     ) -> Result<(), Violation> {
         while self.step.is_none() && self.has_debt && !self.needs_root() {
             let Some(merge) = &mut self.merge else {
-                self.has_debt = self.plan();
+                self.has_debt = self.plan() && self.fit_step();
                 continue;
             };
             let (before, result) = (self.slice.0, merge.run(&mut self.slice));
@@ -210,6 +297,10 @@ impl Merger {
 
     /// Starts a step in the next tree that has debt and a merge due. Returns whether there is one.
     fn plan(&mut self) -> bool {
+        // Each incomplete merge takes space, so they take no turns then.
+        if self.room.is_some() {
+            self.turn = self.trees.len().saturating_sub(1);
+        }
         for _ in 0..self.trees.len() {
             self.turn = (self.turn + 1) % self.trees.len();
             if let Some(tree) = self.trees.get(self.turn)
@@ -222,10 +313,26 @@ impl Merger {
         false
     }
 
+    /// Adapts the planned step to the room. Returns false if the inputs of the earlier ones have to be deleted first.
+    fn fit_step(&mut self) -> bool {
+        let (Some(room), Some(merge)) = (self.room, &mut self.merge) else {
+            return true;
+        };
+        let is_large = |segment: &Segment| {
+            let is_old = (segment.location()).is_some_and(|location| location.name.checkpoint < room.first_checkpoint);
+            is_old && u64::from(segment.bytes) > room.bytes / UNINSTALLED_SHARE
+        };
+        let bytes = merge.cut(&is_large).unwrap_or(0);
+        if self.uninstalled > 0 && self.uninstalled + bytes > room.bytes / 2 {
+            (self.merge, self.is_cut_short) = (None, true);
+        }
+        self.merge.is_some()
+    }
+
     fn plan_tree(&mut self, base: &Base, has_filters: bool) -> bool {
         let mut debt = base.debt.get();
         // The output of a backfill, which comes second, is still growing.
-        let mut may_force = self.is_forced;
+        let mut may_force = self.goal.is_forced();
         base.edit_merged(&mut |runs| {
             if debt.bytes == 0 || self.merge.is_some() {
                 return;
@@ -237,12 +344,17 @@ impl Merger {
                 );
                 let is_first = runs.merge_progress() == (0, 0) && std::mem::take(&mut debt.needs_full_merge);
                 // Under steady writes there is always a new run. It justifies rewriting a large tree only once, to erase deleted data.
-                is_first && runs.sums().entries > runs.sums().count
-                    || all <= debt.bytes
-                    || all - oldest > all / COMPACTED_SEGMENTS
+                match self.goal {
+                    Goal::Obsolete(share) if all > CLEANED_SEGMENTS * self.segment_bytes || self.room.is_some() => {
+                        is_first && runs.is_obsolete(share)
+                    }
+                    Goal::Compact if all <= debt.bytes || all - oldest > all / COMPACTED_SEGMENTS => true,
+                    _ => is_first && runs.is_obsolete(i64::MAX),
+                }
             };
             // A damaged block must not delay the merges of newer runs.
-            let is_due = |tier: &usize| self.is_forced || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
+            let is_due =
+                |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
             let tier = runs
                 .plan_merge(is_forced, self.segment_bytes / CLASS_SHARE)
                 .filter(is_due);
@@ -258,9 +370,11 @@ impl Merger {
 
     /// Ends the step in each tree that has its tier: none if the table was dropped, and two if a backup shares it.
     fn end_merge(&mut self, has_succeeded: bool) {
-        let Some(merge) = self.merge.take() else { return };
+        let Some(merge) = self.merge.take_if(|merge| !has_succeeded || !merge.continues()) else {
+            return;
+        };
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);
-        let bytes = merge.output.as_ref().map_or(least, |segment| segment.bytes.into());
+        let bytes = Some(merge.output_bytes()).filter(|bytes| *bytes > 0).unwrap_or(least);
         for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
             let mut debt = base.debt.get();
             base.edit_merged(&mut |runs| {

@@ -11,13 +11,19 @@
 //! | `maintenance` | checkpoints and garbage collection |
 //! | `buffer` | the limits of the journal |
 //! | `merger` | merges, and the throttling of writers |
+//! | `space` | the reserve, and the limits for new writes |
+//! | `debt` | the deadline for obsolete data |
+//! | `shared` | what the host of a shared store decides itself |
 //! | `outbox` | the invariants of all actions |
 
 mod buffer;
+mod debt;
 mod maintenance;
 mod merger;
 mod outbox;
 mod protocol;
+mod shared;
+mod space;
 mod writer;
 
 pub use protocol::{
@@ -25,7 +31,8 @@ pub use protocol::{
     RootId, StorageOptions, Violation, Wait,
 };
 
-pub use crate::executor::Freshness;
+pub use crate::executor::{Freshness, Patience};
+pub use shared::Shortage;
 
 use crate::cluster::{ImageVersion, Ticket, paging};
 use crate::error::Error;
@@ -96,7 +103,8 @@ impl Database {
         if options.is_strict {
             self.fallback = Fallback::new(&self.region, revision);
         }
-        self.writer = Some(Box::new(Writer::new(options, &self.region, &self.journal, revision)));
+        let writer = Writer::new(options, &self.region, &self.journal, revision);
+        self.writer.insert(Box::new(writer)).publish_limits(&mut self.region);
     }
 
     fn current_version(&self) -> Version {
@@ -227,8 +235,7 @@ impl Database {
     /// # Errors
     /// As [`Database::awaits`].
     pub fn begin(&mut self, may_checkpoint: bool) -> Result<bool, Violation> {
-        let (writer, contents) = self.parts()?;
-        Ok(writer.begin(&contents, may_checkpoint))
+        self.write(|writer, contents| writer.begin(contents, may_checkpoint))
     }
 
     /// The next action or event of the work in progress.
@@ -263,6 +270,27 @@ impl Database {
     pub fn has_backpressure(&self) -> bool {
         let is_behind = |writer: &Writer| writer.maintenance.is_far_behind();
         self.journal.needs_checkpoint(&self.region) || self.writer.as_deref().is_some_and(is_behind)
+    }
+
+    /// When obsolete data is due to be deleted by [`Job::Cleanup`].
+    pub fn cleanup_due(&self) -> Option<Time> {
+        self.writer.as_ref()?.maintenance.debt.due()
+    }
+
+    /// Whether a dropped table may still be stored.
+    pub fn has_dropped_data(&self) -> bool {
+        (self.writer.as_ref()).is_some_and(|writer| writer.maintenance.debt.has_dropped())
+    }
+
+    /// Whether a write needs [`Database::begin`] to be called before it can start.
+    pub fn is_holding(&self) -> bool {
+        let gate = &self.region.executor.gate;
+        gate.is_holding || gate.demand.get().is_some()
+    }
+
+    /// For a host that keeps the reserve itself: the size that it should have.
+    pub fn reserve_bytes(&self) -> u64 {
+        (self.writer.as_ref()).map_or(0, |writer| writer.maintenance.space.target(&self.region))
     }
 
     /// The number of the last batch that was taken.

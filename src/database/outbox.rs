@@ -158,6 +158,7 @@ impl Outbox {
             | Action::ListLeftovers { .. }
             | Action::Load { .. }
             | Action::Yield
+            | Action::Reserve { .. }
             | Action::ReportUnreadable
             | Action::ListGarbage { retained: None } => {}
         }

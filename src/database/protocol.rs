@@ -1,5 +1,6 @@
 //! What a [`Database`](super::Database) and its host exchange. `pkg-config/src/engine/stored-format.ts` has the same types.
 
+use crate::executor::Patience;
 use crate::persistence::Mode;
 use crate::runs::Location;
 
@@ -71,6 +72,10 @@ pub struct StorageOptions {
     pub batch: u64,
     /// The journal after the root.
     pub journal: JournalSize,
+    /// The size of the stored reserve; `None` if the host budgets space and memory itself.
+    pub reserve: Option<u64>,
+    /// When writes wait for those budgets.
+    pub patience: Patience,
     /// Divides the size at which the journal gets a checkpoint. Simulations use more than 1.
     pub journal_divisor: u64,
 }
@@ -88,12 +93,16 @@ pub enum Job {
     Checkpoint,
     /// Takes a checkpoint if the journal exceeds its limit, or merges have ended since the last one. Nothing can wait for it.
     Trim,
-    /// The same, and ends the merges with that checkpoint.
+    /// The same, and ends the merges with that checkpoint. It also deletes dropped tables.
     Close,
     /// Takes a checkpoint that merges runs and retains no earlier one. Writes continue during it, and also if it fails.
     Compact,
     /// The same, but continues a compaction that a replaced database may have begun.
     ResumeCompaction,
+    /// Like a compaction, but merges only what is due: see [`Database::cleanup_due`](super::Database::cleanup_due).
+    Cleanup,
+    /// Checks whether a full storage has space again. Nothing can wait for it.
+    Probe,
     /// Stores all changes in one action that waits for no other, because the page runs no further task. Nothing can wait for it.
     Unload,
 }
@@ -143,6 +152,8 @@ pub enum Action {
     ListGarbage { retained: Option<Retained> },
     /// Add these segments to the garbage, and delete some of it, roots first. After a failure, forget the rest.
     DeleteGarbage { segments: Vec<Location> },
+    /// Give the reserve this size, as far as it fits: [`Outcome::Reserved`].
+    Reserve { bytes: u64 },
 }
 
 /// What recovery may need.
@@ -169,6 +180,8 @@ pub enum Outcome {
     Pinned,
     /// The writer epoch.
     Claimed(u64),
+    /// The size of the reserve.
+    Reserved(u64),
     /// The segments that were found.
     Leftovers(Vec<Location>),
     /// It has failed, with the reason that rejected requests give. It may still take effect.
@@ -210,6 +223,10 @@ pub enum Event {
     CheckpointFailed,
     /// The host is to request [`Job::Trim`] within a second.
     TrimDue,
+    /// Writes that grow the data are rejected from now on, or accepted again.
+    Space { is_full: bool },
+    /// The host is to call [`Region::run_queued`](crate::region::Region::run_queued), because a write may have stopped waiting.
+    Unblocked,
 }
 
 /// The result of a poll.

@@ -3,16 +3,20 @@
 //! A commit that fails may have reached the storage, so it is retried before anything follows it. Until then, writes are rejected.
 
 use super::maintenance::Maintenance;
+use super::merger::Goal;
 use super::outbox::Outbox;
 use super::protocol::{
     Action, Batches, Event, Failure, Id, Job, Layout, Outcome, Output, Ownership, ResponseKind, StorageOptions,
     Violation, Wait,
 };
+use super::space::Phase;
 use super::{Contents, Freshness};
+use crate::executor::Cost;
 use crate::persistence::{Journal, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
 use crate::store::group;
+use crate::store::records::{RecordWriter, Tally};
 
 /// A loop of reads never yields to the event loop, and would starve a commit. So after this many have overtaken it, one yields. If the
 /// host cannot yield, it waits for the commit.
@@ -128,7 +132,8 @@ impl Writer {
     }
 
     pub fn is_due(&self, contents: &Contents<'_>) -> bool {
-        self.next.is_some() || self.has_unstored_batch() || self.maintenance.is_requested() || !self.is_saved(contents)
+        let needs_batch = self.has_unstored_batch() || !self.is_saved(contents) || !self.maintenance.debt.is_recorded();
+        self.next.is_some() || needs_batch || self.maintenance.is_requested()
     }
 
     fn has_unstored_batch(&self) -> bool {
@@ -227,19 +232,28 @@ impl Writer {
             }
             Job::Compact | Job::ResumeCompaction => {
                 self.maintenance.merger.is_compaction_unfinished |= matches!(job, Job::ResumeCompaction);
-                return Ok(Some(self.maintenance.request_compaction(&mut self.out)));
+                return Ok(Some(self.maintenance.request_compaction(Goal::Compact, &mut self.out)));
+            }
+            Job::Cleanup => {
+                let goal = (self.maintenance.debt).plan(contents.region.now(), self.ownership == Ownership::Shared);
+                return Ok(Some(self.maintenance.request_compaction(goal, &mut self.out)));
+            }
+            Job::Probe => {
+                self.maintenance.space.probe();
+                self.step_budgets(contents)?;
             }
             // A process that has only read must not take the database over for it.
             Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),
             Job::Trim => self.maintenance.request_trim(),
-            Job::Close => self.maintenance.close(),
+            Job::Close => self.maintenance.close(contents.region),
             Job::Unload => self.unload(contents)?,
         }
         Ok(None)
     }
 
     fn unload(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
+        self.maintenance.space.is_unloading = true;
         let is_possible = self.ownership == Ownership::Locked && !matches!(self.health, Health::Lost(_));
         if !is_possible || self.is_saved(contents) || self.needs_rewrite(contents) {
             return Ok(());
@@ -254,10 +268,11 @@ impl Writer {
         Ok(())
     }
 
-    pub fn begin(&mut self, contents: &Contents<'_>, may_checkpoint: bool) -> bool {
+    pub fn begin(&mut self, contents: &mut Contents<'_>, may_checkpoint: bool) -> Result<bool, Violation> {
         if self.commit.is_some() {
-            return true;
+            return Ok(true);
         }
+        self.step_budgets(contents)?;
         let is_due = if self.health == Health::Working {
             let is_urgent = self.next.is_some() && self.next == self.urgent;
             is_urgent || self.is_due(contents) && !self.maintenance.throttles()
@@ -272,7 +287,33 @@ impl Writer {
             });
             self.next = None;
         }
-        is_due || self.maintenance.is_busy()
+        Ok(is_due || self.maintenance.is_busy() || !self.out.is_empty())
+    }
+
+    fn step_budgets(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
+        self.forget_admitted(contents.region, contents.revision);
+        (self.maintenance).step_space(contents, self.health == Health::Working, &mut self.out)?;
+        self.publish_limits(contents.region);
+        Ok(())
+    }
+
+    /// Drops the estimates of the writes that are in a batch, or have changed nothing.
+    fn forget_admitted(&mut self, region: &mut Region, revision: u32) {
+        if self.taken.revision == revision && std::mem::take(&mut region.executor.gate.admitted) != Cost::default() {
+            self.unblock(region);
+        }
+    }
+
+    pub fn publish_limits(&mut self, region: &mut Region) {
+        if self.maintenance.publish_limits(region, self.health == Health::Working) {
+            self.unblock(region);
+        }
+    }
+
+    fn unblock(&mut self, region: &Region) {
+        if region.executor.gate.is_holding {
+            self.out.emit(Event::Unblocked);
+        }
     }
 
     /// A checkpoint waits until its last batch is stored. So does the deletion of earlier claims for the first batch of an epoch.
@@ -285,6 +326,7 @@ impl Writer {
 
     pub fn poll(&mut self, contents: &mut Contents<'_>) -> Result<Option<Output>, Violation> {
         if self.out.is_empty() {
+            self.step_budgets(contents)?;
             self.continue_commit(contents)?;
         }
         if self.may_maintain() {
@@ -304,6 +346,7 @@ impl Writer {
             }
             // The page has come back from an unload. Nothing may follow on batches that can still fail.
             Stage::Ready if !self.unloads.is_empty() => {}
+            Stage::Ready if self.maintenance.space.holds_commit(contents.region) => {}
             // Its checkpoint replaces the running one, between two actions.
             Stage::Ready if self.maintenance.action().is_some() && self.needs_rewrite(contents) => {}
             Stage::Ready | Stage::RetryingRoot => {
@@ -335,7 +378,8 @@ impl Writer {
                 self.taken,
             ));
         }
-        if self.needs_rewrite(contents) {
+        // A batch would take the space that its flush needs.
+        if self.needs_rewrite(contents) || self.maintenance.space.phase == Phase::Flushing && !self.is_saved(contents) {
             return self.begin_rewrite(contents);
         }
         let is_required = match self.ownership {
@@ -377,6 +421,8 @@ impl Writer {
         }
         region.global.track_changes(&mut region.executor);
         let has_changed = journal.write_batch(region, &mut records).map_err(unencodable)?;
+        let (has_changed, tally) = (has_changed || !self.maintenance.debt.is_recorded(), records.tally);
+        self.maintenance.debt.record(tally, region.now(), journal, &mut records);
         self.mark_taken(contents);
         if !has_changed && !is_required {
             return Ok(None);
@@ -385,6 +431,7 @@ impl Writer {
         self.taken.batch += 1;
         let value = group::seal(own_epoch.unwrap_or(SHARED_EPOCH), self.taken.batch, records).map_err(unencodable)?;
         self.maintenance.note_batch(value.len());
+        self.maintenance.space.note_batch(value.len() as u64, tally);
         Ok(Some(value))
     }
 
@@ -404,6 +451,13 @@ impl Writer {
         }
         (self.rewrite, self.converts) = (None, false);
         contents.region.global.track_changes(&mut contents.region.executor);
+        // Its changes are not examined, so any of them may be a deletion.
+        let tally = Tally {
+            obsolete: u64::from(self.stored.batch > 0 && self.taken.revision != contents.revision),
+            expires: !contents.region.catalog().streams().is_empty(),
+            ..Tally::default()
+        };
+        (self.maintenance.debt).record(tally, contents.region.now(), contents.journal, &mut RecordWriter::new());
         contents.journal.mark_persisted(contents.region);
         self.mark_taken(contents);
         // The gap in the journal keeps recovery from taking an earlier root for this one.
@@ -434,6 +488,11 @@ impl Writer {
             return Ok(());
         }
         self.out.complete(id, !matches!(outcome, Outcome::Failed(..)))?;
+        self.maintenance.space.is_unloading = false;
+        if self.maintenance.space.is_own(id) {
+            self.complete_reserve(contents, outcome);
+            return Ok(());
+        }
         let unload = self.unloads.iter().position(|(other, _)| *other == id);
         let unload = unload.map(|at| self.unloads.remove(at).1);
         let own_stage = self.stage().filter(
@@ -442,6 +501,9 @@ impl Writer {
         let is_merge = self.maintenance.action() != Some(id);
         match (outcome, own_stage, unload) {
             (Outcome::Failed(failure, reason), _, Some(_)) => self.fail(contents, failure, reason),
+            (Outcome::Failed(Failure::Full, _), Some(_), None) if self.retries_with_space() => {
+                self.set_stage(Stage::Ready)
+            }
             (Outcome::Failed(failure, reason), Some(_), None) => {
                 self.fail(contents, failure, reason);
                 self.reject_commit();
@@ -481,6 +543,30 @@ impl Writer {
         Ok(())
     }
 
+    fn complete_reserve(&mut self, contents: &mut Contents<'_>, outcome: Outcome) {
+        let held = match outcome {
+            Outcome::Reserved(bytes) => Some(bytes),
+            Outcome::Failed(failure, reason) if failure.is_final() => {
+                self.fail(contents, failure, reason);
+                None
+            }
+            _ => None,
+        };
+        self.maintenance.space.complete(contents, held, &mut self.out);
+    }
+
+    /// After a commit has failed for lack of space: whether it is repeated. A checkpoint replaces its batch, because that needs no old
+    /// images and frees the journal.
+    fn retries_with_space(&mut self) -> bool {
+        let has_batch = self.has_unstored_batch();
+        let space = &mut self.maintenance.space;
+        let retries = space.note_exhaustion() || has_batch && space.is_reclaiming();
+        if retries && has_batch {
+            self.rewrite.get_or_insert_default();
+        }
+        retries
+    }
+
     fn end_commit(&mut self, contents: &mut Contents<'_>) {
         match self.health {
             Health::Lost(_) => return self.reject_commit(),
@@ -500,19 +586,23 @@ impl Writer {
     }
 
     fn fail_maintenance(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
-        let was_reclaiming = self.maintenance.fail(&mut self.out);
+        let retries = failure == Failure::Full && self.maintenance.space.note_exhaustion();
+        let was_discarding = self.maintenance.fail(&mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {
                 self.rewrite.get_or_insert_default();
+            }
+            if retries {
+                return self.set_stage(Stage::Ready);
             }
             self.fail(contents, failure, reason);
             self.reject_commit();
         } else if failure.is_final() && self.ownership != Ownership::Shared {
             self.fail(contents, failure, reason);
-        } else if !was_reclaiming {
+        } else if !was_discarding && !retries {
             self.out.emit(Event::CheckpointFailed);
             if failure == Failure::Full {
-                self.maintenance.reclaim();
+                self.maintenance.discard_output();
             }
         }
     }

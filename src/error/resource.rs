@@ -17,6 +17,11 @@ pub enum Unavailable {
         /// What is wrong with the store.
         reason: String,
     },
+    /// The storage has no space for a write, which has had no effect.
+    Full {
+        /// What the caller can do.
+        remedy: String,
+    },
     /// The stored state that the region has may be outdated.
     Stale {
         /// Why it cannot catch up.
@@ -43,6 +48,7 @@ impl fmt::Display for Unavailable {
             Unavailable::Storage { reason } => {
                 write!(f, "Writes are unavailable: {reason}. Reads still work")
             }
+            Unavailable::Full { remedy } => write!(f, "The storage is full. {remedy}"),
             Unavailable::Shard { message } => f.write_str(message),
             Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),
         }

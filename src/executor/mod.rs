@@ -6,6 +6,7 @@
 //! The executor knows no feature. Each feature owns its state and borrows the executor; `region` calls them in order.
 
 mod action;
+mod gate;
 mod memory;
 mod metering;
 mod observer;
@@ -15,6 +16,7 @@ mod request;
 mod snapshot_query;
 
 pub use action::ItemAction;
+pub use gate::{Cost, Gate, Limits, Patience};
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
@@ -46,6 +48,8 @@ pub struct Executor {
     pub observer: Option<Rc<dyn ExecutionObserver>>,
     /// In a shard, the catalog of the whole database, which requests are planned against instead of the cluster's.
     pub shared_catalog: Option<Rc<Catalog>>,
+    /// Admits the writes of a stored database.
+    pub gate: Gate,
     origin: Origin,
     seed: u64,
     memory: Rc<dyn HostMemory>,
@@ -68,6 +72,7 @@ impl Executor {
             pending: Pending::default(),
             observer: None,
             shared_catalog: None,
+            gate: Gate::default(),
             origin,
             seed,
             memory,
@@ -355,8 +360,23 @@ impl Executor {
     ///
     /// # Errors
     /// ServiceUnavailable.
-    #[inline]
     pub fn admit(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+        if matches!(estimate, MemoryEstimate::Grow(_)) {
+            self.gate.check_growth(self.now())?;
+        }
+        self.check_resources(estimate)
+    }
+
+    /// See [`Gate::pass`].
+    ///
+    /// # Errors
+    /// The same.
+    pub fn pass_gate(&mut self, now: Time, work: &Work, request: Request<'_>) -> Result<bool, Error> {
+        (self.gate).pass(&self.cluster, &*self.memory, now, work, request.tree.len())
+    }
+
+    #[inline]
+    fn check_resources(&self, estimate: MemoryEstimate) -> Result<(), Error> {
         match &self.write_rejection {
             Some(reason) if estimate != MemoryEstimate::Read => {
                 let reason = reason.clone();
@@ -381,7 +401,7 @@ impl Executor {
         }
     }
 
-    /// Like [`Executor::admit`], for the work of a request.
+    /// Like [`Executor::admit`], for the work of a request. The scheduler takes that through the gate.
     ///
     /// # Errors
     /// Also AccessDeniedException, for a write to a read-only database.
@@ -391,7 +411,7 @@ impl Executor {
         if self.is_read_only && estimate != MemoryEstimate::Read && !is_export() {
             return Err(Error::AccessDeniedException(AccessFault::ReadOnly));
         }
-        self.admit(estimate)
+        self.check_resources(estimate)
     }
 
     /// Rejects all writes but exports for good, and stops TTL and auto scaling. A fork is writable.

@@ -4,10 +4,11 @@
 
 use super::engine::Engine;
 use super::output::{self, OutputDecoder};
-use crate::database::{self, Failure, Id, Job, JournalSize, Outcome, RootId, StorageOptions, Violation};
+use crate::database::{self, Failure, Id, Job, JournalSize, Outcome, Patience, RootId, StorageOptions, Violation};
 use crate::persistence::Mode;
 use crate::runs::{Location, SegmentName};
 use crate::store::answer::{KeptAnswer, Sender};
+use crate::time::Time;
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
@@ -35,6 +36,8 @@ pub enum JobKind {
     Close = "close",
     Compact = "compact",
     ResumeCompaction = "resumeCompaction",
+    Cleanup = "cleanup",
+    Probe = "probe",
     Unload = "unload",
 }
 
@@ -46,6 +49,7 @@ pub enum OutcomeKind {
     Partial = "partial",
     Pinned = "pinned",
     Claimed = "claimed",
+    Reserved = "reserved",
     Leftovers = "leftovers",
 }
 
@@ -92,6 +96,10 @@ extern "C" {
     fn journal_bytes(this: &Attachment) -> f64;
     #[wasm_bindgen(method, getter = journalValues)]
     fn journal_values(this: &Attachment) -> f64;
+    #[wasm_bindgen(method, getter)]
+    fn reserve(this: &Attachment) -> Option<f64>;
+    #[wasm_bindgen(method, getter = isVirtual)]
+    fn is_virtual(this: &Attachment) -> Option<bool>;
     #[wasm_bindgen(method, getter = journalDivisor)]
     fn journal_divisor(this: &Attachment) -> Option<f64>;
 
@@ -144,6 +152,11 @@ impl Engine {
                 bytes: found.journal_bytes() as u64,
                 values: found.journal_values() as u64,
             },
+            reserve: found.reserve().map(|bytes| bytes as u64),
+            patience: match found.is_virtual() {
+                Some(true) => Patience::WhenFull,
+                Some(false) | None => Patience::Always,
+            },
             journal_divisor: found.journal_divisor().map_or(1, |divisor| divisor as u64),
         });
         Ok(())
@@ -185,6 +198,8 @@ impl Engine {
             JobKind::Close => Job::Close,
             JobKind::Compact => Job::Compact,
             JobKind::ResumeCompaction => Job::ResumeCompaction,
+            JobKind::Cleanup => Job::Cleanup,
+            JobKind::Probe => Job::Probe,
             JobKind::Unload => Job::Unload,
             JobKind::__Invalid => Err(UNKNOWN_NAME)?,
         };
@@ -200,7 +215,7 @@ impl Engine {
         Ok(next.map_or(JsValue::UNDEFINED, |next| output::to_js(&next, decoder)))
     }
 
-    /// `figures` has the epoch that was claimed, or the name and the number of parts of each leftover.
+    /// `figures` has the epoch that was claimed, the size of the reserve, or the name and the number of parts of each leftover.
     pub fn complete(&mut self, action: f64, outcome: OutcomeKind, figures: Option<Vec<f64>>) -> Result<(), JsValue> {
         let outcome = match (outcome, figures.as_deref().unwrap_or_default()) {
             (OutcomeKind::Done, _) => Outcome::Done,
@@ -209,10 +224,11 @@ impl Engine {
             (OutcomeKind::Partial, _) => Outcome::Partial,
             (OutcomeKind::Pinned, _) => Outcome::Pinned,
             (OutcomeKind::Claimed, [epoch]) => Outcome::Claimed(*epoch as u64),
+            (OutcomeKind::Reserved, [bytes]) => Outcome::Reserved(*bytes as u64),
             (OutcomeKind::Leftovers, figures) => {
                 Outcome::Leftovers(figures.as_chunks().0.iter().map(leftover).collect())
             }
-            (OutcomeKind::Claimed | OutcomeKind::__Invalid, _) => Err(UNKNOWN_NAME)?,
+            (OutcomeKind::Claimed | OutcomeKind::Reserved | OutcomeKind::__Invalid, _) => Err(UNKNOWN_NAME)?,
         };
         Ok(self.database.complete(action as Id, outcome)?)
     }
@@ -251,6 +267,61 @@ impl Engine {
     #[wasm_bindgen(js_name = hasBackpressure)]
     pub fn has_backpressure(&self) -> bool {
         self.database.has_backpressure()
+    }
+
+    /// In epoch milliseconds, or NaN.
+    #[wasm_bindgen(js_name = cleanupDue)]
+    pub fn cleanup_due(&self) -> f64 {
+        self.database.cleanup_due().map_or(f64::NAN, |due| due.as_ms())
+    }
+
+    #[wasm_bindgen(js_name = hasDroppedData)]
+    pub fn has_dropped_data(&self) -> bool {
+        self.database.has_dropped_data()
+    }
+
+    #[wasm_bindgen(js_name = reserveBytes)]
+    pub fn reserve_bytes(&self) -> f64 {
+        self.database.reserve_bytes() as f64
+    }
+
+    /// The store is full if `first_checkpoint` is not 0.
+    #[wasm_bindgen(js_name = limitWrites)]
+    pub fn limit_writes(
+        &mut self,
+        batch_bytes: u32,
+        first_checkpoint: u32,
+        margin: u32,
+        is_paused: bool,
+        rejects: bool,
+    ) {
+        let shortage = (first_checkpoint > 0).then_some(database::Shortage {
+            first_checkpoint: first_checkpoint.into(),
+            margin,
+            is_paused,
+            rejects,
+        });
+        self.database.limit_writes(batch_bytes.into(), shortage);
+    }
+
+    #[wasm_bindgen(js_name = unmergedTrees)]
+    pub fn unmerged_trees(&self) -> String {
+        self.database.unmerged_trees()
+    }
+
+    #[wasm_bindgen(js_name = hasErased)]
+    pub fn has_erased(&self) -> bool {
+        self.database.has_erased()
+    }
+
+    #[wasm_bindgen(js_name = resumeCompaction)]
+    pub fn resume_compaction(&mut self, unmerged: Option<String>) {
+        self.database.resume_compaction(unmerged);
+    }
+
+    #[wasm_bindgen(js_name = finishCompaction)]
+    pub fn finish_compaction(&mut self, is_erased: bool, began_ms: Option<f64>) {
+        self.database.finish_compaction(is_erased, began_ms.map(Time::from_ms));
     }
 
     /// Rejects writes for good, and serves reads from the stored state if there is a fallback.

@@ -45,7 +45,7 @@ enum Register {
     Length = 2,
     Ticket = 3,
     /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is, 16 if
-    /// the shard needs the host.
+    /// the shard needs the host, 32 if a write waits for the storage's budgets, 64 if a cleanup is due.
     Timed = 4,
     Recorded = 5,
     Noted = 6,
@@ -492,7 +492,12 @@ impl Engine {
         let has_transfer = cluster.latest_catalog().waiting_transfer().is_some();
         let paged = match paging::pager(cluster) {
             Some(_) => {
-                u32::from(self.database.needs_blocks()) | u32::from(Journal::has_backlog(&self.database.region)) << 1
+                let database = &mut self.database;
+                let needs_cleanup = database.cleanup_due().is_some_and(|due| due <= database.region.now());
+                u32::from(database.needs_blocks())
+                    | u32::from(Journal::has_backlog(&database.region)) << 1
+                    | u32::from(database.is_holding()) << 3
+                    | u32::from(needs_cleanup) << 4
             }
             None => 0,
         };

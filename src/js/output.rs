@@ -19,6 +19,9 @@ pub enum OutputKind {
     CommitRoot = "commitRoot",
     ListGarbage = "listGarbage",
     DeleteGarbage = "deleteGarbage",
+    Reserve = "reserve",
+    Space = "space",
+    Unblocked = "unblocked",
     Committed = "committed",
     Rejected = "rejected",
     Outage = "outage",
@@ -53,6 +56,8 @@ pub(super) fn to_js(output: &Output, decoder: &OutputDecoder) -> JsValue {
                     (OutputKind::Checkpointed, job.unwrap_or(0), is_unfinished)
                 }
                 Event::CheckpointFailed => (OutputKind::CheckpointFailed, 0, false),
+                Event::Space { is_full } => (OutputKind::Space, 0, is_full),
+                Event::Unblocked => (OutputKind::Unblocked, 0, false),
                 Event::TrimDue => (OutputKind::TrimDue, 0, false),
             };
             decoder.event(kind, job as f64, flag)
@@ -75,6 +80,7 @@ fn flatten(action: &Action) -> (OutputKind, Vec<f64>, &[u8]) {
             &[],
         ),
         Action::Load { patience_ms } => (OutputKind::Load, numbers(patience_ms.as_slice()), &[]),
+        Action::Reserve { bytes } => (OutputKind::Reserve, numbers(&[*bytes]), &[]),
         Action::Yield => (OutputKind::Yield, Vec::new(), &[]),
         Action::ReportUnreadable => (OutputKind::ReportUnreadable, Vec::new(), &[]),
         Action::WriteSegment { location, value } => (OutputKind::WriteSegment, figures(*location).to_vec(), value),

@@ -135,6 +135,17 @@ impl Inventory {
         self.current = self.latest;
     }
 
+    /// Stops retaining the previous checkpoint.
+    pub fn release_previous(&mut self) {
+        self.oldest = self.current;
+    }
+
+    /// The length of the largest value that the current root lists.
+    pub fn largest_bytes(&self) -> u64 {
+        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        listed.fold(0, |largest, known| largest.max(known.location.bytes.into()))
+    }
+
     /// The values to delete, after the roots that are not retained. It includes those that are being written.
     pub fn garbage(&self) -> impl Iterator<Item = Location> {
         let is_read =

@@ -15,7 +15,7 @@ use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Source;
-use crate::rows::{Rows, TableSnapshot};
+use crate::rows::{Rows, TableSnapshot, flushed_row_bytes};
 use crate::runs::Log;
 use crate::shard::ShardState;
 use crate::sort;
@@ -100,6 +100,28 @@ impl Journal {
     /// A writer for a commit batch or a catalogue: see [`RecordWriter::behind`].
     pub fn writer(&self, room: usize, capacity: usize) -> RecordWriter {
         RecordWriter::behind(room, capacity, Rc::clone(&self.extensions))
+    }
+
+    /// The content of the optional record with this tag; empty if there is none.
+    pub fn optional_record(&self, tag: u64) -> &[u8] {
+        self.extensions.get(&(tag, 0)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Writes it to a commit batch, and to every later catalog.
+    pub fn write_optional_record(&mut self, tag: u64, content: Vec<u8>, out: &mut RecordWriter) {
+        out.optional(tag, &content);
+        Rc::make_mut(&mut self.extensions).insert((tag, 0), content);
+    }
+
+    /// The estimated size of the runs that a checkpoint would flush.
+    pub fn unflushed_bytes(&self) -> u64 {
+        let mut bytes = 0;
+        for stored in self.tables.values() {
+            for change in stored.rows.overlay(None) {
+                bytes += flushed_row_bytes(&stored.table, change.row.key(), change.after);
+            }
+        }
+        bytes
     }
 
     /// Says that the storage may get a newer root than the one that the rows lie on, from this owner or from an earlier one.
@@ -352,6 +374,7 @@ impl Journal {
             out.table(&table)?;
             stored.begin_rows(&rows, out);
         } else if !Rc::ptr_eq(&stored.table, &table) && stored.table != table {
+            out.tally.has_dropped |= table.fed_indexes().count() < stored.table.fed_indexes().count();
             out.table(&table)?;
         }
         stored.table = table;
@@ -436,11 +459,17 @@ impl StoredTable {
         }
         let written = out.len();
         for change in rows.changes_since(&self.rows).iter() {
-            // Replay reads no blocks, so it is given each stored row that is replaced.
-            let is_in_overlay =
-                |key| !self.may_be_checkpointed && self.rows.owner(key).is_some_and(|rows| rows.has_changed(key));
-            if let Some(before) = change.before.filter(|row| !is_in_overlay(row.key())) {
-                out.stored(id, before);
+            let key = change.row.key();
+            out.tally.flushed += flushed_row_bytes(&self.table, key, change.after).cast_signed();
+            if let Some(before) = change.before {
+                let is_in_overlay = self.rows.owner(key).is_some_and(|rows| rows.has_changed(key));
+                let bytes = flushed_row_bytes(&self.table, key, Some(before));
+                out.tally.obsolete += bytes;
+                out.tally.flushed -= i64::from(is_in_overlay) * bytes.cast_signed();
+                // Replay reads no blocks, so it is given each stored row that is replaced.
+                if !is_in_overlay || self.may_be_checkpointed {
+                    out.stored(id, before);
+                }
             }
             match change.after {
                 Some(row) => out.put(id, row.item()),

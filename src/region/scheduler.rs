@@ -6,18 +6,23 @@
 use super::Region;
 use super::footprints::Footprints;
 use crate::cluster::{Cluster, Ticket, paging};
-use crate::error::Error;
+use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Completed, Freshness, MemoryEstimate, OwnedRequest, Request};
 use crate::features::Feature;
 use crate::request::Operation;
-use crate::request::plan::{Plan, Work};
+use crate::request::plan::{Action, Plan, Work, Write};
 use crate::runs::{Pager, Reader, Round};
 use crate::time::Time;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// The writes that load at a time.
 const LOADING_WRITES_MAX: usize = 1024;
+/// Queued requests may take this share of the memory limit.
+const QUEUE_SHARE: u64 = 4;
+/// The memory of a queued request, apart from its bytes.
+const QUEUED_BYTES: u64 = 512;
 
 /// The requests that have not started, in the order in which they will.
 #[derive(Debug, Default)]
@@ -34,6 +39,8 @@ pub struct Scheduler {
     is_paused: bool,
     /// The round of a stalled cluster, or of a shard.
     stall: Option<Rc<Round>>,
+    /// The memory of all of them.
+    bytes: Rc<Cell<u64>>,
 }
 
 #[derive(Debug)]
@@ -42,6 +49,28 @@ struct Queued {
     now: Time,
     /// `None` for a marker, and for a cancelled write.
     request: Option<OwnedRequest>,
+    /// Its part of `total`.
+    bytes: u64,
+    total: Rc<Cell<u64>>,
+}
+
+impl Drop for Queued {
+    fn drop(&mut self) {
+        self.total.update(|total| total - self.bytes);
+    }
+}
+
+/// Drops the items of queued work, which its request has too. Only the size check of an item collection loads by them.
+fn without_items(mut work: Work) -> Work {
+    let writes: &mut [Write] = match &mut work {
+        Work::Write(write) => Rc::get_mut(write).map_or(&mut [], std::slice::from_mut),
+        Work::BatchWrite(writes) => writes,
+        _ => &mut [],
+    };
+    for write in writes.iter_mut().filter(|write| write.table.local_indexes.is_empty()) {
+        write.action = Action::Check;
+    }
+    work
 }
 
 #[derive(Debug)]
@@ -102,11 +131,7 @@ impl Region {
             self.scheduler.is_caught_up = true;
         }
         let planned = self.executor.plan(request);
-        let estimate = match &planned {
-            Ok(plan) => MemoryEstimate::of(&plan.work, self.cluster()),
-            Err(_) => MemoryEstimate::Grow(request.tree.len()),
-        };
-        if let Err(error) = self.executor.memory().check(estimate) {
+        if let Err(error) = self.check_queue(request) {
             return CallResult::rejected(error);
         }
         let queued = self.queued(now, Some(request), None);
@@ -115,6 +140,21 @@ impl Region {
         let result = CallResult::pending(queued.ticket, may_write);
         self.scheduler.blocked.push_back(queued);
         result
+    }
+
+    /// Rejects a request for which the queue has no room. Reads may exceed its share, so that a burst of writes does not fail them.
+    fn check_queue(&self, request: Request<'_>) -> Result<(), Error> {
+        let (memory, queued) = (self.executor.memory(), self.scheduler.bytes.get());
+        let (limit_bytes, is_read) = (memory.limit_bytes(), request.operation.is_read());
+        let share = limit_bytes / QUEUE_SHARE;
+        if queued > 0 && queued + request.tree.len() as u64 > share + u64::from(is_read) * share / 4 {
+            return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
+        }
+        memory.check(match request.tree.len() {
+            _ if is_read => MemoryEstimate::Read,
+            _ if queued == 0 => MemoryEstimate::Delete,
+            growth => MemoryEstimate::GrowWithBuffer { growth, buffer: growth },
+        })
     }
 
     fn is_blocked(&self) -> bool {
@@ -126,7 +166,11 @@ impl Region {
     }
 
     fn queued(&mut self, now: Time, request: Option<Request<'_>>, ticket: Option<Ticket>) -> Queued {
+        let bytes = QUEUED_BYTES + request.map_or(0, |request| request.tree.len() as u64);
+        self.scheduler.bytes.update(|total| total + bytes);
         Queued {
+            bytes,
+            total: Rc::clone(&self.scheduler.bytes),
             ticket: ticket.unwrap_or_else(|| paging::new_ticket(self.cluster_mut())),
             now,
             request: request.map(OwnedRequest::new),
@@ -147,14 +191,17 @@ impl Region {
         // Injected faults count requests, so none may overtake another.
         let is_counted = !is_write && Feature::Simulation.is_built() && self.faults.is_active();
         let is_barrier = is_write && is_control || is_counted || !paging::is_concurrent(self.cluster());
-        let plan = match planned {
+        let mut plan = match planned {
             _ if is_barrier && queue_length > 0 => return None,
             Ok(plan) if !is_barrier => plan,
-            planned => return Some(self.serve_stored(pager, now, request, planned)),
+            planned => {
+                let planned = self.pass_gate(now, request, planned).ok()?;
+                return Some(self.serve_stored(pager, now, request, planned));
+            }
         };
         // It pins the blocks of a write until that is executed. DescribeTable cannot use a snapshot, so it queues like one if it misses.
         let mut reader = Reader::default();
-        let must_load = is_write && queue_length > 0
+        let mut must_load = is_write && queue_length > 0
             || (is_write || is_control) && !paging::load(self.cluster(), &plan.work, &mut reader);
         let overlap = match &plan.work {
             _ if queue_length == 0 => None,
@@ -163,13 +210,19 @@ impl Region {
             work => self.scheduler.footprints.last_overlap(work),
         };
         if !must_load && overlap.is_none() {
-            return Some(self.serve_stored(pager, now, request, Ok(plan)));
+            match self.pass_gate(now, request, Ok(plan)) {
+                Ok(planned) => return Some(self.serve_stored(pager, now, request, planned)),
+                Err(held) => (plan, must_load) = (*held, true),
+            }
         }
-        // The queue takes memory too, and a write that is going to be rejected need not load.
-        if let Err(error) = self
-            .executor
-            .admit_work(&plan.work, MemoryEstimate::of(&plan.work, self.cluster()))
-        {
+        // A write that is going to be rejected need not load.
+        let least = if is_write {
+            MemoryEstimate::Delete
+        } else {
+            MemoryEstimate::Read
+        };
+        let admitted = self.executor.admit_work(&plan.work, least);
+        if let Err(error) = admitted.and_then(|()| ticket.map_or_else(|| self.check_queue(request), |_| Ok(()))) {
             return Some(self.serve(now, request, Err(error)));
         }
         let queued = self.queued(now, Some(request), ticket);
@@ -183,7 +236,7 @@ impl Region {
             scheduler.footprints.push(&plan.work, queue_length);
             scheduler.writes.push_back(Box::new(QueuedWrite {
                 queued,
-                work: plan.work,
+                work: without_items(plan.work),
                 reader,
                 is_loaded: false,
                 followers: VecDeque::new(),
@@ -193,6 +246,22 @@ impl Region {
             }
         }
         Some(result)
+    }
+
+    /// The plan to execute, or the rejection of the request. A write that has to wait gets its plan back as the error.
+    fn pass_gate(
+        &mut self,
+        now: Time,
+        request: Request<'_>,
+        planned: Result<Plan, Error>,
+    ) -> Result<Result<Plan, Error>, Box<Plan>> {
+        match (self.is_write(&planned), planned) {
+            (true, Ok(plan)) => match self.executor.pass_gate(now, &plan.work, request) {
+                Ok(false) => Err(Box::new(plan)),
+                verdict => Ok(verdict.map(|_| plan)),
+            },
+            (_, planned) => Ok(planned),
+        }
     }
 
     fn serve_stored(
@@ -298,7 +367,7 @@ impl Region {
     /// Starts the queued requests that are ready. Returns true if it has paused after a marker: the host takes the completions, and
     /// calls it again.
     pub fn run_queued(&mut self) -> bool {
-        self.scheduler.is_paused = false;
+        (self.scheduler.is_paused, self.executor.gate.is_holding) = (false, false);
         let Some(pager) = paging::pager(self.cluster())
             .filter(|_| !self.scheduler.is_empty())
             .cloned()
@@ -332,11 +401,12 @@ impl Region {
             }
             return false;
         };
-        scheduler.footprints.pop(&write.work);
-        scheduler.released = std::mem::take(&mut write.followers);
-        if write.queued.request.is_some() {
-            write.reader.attempt(pager, || self.start(pager, &write.queued));
+        if write.queued.request.is_some() && !write.reader.attempt(pager, || self.start(pager, &write.queued)) {
+            self.scheduler.writes.push_front(write);
+            return false;
         }
+        self.scheduler.footprints.pop(&write.work);
+        self.scheduler.released = std::mem::take(&mut write.followers);
         true
     }
 
@@ -360,7 +430,8 @@ impl Region {
         false
     }
 
-    fn start(&mut self, pager: &Pager, queued: &Queued) {
+    /// Returns false if it has to wait at the gate.
+    fn start(&mut self, pager: &Pager, queued: &Queued) -> bool {
         self.scheduler.is_paused = queued.request.is_none();
         let result = match queued.request.as_ref().map(OwnedRequest::as_request) {
             Some(request) => {
@@ -370,11 +441,16 @@ impl Region {
                     planned =
                         planned.and_then(|plan| paging::check_readable(self.cluster(), &plan.work).map(|()| plan));
                 }
-                self.serve_stored(pager, queued.now.max(self.now()), request, planned)
+                let now = queued.now.max(self.now());
+                let Ok(planned) = self.pass_gate(now, request, planned) else {
+                    return false;
+                };
+                self.serve_stored(pager, now, request, planned)
             }
             None => CallResult::rejected(Error::UnknownOperationException),
         };
         self.respond(queued.ticket, result);
+        true
     }
 
     fn respond(&mut self, ticket: Ticket, call: CallResult) {

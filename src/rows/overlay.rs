@@ -228,11 +228,19 @@ impl Rows {
     /// # Errors
     /// [`Unread`]
     pub fn probe(&self, key: &[u8]) -> Result<(), Unread> {
-        match &self.stored {
-            Some(stored) if !self.added.contains(key) && !stored.hidden.contains(key) => {
-                stored.base.runs()?.get(key, |_| ()).map(drop)
+        self.stored.as_ref().map_or(Ok(()), |_| self.item_bytes(key).map(drop))
+    }
+
+    /// The encoded length of the item with this key, or 0.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn item_bytes(&self, key: &[u8]) -> Result<usize, Unread> {
+        match (self.added.get(key), &self.stored) {
+            (None, Some(stored)) if !stored.hidden.contains(key) => {
+                Ok(stored.base.runs()?.get(key, |value| value.bytes.len())?.unwrap_or(0))
             }
-            Some(_) | None => Ok(()),
+            (row, _) => Ok(row.map_or(0, |row| row.item().bytes().len())),
         }
     }
 

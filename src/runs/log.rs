@@ -150,7 +150,7 @@ impl LogAppend {
         log.drop_segments(log.run.segments_before(|key| log.time(key) < retained_from));
         let retained = log.run.clone();
         let (mut kept, mut bytes) = (retained.segments(), new_bytes);
-        let segment_bytes = pager.cache.sizes.segment_bytes;
+        let segment_bytes = pager.segment_bytes.get();
         while let [earlier @ .., last] = kept
             && last.bytes as usize <= (2 * bytes).min(segment_bytes.saturating_sub(bytes))
         {

@@ -1,7 +1,7 @@
 //! Advances the merge of one tier by one segment.
 
 use super::tiers::{FANOUT, Tier};
-use super::{Entry, Pager, RunWriter, Runs, Scan, Segment, Unread};
+use super::{Entry, Pager, Run, RunWriter, Runs, Scan, Segment, Unread};
 use crate::value::key::KeyRange;
 use std::rc::Rc;
 
@@ -37,6 +37,8 @@ pub struct Merge {
     /// The input that it may still read; 0 once it is complete. Deletions produce no output, and would otherwise make a step unbounded.
     budget_bytes: usize,
     is_last: bool,
+    /// Set if the step only cuts the first segment of this input into smaller ones, with those that are complete.
+    cut: Option<(usize, Run)>,
 }
 
 impl Merge {
@@ -51,7 +53,38 @@ impl Merge {
             writer: RunWriter::new(pager, has_filters),
             budget_bytes: 8 * segment_bytes,
             is_last: false,
+            cut: None,
         })
+    }
+
+    /// An input segment is freed only once it is consumed, so a merge needs room for one of each input. If one `is_large`, this makes
+    /// the step cut it into smaller ones instead, and returns its size.
+    pub fn cut(&mut self, is_large: &dyn Fn(&Segment) -> bool) -> Option<u64> {
+        let mut inputs = self.tier.inputs.iter().enumerate();
+        let (input, segment) =
+            inputs.find_map(|(at, run)| Some((at, run.segments().first().filter(|first| is_large(first))?)))?;
+        let (mut run, mut range) = (Run::default(), KeyRange::all());
+        run.push(Rc::clone(segment));
+        range.from = self.tier.position.clone();
+        self.scan = Scan::new(vec![(run, range)], true, segment.bytes as usize);
+        self.cut = Some((input, Run::default()));
+        Some(segment.bytes.into())
+    }
+
+    /// Takes the output of a cut. Returns whether the step continues.
+    pub fn continues(&mut self) -> bool {
+        let Some((_, pieces)) = &mut self.cut else { return false };
+        if let Some(piece) = self.output.take() {
+            pieces.push(piece);
+        }
+        self.budget_bytes = usize::MAX;
+        !self.is_last
+    }
+
+    /// The size of its output.
+    pub fn output_bytes(&self) -> u64 {
+        let pieces = self.cut.as_ref().map_or(0, |(_, pieces)| pieces.bytes());
+        self.output.as_ref().map_or(pieces, |segment| segment.bytes.into())
     }
 
     /// Continues the step until the slice is over. Returns whether the step is complete.
@@ -89,7 +122,12 @@ impl Merge {
     /// Adds the output of the complete step to that tier, and drops the segments that it has consumed.
     pub fn apply(&self, runs: &mut Runs, tier: usize) {
         let tiers = Rc::make_mut(&mut runs.tiers);
-        if let Some(tier) = tiers.get_mut(tier) {
+        if let Some((input, pieces)) = &self.cut {
+            if let Some(input) = tiers.get_mut(tier).and_then(|tier| tier.inputs.get_mut(*input)) {
+                let whole = std::mem::replace(input, pieces.clone());
+                (whole.segments().iter().skip(1)).for_each(|segment| input.push(Rc::clone(segment)));
+            }
+        } else if let Some(tier) = tiers.get_mut(tier) {
             if let Some(segment) = &self.output {
                 tier.output.push(Rc::clone(segment));
             }

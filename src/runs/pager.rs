@@ -33,6 +33,8 @@ pub struct Pager {
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
+    /// The size at which a new segment ends.
+    pub segment_bytes: Cell<usize>,
     /// Requests a checkpoint, however short the journal is.
     pub wants_checkpoint: Cell<bool>,
 }
@@ -66,6 +68,7 @@ impl Pager {
     pub fn new(cache: Rc<Cache>, has_room: Box<dyn Fn(usize) -> bool>) -> Rc<Pager> {
         Rc::new(Pager {
             is_resident: Cell::new(cache.capacity() == usize::MAX),
+            segment_bytes: Cell::new(cache.sizes.segment_bytes),
             cache,
             has_room,
             violation: Cell::new(None),

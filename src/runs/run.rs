@@ -179,11 +179,10 @@ impl RunWriter {
         self.block_sums = self.block_sums + entry.sums();
         self.last.clear();
         self.last.extend_from_slice(entry.key);
-        let sizes = self.pager.cache.sizes;
-        if self.block.0.len() >= sizes.block_bytes {
+        if self.block.0.len() >= self.pager.cache.sizes.block_bytes {
             self.end_block();
         }
-        if self.bytes >= sizes.segment_bytes {
+        if self.bytes >= self.pager.segment_bytes.get() {
             self.finish()
         } else {
             None

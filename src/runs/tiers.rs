@@ -206,14 +206,18 @@ impl Runs {
         Ok(best)
     }
 
+    /// Whether more than one in `share` of its entries or bytes is obsolete.
+    pub fn is_obsolete(&self, share: i64) -> bool {
+        let (sums, exceeds) = (self.sums(), |gross: i64, net| gross.saturating_sub(net) > gross / share);
+        exceeds(sums.entries, sums.count) || exceeds(sums.gross_bytes, sums.bytes)
+    }
+
     /// Starts the merges that are due, or one of all runs if `is_forced`. Returns the tier whose merge should continue: the newest, which is
     /// the smallest.
     pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
         let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
         let idle = merging.map_or(0, |at| at + 1);
-        let sums = self.sums();
-        let is_wasteful = |gross: i64, net: i64| gross.saturating_sub(net) > gross / OBSOLETE_SHARE;
-        let is_due = is_forced || is_wasteful(sums.entries, sums.count) || is_wasteful(sums.gross_bytes, sums.bytes);
+        let is_due = is_forced || self.is_obsolete(OBSOLETE_SHARE);
         let start = if merging.is_none() && is_due && self.tiers.len() > 1 {
             Some(0)
         } else {

@@ -242,9 +242,24 @@ const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
 const SUBSCRIPTION: u8 = 155;
 
+/// What the records of a commit batch mean for the size of the storage.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Tally {
+    /// The bytes that they add to the runs of the next flush.
+    pub flushed: i64,
+    /// The bytes of the rows that they replace or delete.
+    pub obsolete: u64,
+    /// Whether they drop a table, an index, a backup or PITR history.
+    pub has_dropped: bool,
+    /// Whether any of them expires.
+    pub expires: bool,
+}
+
 /// Writes records, one after another.
 #[derive(Debug, Default)]
 pub struct RecordWriter {
+    /// That of its records.
+    pub tally: Tally,
     content: Writer,
     /// Where the content of the last record starts. Its length is inserted there when it ends.
     open: Option<usize>,
@@ -261,6 +276,7 @@ impl RecordWriter {
         let mut bytes = Vec::with_capacity(room + capacity);
         bytes.resize(room, 0);
         RecordWriter {
+            tally: Tally::default(),
             content: Writer::appending(bytes),
             open: None,
             extensions,
@@ -475,12 +491,17 @@ impl RecordWriter {
     }
     /// The optional records of later releases.
     pub fn unknown_fields(&mut self) {
+        let extensions = Rc::clone(&self.extensions);
+        for ((tag, _), content) in extensions.iter().filter(|((tag, _), _)| tag.is_multiple_of(2)) {
+            self.optional(*tag, content);
+        }
+    }
+    /// A record with an even tag.
+    pub fn optional(&mut self, tag: u64, content: &[u8]) {
         self.close();
         let mut out = Encoder::default();
-        for ((tag, _), content) in self.extensions.iter().filter(|((tag, _), _)| tag.is_multiple_of(2)) {
-            out.uint(*tag);
-            out.bytes(content);
-        }
+        out.uint(tag);
+        out.bytes(content);
         self.content.entries(&out.0);
     }
     /// A new owner went on after `group`.
@@ -504,6 +525,7 @@ impl RecordWriter {
     /// A table can be restored to each second, or no more.
     pub fn recovery(&mut self, table: TableId, recovery: Option<&Recovery>) {
         self.kind(RECOVERY);
+        self.tally.has_dropped |= recovery.is_none();
         self.content.varint(table.0 as usize);
         self.content
             .varint(recovery.map_or(0, |recovery| recovery.days as usize));
@@ -592,6 +614,8 @@ impl RecordWriter {
     }
     /// Starts a record.
     fn kind(&mut self, kind: u8) {
+        self.tally.has_dropped |= kind == DROPPED;
+        self.tally.expires |= matches!(kind, CHANGE | COMING | TOKEN);
         self.close();
         self.content.varint(tag_of(kind) as usize);
         self.open = Some(self.content.len());

@@ -186,6 +186,11 @@ pub struct TableStatistics {
 }
 
 impl Table {
+    /// Whether its stream is enabled.
+    pub fn has_stream(&self) -> bool {
+        self.stream.is_some_and(|stream| stream.view.is_some())
+    }
+
     /// Checks that this build has the features that the settings of a stored table need.
     ///
     /// # Errors

@@ -46,6 +46,8 @@ impl Host {
             has_newer_root: false,
             batch: 0,
             journal: JournalSize::default(),
+            reserve: None,
+            patience: Default::default(),
             journal_divisor: 1,
         });
         let mut host = Host {

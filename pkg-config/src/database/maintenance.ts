@@ -82,6 +82,8 @@ export async function verify(session: Session): Promise<StorageProblem[]> {
 }
 
 export async function compact(session: Session): Promise<void> {
+  // Logs and tokens expire by the time of the engine.
+  session.inspect(() => {});
   await session.flush();
   await session.persistence?.compact();
 }

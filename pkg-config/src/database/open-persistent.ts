@@ -17,6 +17,7 @@ import type { LocalDatabase, StoredDatabase } from '../persistence/local-databas
 import { rejectLostRoot } from '../persistence/lost-root.js';
 import { abandonedStores, Persistence } from '../persistence/persistence.js';
 import { type Found, recover, survey, warnOfFallback } from '../persistence/recovery.js';
+import { Reserve } from '../persistence/reserve.js';
 import { borrow, isInUse, release, share, withShared } from '../persistence/sharing.js';
 import { SitePersistence } from '../persistence/site-persistence.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
@@ -396,7 +397,9 @@ async function fromStorage(
     }
     for (const reason of found.refused) warnOfFallback(settings.name, reason);
     const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
-    persistence = persist(format, settings, adapter, storage, engine, found, notify);
+    const reserve = new Reserve(storage, settings.name);
+    if (found.engine !== undefined) await (encryption?.hasPlaintext ? reserve.resize(0) : reserve.read());
+    persistence = persist(format, settings, adapter, storage, engine, found, notify, reserve.bytes);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     await encryption?.encryptRest(encryptionKey!, () => persistence!.compact());
@@ -443,14 +446,16 @@ async function encrypted(name: string, key: MasterKey, storage: StorageAdapter, 
 /** `storage` is `adapter` with its deadline and encryption. */
 function persist(
   format: StoredFormat<unknown>,
-  { durability, name, encryptionKey }: Settings,
+  { durability, name, encryptionKey, clock }: Settings,
   adapter: StorageAdapter,
   storage: StorageAdapter,
   engine: Engine & StoredEngine,
   found: Omit<Found<unknown>, 'engine'>,
   notify: (event: StorageEvent) => void,
+  reservedBytes = 0,
 ): StoredDatabase['persistence'] {
-  const options = { durability, isEncrypted: encryptionKey !== undefined };
+  const isVirtual = clock !== 'real' && typeof clock !== 'function';
+  const options = { durability, isEncrypted: encryptionKey !== undefined, isVirtual, reservedBytes };
   const args = [format, storage, name, engine, found, options, notify] as const;
   if (!(adapter instanceof IndexedDbStorage || adapter instanceof OpfsStorage)) return new Persistence(...args);
   void adapter.siteData.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(name) }));

@@ -9,7 +9,15 @@ export const Register = { Status: 0, Address: 1, Length: 2, Ticket: 3, Timed: 4,
 export const Status = { Done: 0, Failed: 1, Pending: 2 } as const;
 
 /** The flags in `Register.Timed`. */
-export const Flag = { Scheduled: 1, Transfer: 2, NeedsBlocks: 4, NeedsCheckpoint: 8, Shard: 16 } as const;
+export const Flag = {
+  Scheduled: 1,
+  Transfer: 2,
+  NeedsBlocks: 4,
+  NeedsCheckpoint: 8,
+  Shard: 16,
+  Holding: 32,
+  NeedsCleanup: 64,
+} as const;
 
 /** One database inside the module. Times are epoch milliseconds. */
 export interface Engine {

@@ -12,6 +12,7 @@ import {
   serviceException,
 } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
+import { StorageError } from '../base/storage-error.js';
 import { Decoder } from '../codec/decoder.js';
 import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
 import { MemoryWindow } from '../codec/memory.js';
@@ -40,6 +41,10 @@ export type ResponseKind = 'write' | 'read' | 'state';
 export interface SessionPersistence {
   /** Called after anything that may have changed the database. `needsCheckpoint`: a backfill has produced data to store. */
   touch(needsCheckpoint: boolean): void;
+  /** Called if a write waits for the storage's budgets. */
+  wake?(): void;
+  /** Deletes obsolete data, if that is due. It never rejects. */
+  cleanUp?(): Promise<void>;
   /** A promise that the response must await, if any. It rejects if the response must not be sent. See {@link Session.lastOrder}. */
   whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined;
   state(): StorageState;
@@ -60,6 +65,8 @@ export interface SessionPersistence {
   onTrap: (cause: unknown) => void;
   /** Set by the session. Called when changes were stored, or could not be. */
   onSettled: () => void;
+  /** Set by the session. Called when a write may have stopped waiting, or the engine needs the time. */
+  onResume?: () => void;
 }
 
 /** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
@@ -138,6 +145,8 @@ export class Session extends Backend implements EncodedResponse {
   readonly loader: Loader | undefined;
   private defersLoads = false;
   private rounds = 0;
+  /** Whether a write waits for the storage's budgets. */
+  private isHolding = false;
   /** Resolved when no job is waiting for blocks. */
   private readonly jobWaiters: (() => void)[] = [];
   /** Requests are numbered in the order in which they reach the engine. */
@@ -175,6 +184,8 @@ export class Session extends Backend implements EncodedResponse {
     if (persistence !== undefined) {
       persistence.onTrap = (cause) => void this.fail(cause);
       persistence.onSettled = () => this.storageSettled();
+      persistence.onResume = () => this.resume(() => true);
+      void persistence.cleanUp?.();
     }
     this.loader = loaders.get(engine);
     this.registers = engine.registers();
@@ -242,6 +253,7 @@ export class Session extends Backend implements EncodedResponse {
     };
     const failure = { name, status, metadata: this.metadata(status), members };
     const error = serviceException(message === undefined ? failure : { ...failure, message });
+    if (message?.startsWith('The storage is full.')) return withCause(error, new StorageError('full', message));
     const isUnreadable = status === 500 && this.loader !== undefined && this.engine.isUnreadable();
     const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.latestFailure : undefined;
     return cause === undefined ? error : withCause(error, cause);
@@ -484,9 +496,9 @@ export class Session extends Backend implements EncodedResponse {
     return this.useStored(() => this.engine.isMidWrite());
   }
 
-  /** Whether anything in the engine is waiting for blocks. */
+  /** Whether anything in the engine is waiting for the storage: for blocks, or for its budgets. */
   get isLoading(): boolean {
-    return this.rounds > 0;
+    return this.rounds > 0 || (this.isHolding && this.waiting.size > 0);
   }
 
   /** The number of requests that wait in the engine, plus the jobs of {@link track}. */
@@ -676,6 +688,7 @@ export class Session extends Backend implements EncodedResponse {
   private afterCall(): void {
     const timed = this.register(Register.Timed);
     if (timed !== 0) {
+      this.attendStorage(timed);
       this.schedule();
       this.loadBlocks();
       if ((timed & Flag.Transfer) !== 0) this.onTransfer?.();
@@ -687,6 +700,12 @@ export class Session extends Backend implements EncodedResponse {
   /** Sets the TTL timer without a request. Overdue items are deleted in the next tick, so that the caller can subscribe to a stream first. */
   resumeTtl(): void {
     if (this.isOpen && !Number.isNaN(this.use((engine) => engine.sweep()))) this.schedule();
+  }
+
+  private attendStorage(flags: number): void {
+    this.isHolding = (flags & Flag.Holding) !== 0;
+    if (this.isHolding) this.persistence?.wake?.();
+    if ((flags & Flag.NeedsCleanup) !== 0) void this.persistence?.cleanUp?.();
   }
 
   /** Resolves after the next event that is due. */
@@ -708,7 +727,8 @@ export class Session extends Backend implements EncodedResponse {
   /** Sets the clock's timer to the next event. */
   private schedule(): void {
     let deadline = this.engine.nextDeadline();
-    const isAwaited = this.waiting.size > 0 || this.tickWaiters.length > 0;
+    // A virtual clock must not advance for a write that waits for the storage.
+    const isAwaited = (this.waiting.size > 0 && (!this.isHolding || this.engine.isMidWrite())) || this.tickWaiters.length > 0;
     const isNeeded = isAwaited || this.sleepers.size > 0;
     // The timer for background work stays set between requests.
     if (!isNeeded && deadline === this.idleDeadline) return;
@@ -759,6 +779,7 @@ export class Session extends Backend implements EncodedResponse {
     try {
       this.engine.step(now);
       while (this.engine.nextCompletion() !== 0) this.complete();
+      this.attendStorage(this.register(Register.Timed));
       this.loadBlocks();
       this.persistence?.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
       const tickWaiters = this.tickWaiters;

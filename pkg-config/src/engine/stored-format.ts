@@ -25,6 +25,8 @@ export interface StorageOptions {
   readonly batch: number;
   readonly journalBytes: number;
   readonly journalValues: number;
+  readonly reserve?: number;
+  readonly isVirtual?: boolean;
 }
 
 export type Job =
@@ -37,6 +39,8 @@ export type Job =
   | 'close'
   | 'compact'
   | 'resumeCompaction'
+  | 'cleanup'
+  | 'probe'
   | 'unload';
 export type Batches = { first: number; last: number; value: Uint8Array | undefined; checkpointed: number };
 export type Retained = { roots: number[]; batch: number };
@@ -47,6 +51,7 @@ export type Action =
   | { kind: 'unload'; batches: Batches }
   | { kind: 'listLeftovers'; checkpoint: number; commits: boolean }
   | { kind: 'load'; patienceMs: number | undefined }
+  | { kind: 'reserve'; bytes: number }
   | { kind: 'yield' }
   | { kind: 'reportUnreadable' }
   | { kind: 'writeSegment'; location: Location; value: Uint8Array }
@@ -62,9 +67,11 @@ export type DatabaseEvent =
   | { kind: 'outage'; isFinal: boolean }
   | { kind: 'checkpointed'; job: number; isUnfinished: boolean }
   | { kind: 'checkpointFailed' }
+  | { kind: 'space'; isFull: boolean }
+  | { kind: 'unblocked' }
   | { kind: 'trimDue' };
 
-export type Outcome = 'done' | 'appended' | 'slow' | 'partial' | 'pinned' | 'claimed' | 'leftovers';
+export type Outcome = 'done' | 'appended' | 'slow' | 'partial' | 'pinned' | 'claimed' | 'reserved' | 'leftovers';
 
 export interface OutputDecoder {
   action(kind: Action['kind'], id: number, figures: Float64Array, value: Uint8Array): [number, Action];
@@ -92,7 +99,18 @@ export interface StoredEngine {
   poll(decoder: OutputDecoder): [number, Action] | DatabaseEvent | undefined;
   complete(action: number, outcome: Outcome, figures?: Float64Array): void;
   reportFailure(action: number | undefined, kind: 'failed' | 'full' | 'emptied' | 'taken', reason: string): void;
+  cleanupDue(): number;
+  hasDroppedData(): boolean;
+  reserveBytes(): number;
+  // For a shared store: see src/database/shared.rs.
+  limitWrites(batchBytes: number, firstCheckpoint: number, margin: number, isPaused: boolean, rejects: boolean): void;
+  unmergedTrees(): string;
+  hasErased(): boolean;
+  resumeCompaction(unmerged: string | undefined): void;
+  finishCompaction(isErased: boolean, beganMs: number | undefined): void;
   hasBackpressure(): boolean;
+  /** The time of the last call, in epoch milliseconds. */
+  now(): number;
   /** The data that the last checkpoint could not salvage: an array of {@link Loss}, as JSON. */
   checkpointLosses(): string;
   setDirectSource(source: DirectSource): void;

@@ -25,6 +25,8 @@ export interface CommitLog {
   claim?(): Promise<number>;
   /** Needed if the job `unload` is requested. */
   unload?(batches: Batches): Promise<void>;
+  /** Needed if the engine was attached with a reserve. */
+  reserve?(bytes: number): Promise<number>;
   commit(batches: Batches | undefined): Promise<'done' | 'appended'>;
   listLeftovers(action: ActionOf<'listLeftovers'>): Promise<ListedSegment[]>;
   writeSegment(location: Location, value: Uint8Array): Promise<void>;
@@ -221,7 +223,7 @@ export class Driver {
     const succeed = (result?: Result): void =>
       end(() => {
         if (this.#stop !== undefined) this.#take(job)?.resolve();
-        this.use((engine) => engine.complete(id, ...outcomeOf(result)));
+        this.use((engine) => engine.complete(id, ...outcomeOf(action, result)));
         this.#poll();
       });
     this.#perform(action).then(succeed, fail);
@@ -232,6 +234,8 @@ export class Driver {
     switch (action.kind) {
       case 'claim':
         return log.claim!();
+      case 'reserve':
+        return log.reserve!(action.bytes);
       case 'commit':
         return log.commit(action.batches);
       case 'unload':
@@ -255,7 +259,7 @@ export class Driver {
 type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
 type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
 
-function outcomeOf(result: Result): [Outcome, Float64Array?] {
-  if (typeof result === 'number') return ['claimed', Float64Array.of(result)];
+function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
+  if (typeof result === 'number') return [kind === 'claim' ? 'claimed' : 'reserved', Float64Array.of(result)];
   return Array.isArray(result) ? ['leftovers', Float64Array.from(result.flat())] : [result || 'done'];
 }

@@ -16,6 +16,8 @@ function actionOf(kind: Action['kind'], figures: Float64Array, value: Uint8Array
     case 'yield':
     case 'reportUnreadable':
       return { kind };
+    case 'reserve':
+      return { kind, bytes: figures[0]! };
     case 'load':
       return { kind, patienceMs: figures[0] };
     case 'commit':
@@ -40,5 +42,5 @@ function actionOf(kind: Action['kind'], figures: Float64Array, value: Uint8Array
 
 export const outputDecoder: OutputDecoder = {
   action: (kind, id, figures, value) => [id, actionOf(kind, figures, value)],
-  event: (kind, job, flag) => ({ kind, job, isFinal: flag, isUnfinished: flag }),
+  event: (kind, job, flag) => ({ kind, job, isFinal: flag, isUnfinished: flag, isFull: flag }),
 };

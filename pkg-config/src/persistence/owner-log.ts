@@ -22,12 +22,16 @@ import type { CommitLog } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
 import { voids } from './recovery.js';
+import { Reserve } from './reserve.js';
 import { type ListedSegment, Segments } from './segments.js';
 
 export class OwnerLog implements CommitLog {
   readonly fencing: Fencing;
   readonly segments: Segments;
+  /** Resolves when the last change of the reserve has ended. */
+  whenReserved: Promise<unknown> | undefined;
   readonly #journal: Journal;
+  readonly #reserve: Reserve;
   /** The keys to delete, last first. */
   #garbage: string[] = [];
   /** Whether the storage may hold values of formats 2 to 9. */
@@ -49,7 +53,9 @@ export class OwnerLog implements CommitLog {
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly opened: Opened,
+    reservedBytes: number,
   ) {
+    this.#reserve = new Reserve(storage, database, reservedBytes);
     this.fencing = new Fencing(format, storage, database, opened);
     this.segments = new Segments(storage, database);
     this.#journal = new Journal(storage, database, this.fencing, format.valueHeaderBytes());
@@ -69,6 +75,12 @@ export class OwnerLog implements CommitLog {
 
   async unload(batches: Batches): Promise<void> {
     await this.#journal.write(batches, true);
+  }
+
+  reserve(bytes: number): Promise<number> {
+    const resized = Promise.resolve(this.fencing.isNeeded && this.fencing.verify()).then(() => this.#reserve.resize(bytes));
+    this.whenReserved = Promise.allSettled([resized]);
+    return resized;
   }
 
   listLeftovers({ checkpoint }: ActionOf<'listLeftovers'>): Promise<ListedSegment[]> {

@@ -4,9 +4,10 @@
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
-import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { hasTimers, nextTurn } from '../base/next-turn.js';
 import { beforePageLeft } from '../base/page-lifecycle.js';
+import { StorageError } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
 import type { ResponseKind } from '../engine/session.js';
@@ -42,6 +43,19 @@ const TRIM_MS = 500;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 
+/** The longest timer. A timer does not count the time in which the machine sleeps. */
+const WATCH_MS = 600_000;
+/** The checkpoints of a cleanup that `close()` waits for. */
+const CLOSING_CLEANUPS = 16;
+
+interface PersistenceOptions {
+  readonly durability: Durability;
+  readonly isEncrypted: boolean;
+  /** Whether the clock is virtual. */
+  readonly isVirtual?: boolean;
+  readonly reservedBytes?: number;
+}
+
 type Timer = ReturnType<typeof backgroundTimeout>;
 
 /** Storages that are being closed because their engines have failed. */
@@ -60,6 +74,8 @@ export class Persistence<Engine extends StoredEngine> {
   onTrap: (cause: unknown) => void = () => {};
   /** Set likewise. Called when changes were stored, or could not be. */
   onSettled: () => void = () => {};
+  /** Set likewise. */
+  onResume: () => void = () => {};
   /** If set, a failed write is retried by a later request instead of a timer. */
   retriesOnDemand = false;
 
@@ -82,6 +98,11 @@ export class Persistence<Engine extends StoredEngine> {
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
+  #cleaning: Promise<void> | undefined;
+  /** Set while the storage is full: the time until it is checked for space again. */
+  #probeMs: number | undefined;
+  /** Runs while the storage is full, or holds obsolete data. */
+  #watchTimer: Timer | undefined;
   /** Whether a root of the current format is stored. */
   #hasRoot: boolean;
   /** Resolves when the engine has no more work. */
@@ -100,7 +121,7 @@ export class Persistence<Engine extends StoredEngine> {
     database: string,
     engine: Engine,
     found: Opened,
-    { durability, isEncrypted }: { durability: Durability; isEncrypted: boolean },
+    { durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
     tell: (event: StorageEvent) => void,
   ) {
     this.#storage = storage;
@@ -110,7 +131,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
     this.damagedCheckpoints = found.refused;
     this.#lock = lockOf(storage);
-    this.#log = new OwnerLog(format, storage, database, found);
+    this.#log = new OwnerLog(format, storage, database, found, reservedBytes);
     const { fencing, segments } = this.#log;
     // A later owner deletes the segments that this process still reads.
     segments.onMissing = () => (fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead());
@@ -135,10 +156,12 @@ export class Persistence<Engine extends StoredEngine> {
       batch: found.group,
       journalBytes,
       journalValues,
+      reserve: reservedBytes,
+      isVirtual,
     });
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
-      onProgress: () => this.#wake(),
+      onProgress: () => this.wake(),
       onFailure: (cause) => this.onTrap(cause),
     });
     this.#unload = new UnloadWatcher(() => void this.#driver.request('unload'));
@@ -158,8 +181,8 @@ export class Persistence<Engine extends StoredEngine> {
     }
     const isScheduled = this.#isBeginning || this.#driver.isCommitting || this.#timer !== undefined;
     if (isScheduled || this.#closing !== undefined || this.#engine.isSaved()) return;
-    if (this.#isStrict) this.#wake();
-    else this.#setTimer(() => this.#wake(), PAUSE_MS);
+    if (this.#isStrict) this.wake();
+    else this.#setTimer(() => this.wake(), PAUSE_MS);
   }
 
   /**
@@ -172,7 +195,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (wait === Wait.Rejected) return failed(this.#outage?.error);
     if (wait === undefined) return this.#driver.whenDone();
     let stored = this.#driver.whenDone(Wait.job(wait));
-    if (stored !== undefined) this.#wake();
+    if (stored !== undefined) this.wake();
     else if (Wait.yields(wait)) stored = nextTurn();
     if (!this.#isStrict && kind !== 'write') stored = stored?.catch(rethrowIfTaken);
     if (!Wait.needsCheck(wait) || (!this.#log.fencing.isNeeded && this.#lock === undefined)) return stored;
@@ -240,6 +263,7 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
   async save(): Promise<void> {
+    if (this.#closing === undefined) void this.#driver.request('probe');
     // A commit that fails may have begun before this call, which then gets an attempt of its own.
     await this.#request('flush')?.catch(() => this.#request('commit'));
     // A custom adapter may have a `sync` that means something else.
@@ -260,13 +284,40 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Takes checkpoints until no merge, and no plaintext in an encrypted database, is left. */
   compact(): Promise<void> {
+    return this.#merge('compact', 0);
+  }
+
+  /** When obsolete data is due to be deleted, in epoch milliseconds of the database's clock; NaN if there is none. */
+  get cleanupDue(): number {
+    return this.#driver.use((engine) => engine.cleanupDue()) ?? Number.NaN;
+  }
+
+  /** Deletes obsolete data, if that was due at the engine's last call. A failure is reported as an event, and moves the deadline. */
+  async cleanUp(): Promise<void> {
+    const isDue = this.#driver.use((engine) => engine.cleanupDue() <= engine.now());
+    if (isDue && this.#outage === undefined && this.#closing === undefined) {
+      const end = (): void => {
+        this.#cleaning = undefined;
+      };
+      this.#cleaning ??= this.#merge('cleanup', CLOSING_CLEANUPS).then(end, end);
+    }
+    await this.#cleaning;
+    this.#watch();
+  }
+
+  /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
+  #merge(job: 'compact' | 'cleanup', closingRounds: number): Promise<void> {
+    let roundsLeft = closingRounds;
+    const mayContinue = (): boolean => this.#closing === undefined || roundsLeft-- > 0;
     const compacted = this.#compacted.then(async () => {
+      if (!mayContinue()) return this.#driver.whenDone() ?? failed(new DatabaseClosedError());
       do {
         if (this.#outage !== undefined) throw this.#outage.error;
-        await (this.#closing === undefined
-          ? this.#request('compact')
-          : (this.#driver.whenDone() ?? failed(new DatabaseClosedError())));
-      } while (this.#isCompactionUnfinished && this.#closing === undefined);
+        await this.#request(job);
+      } while (this.#isCompactionUnfinished && mayContinue());
+      // The new deadline and the new size of the reserve. A failure to store them is an outage, which the next write reports.
+      if (this.#closing === undefined) await this.#request('commit')?.catch(() => {});
+      await this.#log.whenReserved;
     });
     this.#compacted = compacted.catch(() => {});
     return compacted;
@@ -281,13 +332,14 @@ export class Persistence<Engine extends StoredEngine> {
   async #finish(): Promise<void> {
     // A process that has lost the database, and no write with it, has nothing to report.
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
+    if (this.#cleaning !== undefined) await this.#cleaning;
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
       // A test may delete its directory before it closes the database.
       if (!isTaken(error) || !(await this.#lock?.isDataDeleted())) throw error;
     });
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
-    this.#wake();
+    this.wake();
     await this.#working?.promise;
     // All data is stored. Without the marker, the database opens as it does after a crash.
     if (this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()))
@@ -310,6 +362,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#health.close();
     this.#setTimer();
     clearHostTimeout(this.#trimTimer);
+    clearHostTimeout(this.#watchTimer);
     await this.#driver.stop(new DatabaseClosedError());
     this.#log.segments.close();
     await release(this.#storage);
@@ -318,7 +371,7 @@ export class Persistence<Engine extends StoredEngine> {
   #request(job: Job): Promise<void> | undefined {
     if (this.#outage?.isFinal === true) return this.#driver.whenDone() ?? failed(this.#outage.error);
     const done = this.#driver.request(job);
-    this.#wake();
+    this.wake();
     return done;
   }
 
@@ -332,6 +385,36 @@ export class Persistence<Engine extends StoredEngine> {
     void this.#request('trim');
   }
 
+  #watch(): void {
+    if (this.#watchTimer !== undefined || !hasTimers || this.retriesOnDemand || this.#closing !== undefined) return;
+    if (this.#probeMs === undefined && Number.isNaN(this.cleanupDue)) return;
+    // The timer must not keep a database that is never closed in memory.
+    this.#watchTimer = backgroundTimeout(Persistence.#onWatch.bind(undefined, new WeakRef(this)), this.#probeMs ?? WATCH_MS);
+  }
+
+  static #onWatch(reference: WeakRef<Persistence<StoredEngine>>): void {
+    const self = reference.deref();
+    if (self === undefined || self.#outage?.isFinal === true) return;
+    self.#watchTimer = undefined;
+    self.#probeMs &&= Math.min(2 * self.#probeMs, WATCH_MS);
+    self.onResume();
+    if (self.#probeMs !== undefined) void self.#request('probe');
+    self.#watch();
+  }
+
+  #onSpace(isFull: boolean): void {
+    this.#probeMs = isFull ? RETRY_MS : undefined;
+    clearHostTimeout(this.#watchTimer);
+    this.#watchTimer = undefined;
+    this.#watch();
+    if (this.#outage === undefined) this.#tellSpace();
+  }
+
+  #tellSpace(): void {
+    const error = new StorageError('full', 'the storage is full. Reads and deletes still work');
+    this.#health.tell(this.#probeMs === undefined ? { state: 'saved' } : { state: 'failing', reason: 'full', error });
+  }
+
   #retry(): void {
     this.#retryAt = Number.POSITIVE_INFINITY;
     void this.#request('commit');
@@ -342,7 +425,8 @@ export class Persistence<Engine extends StoredEngine> {
     this.#timer = callback && backgroundTimeout(callback, ms);
   }
 
-  #wake(): void {
+  /** Begins whatever work is due. */
+  wake(): void {
     if (this.#outage === undefined) this.#setTimer();
     this.#working ??= deferred();
     // The end of the commit wakes it again.
@@ -367,6 +451,9 @@ export class Persistence<Engine extends StoredEngine> {
   #onEvent(event: DatabaseEvent, error: unknown): void {
     if (event.kind === 'committed') this.#onCommit();
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
+    else if (event.kind === 'space') this.#onSpace(event.isFull);
+    // The engine may be in the round of a merge.
+    else if (event.kind === 'unblocked') hostMicrotask(() => this.onResume());
     else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
     else if (event.kind === 'checkpointed') {
       // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
@@ -384,8 +471,9 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#outage !== undefined) {
       this.#outage = undefined;
       this.#setTimer();
-      this.#health.tell({ state: 'saved' });
+      this.#tellSpace();
     }
+    this.#watch();
     this.onSettled();
   }
 

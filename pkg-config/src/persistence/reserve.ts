@@ -20,14 +20,14 @@ function randomBytes(length: number): Uint8Array {
 
 /** Its pieces count from 1. Value 0, the marker, has their total length, because listing them in a Durable Object would read them. */
 export class Reserve {
-  /** The length of the pieces that are known to be stored. */
-  bytes = 0;
   readonly #prefix: string;
   readonly #pieceBytes: number;
 
   constructor(
     private readonly storage: StorageAdapter,
     private readonly database: string,
+    /** The length of the pieces that are known to be stored. */
+    public bytes = 0,
   ) {
     this.#prefix = `${database}/reserve/`;
     this.#pieceBytes = Math.floor(Math.min(PIECE_BYTES, storage.maxValueBytes ?? PIECE_BYTES));

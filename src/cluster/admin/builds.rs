@@ -161,7 +161,7 @@ impl Admin {
             .table(id)
             .map(|table| builds(table, out.runtime))
             .unwrap_or_default();
-        let (Some((_, build)), Some(building)) = (builds.first(), self.building.get_mut(&id)) else {
+        let (Some((tree, build)), Some(building)) = (builds.first(), self.building.get_mut(&id)) else {
             for index in self
                 .building
                 .remove(&id)
@@ -184,7 +184,16 @@ impl Admin {
             return out.set_timer(BACKLOG_DELAY, step);
         }
         let message = ControlMessage::Step(step).into();
-        match build.advance() {
+        // TTL may be the way to free a full storage, so its index can use the margin for deletions.
+        let lacks_space = (out.runtime.paging.as_ref()).is_some_and(|paging| {
+            let has_margin = paging.deletable_bytes > 0 && matches!(tree, Some(Derived::Expiry(_)));
+            paging.is_stored && paging.lacks_space && !has_margin
+        });
+        match if lacks_space {
+            Err(Unread::Failed)
+        } else {
+            build.advance()
+        } {
             Err(Unread::Miss) => out.runtime.stall(ActorId::Admin, ActorId::Admin, message),
             Err(Unread::Failed) => {
                 building.backoff.fail(0, RETRY_DELAY.micros());

@@ -26,6 +26,12 @@ pub struct Paging {
     pub is_serial: bool,
     /// Limits the memory of the reads that are loading, and that of the writes.
     pub loading_bytes_max: usize,
+    /// The space for the stream records and PITR history of TTL deletions, until the next commit batch.
+    pub deletable_bytes: u64,
+    /// Whether backfills wait for space.
+    pub lacks_space: bool,
+    /// The tables with a stream or PITR, as of this version of the catalog.
+    pub logged: (Vec<TableId>, u64),
     /// The rounds that the host has yet to take.
     pub rounds: RefCell<VecDeque<Rc<Round>>>,
     /// The message that a stalled region continues with.
@@ -51,6 +57,9 @@ impl Runtime {
             is_stored: true,
             is_serial: false,
             loading_bytes_max,
+            deletable_bytes: u64::MAX,
+            lacks_space: false,
+            logged: Default::default(),
             rounds: RefCell::default(),
             stall: None,
             until: Time::default(),

@@ -117,6 +117,9 @@ impl Node {
             has_newer_root: false,
             batch,
             journal: self.storage.journal_size(),
+            // The model test covers the budgets, together with the adapters that they depend on.
+            reserve: None,
+            patience: Default::default(),
             // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
         });
@@ -288,7 +291,13 @@ impl Node {
                     (process.commit, self.stored) = (Commit::None, process.landed.take().unwrap_or(self.stored));
                 }
                 Output::Event(Event::Outage { .. }) => process.commit = Commit::Failed,
-                Output::Event(Event::Rejected { .. } | Event::Checkpointed { .. } | Event::CheckpointFailed) => {}
+                Output::Event(
+                    Event::Rejected { .. }
+                    | Event::Checkpointed { .. }
+                    | Event::CheckpointFailed
+                    | Event::Space { .. }
+                    | Event::Unblocked,
+                ) => {}
             }
             output = self.next_output()?;
         }

@@ -125,6 +125,11 @@ export class EncryptedStorage implements StorageAdapter {
     return this.#keys.commit({ key: this.#key, isWhole: this.#isWhole }, key);
   }
 
+  /** Whether values from before the encryption may be stored. */
+  get hasPlaintext(): boolean {
+    return !this.#isWhole;
+  }
+
   /** If plaintext may remain: lets `rewrite` replace it, and records that all values are encrypted. */
   async encryptRest(key: MasterKey, rewrite: () => Promise<void>): Promise<void> {
     if (this.#isWhole) return;

@@ -147,6 +147,10 @@ impl Sweeper {
                 self.deadline = None;
                 self.arm_timer_after(Time::from_micros(self.backoff.retry_at - 1), out);
             }
+            Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 => {
+                self.deadline = None;
+                self.arm_timer(out);
+            }
             Message::Control(ControlMessage::Tick) if out.budget().is_bounded() && !out.budget().may_sweep() => {
                 out.budget().postpone_sweep(own)
             }
@@ -175,13 +179,24 @@ impl Sweeper {
         }
     }
 
+    /// The size of the rows that it may delete for each commit batch. A stream and PITR history may both need space for them.
+    fn bytes_max(&self, out: &Runtime) -> usize {
+        let paging = out.paging.as_ref().filter(|paging| {
+            let is_paced = paging.lacks_space || !paging.pager.is_resident();
+            paging.is_stored && is_paced && paging.logged.0.contains(&self.table.id)
+        });
+        let bytes = paging.map_or(u64::MAX, |paging| paging.deletable_bytes / 2);
+        bytes.min(SWEPT_BYTES_MAX as u64) as usize
+    }
+
     /// A sweep loads all of its stored rows at once, so it takes fewer if they are large.
     fn rows_max(&self, out: &mut Runtime) -> usize {
-        let is_paced = out.budget().is_bounded();
+        let bytes_max = self.bytes_max(out);
+        let is_paced = out.budget().is_bounded() || bytes_max < SWEPT_BYTES_MAX;
         let base = out.base(self.table.id).filter(|_| is_paced);
         let sums = base.map(|base| base.parts().0.sums()).unwrap_or_default();
         let row_bytes = (sums.bytes / sums.count.max(1)).max(1);
-        ((SWEPT_BYTES_MAX as i64 / row_bytes) as usize).clamp(1, SWEEP_ROWS_MAX)
+        ((bytes_max as i64 / row_bytes) as usize).clamp(1, SWEEP_ROWS_MAX)
     }
 
     /// Counts a reply to a sweep that has reached its limit. The last one starts the next sweep, unless this one has made no progress.
@@ -224,12 +239,15 @@ impl Sweeper {
             // Only the log updates the queue, so the next sweep retries a failed deletion.
             Reply::Wrote { written, .. } if written.before.is_some() && written.after.is_none() => {
                 (self.deleted, self.has_deleted) = (self.deleted + 1, true);
-                if (out.paging.as_ref()).is_some_and(|paging| paging.is_stored && !paging.pager.is_resident()) {
+                let weight = SWEPT_BYTES_MAX.div_ceil(self.bytes_max(out).max(1));
+                if weight > 1
+                    || (out.paging.as_ref()).is_some_and(|paging| paging.is_stored && !paging.pager.is_resident())
+                {
                     let (swept, bytes) = (
                         &mut out.budget().swept_bytes,
                         written.before.as_ref().map_or(0, |item| item.size_bytes()),
                     );
-                    *swept = swept.saturating_add(bytes);
+                    *swept = swept.saturating_add(bytes.saturating_mul(weight));
                 }
                 if Feature::Metrics.is_built() {
                     let counts = out

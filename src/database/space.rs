@@ -1,0 +1,389 @@
+//! The space budget. A *reserve* in the storage always covers the flush of all admitted writes, and one step of a merge.
+//!
+//! When the storage is full, the reserve is released, checkpoints reclaim what is obsolete, and the reserve is refilled. If it no longer
+//! fits, the database is *full*, and admits only deletions. No host's report of its limit is needed, and no state but the reserve itself.
+
+use super::outbox::Outbox;
+use super::protocol::{Action, Event, Id, Layout, StorageOptions, Violation};
+use super::{Contents, Shortage};
+use crate::cluster::paging;
+use crate::executor::{Limits, Patience};
+use crate::persistence::Journal;
+use crate::region::Region;
+use crate::store::records::Tally;
+use crate::time::{Span, Time};
+
+/// A database below this share of a segment has no reserve.
+const EXEMPT_SHARE: u64 = 32;
+/// A merge needs room for a segment, so one has at most this share of the stored data.
+const SEGMENT_SHARE: u64 = 8;
+/// The room for merges includes this share of the stored data, which bounds the checkpoints that reclaim it.
+const MERGE_SHARE: u64 = 32;
+/// While space is reclaimed, new segments have this share of that room, because each input of a merge has one that is partly consumed.
+const PIECE_SHARE: u64 = 24;
+/// The headroom has this share of that room.
+const HEADROOM_SHARE: u64 = 8;
+/// Writes wait while space is reclaimed, so that pauses after the merges have written so many whole segments.
+const RECLAIMED_SEGMENTS_MAX: u64 = 128;
+/// A commit batch takes at most this share of the memory limit.
+const BATCH_MEMORY_SHARE: u64 = 32;
+const BATCH_BYTES_MIN: u64 = 32 * 1024;
+/// How long writes are rejected before the reserve is tried again.
+const REFUSAL: Span = Span::from_ms(1_000);
+/// Stream records and PITR history expire, so reclaiming is worthwhile again after this time even without deletions.
+const RECLAIM_INTERVAL: Span = Span::from_ms(3_600_000);
+const UNLIMITED: i64 = i64::MAX / 2;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Phase {
+    #[default]
+    Idle,
+    /// The reserve is deleted, and the writes in flight end.
+    Releasing,
+    /// A checkpoint frees the journal, dropped tables and the previous checkpoint.
+    Flushing,
+    /// Further ones install the steps of merges.
+    Merging,
+    /// The reserve grows beyond its target, to prove that there is free space beside it.
+    Refilling,
+    /// It returns that excess, down to this size.
+    Returning(u64),
+}
+
+/// All sizes are in bytes.
+#[derive(Debug, Default)]
+pub(super) struct Space {
+    pub phase: Phase,
+    /// Set while a page unloads.
+    pub is_unloading: bool,
+    /// The segments of this checkpoint and later ones were written by the current reclamation.
+    pub first_checkpoint: u64,
+    /// The free space that merges need.
+    pub merge_room: u64,
+    /// Whether the host of a shared store has found it full.
+    pub has_shortage: bool,
+    patience: Patience,
+    /// False without a reserve.
+    is_enabled: bool,
+    /// Set until the next root if the reserve has failed for another reason than space, or the data has an earlier layout.
+    is_suspended: bool,
+    /// A process that only reads leaves the reserve alone.
+    has_written: bool,
+    is_full: bool,
+    /// Whether anything has changed since space was last reclaimed.
+    may_reclaim: bool,
+    /// Whether a full database is to try its reserve again.
+    is_probe_due: bool,
+    held: u64,
+    /// The action in flight, and the size that it asks for.
+    resizing: Option<(Id, u64)>,
+    /// The space for the write that is waiting.
+    demand: u64,
+    /// The size above which the reserve shrinks to its target, at the next step.
+    ceiling: Option<u64>,
+    segment_bytes: u64,
+    stored: u64,
+    catalog: u64,
+    /// What the overlays add to the runs.
+    rows: u64,
+    /// The journal after the current root.
+    journal: u64,
+    /// What has become obsolete since space was last reclaimed.
+    freed: u64,
+    /// The output of the merges that are reclaiming it.
+    merged: u64,
+    refuses_until: Time,
+    reclaims_at: Time,
+}
+
+impl Space {
+    pub fn new(options: &StorageOptions, region: &Region, journal: &Journal) -> Self {
+        let mut space = Space {
+            patience: options.patience,
+            is_enabled: options.reserve.is_some(),
+            is_suspended: options.layout != Layout::Segments,
+            may_reclaim: true,
+            held: options.reserve.unwrap_or(0),
+            segment_bytes: paging::pager(region.cluster()).map_or(0, |pager| pager.cache.sizes.segment_bytes as u64),
+            ..Space::default()
+        };
+        space.measure(journal, options.journal.bytes);
+        space
+    }
+
+    fn measure(&mut self, journal: &Journal, journal_bytes: u64) {
+        (self.stored, self.catalog) = (journal.inventory.listed_bytes(), journal.catalogue_bytes as u64);
+        (self.rows, self.journal) = (journal.unflushed_bytes(), journal_bytes);
+        let largest = (journal.inventory.largest_bytes()).max((self.stored / SEGMENT_SHARE).min(self.segment_bytes));
+        self.merge_room = largest + largest / 4 + self.stored / MERGE_SHARE;
+    }
+
+    /// Continues from a new root. `journal_bytes` follow it.
+    pub fn note_root(&mut self, contents: &Contents<'_>, journal_bytes: u64) {
+        self.ceiling = Some(3 * self.target(contents.region));
+        self.measure(contents.journal, journal_bytes);
+        (self.is_suspended, self.has_written) = (false, true);
+    }
+
+    pub fn note_batch(&mut self, bytes: u64, tally: Tally) {
+        (self.rows, self.journal) = (self.rows.saturating_add_signed(tally.flushed), self.journal + bytes);
+        self.freed += tally.obsolete + u64::from(tally.has_dropped) * self.headroom();
+        (self.has_written, self.may_reclaim) = (true, true);
+    }
+
+    /// Tries the reserve of a full database again.
+    pub fn probe(&mut self) {
+        self.is_probe_due = self.is_full;
+    }
+
+    /// Lets new work release the reserve, even if that was of no use before.
+    pub fn allow_reclaiming(&mut self) {
+        self.may_reclaim = true;
+    }
+
+    /// Returns what a burst of writes has added to the reserve.
+    pub fn settle(&mut self, region: &Region) {
+        self.ceiling = Some(self.target(region) / 4 * 5);
+    }
+
+    /// Takes a write that has failed for lack of space. Returns whether it is worth repeating once the reserve is released.
+    pub fn note_exhaustion(&mut self) -> bool {
+        let has_reclaimable = self.held + self.stored > 0 || self.resizing.is_some();
+        if self.is_enabled && has_reclaimable && self.may_reclaim && !self.is_reclaiming() {
+            self.phase = Phase::Releasing;
+        }
+        self.phase == Phase::Releasing
+    }
+
+    /// Whether it needs checkpoints.
+    pub fn is_reclaiming(&self) -> bool {
+        matches!(self.phase, Phase::Flushing | Phase::Merging)
+    }
+
+    /// Takes the end of such a checkpoint, and the output of its merges.
+    pub fn note_round(&mut self, merged: u64, is_unfinished: bool) {
+        if self.is_reclaiming() {
+            self.merged += merged;
+            let is_paused = is_unfinished && self.merged > RECLAIMED_SEGMENTS_MAX * self.segment_bytes;
+            self.phase = if is_unfinished && !is_paused {
+                Phase::Merging
+            } else {
+                Phase::Refilling
+            };
+            self.may_reclaim = self.merged > 0;
+            self.freed = u64::from(is_paused) * self.merge_room;
+        }
+    }
+
+    /// What the next flush writes. Logs and definitions take no more than their part of the journal.
+    fn unflushed(&self, region: &Region) -> u64 {
+        let (cluster, catalog) = (region.cluster(), region.cluster().latest_catalog());
+        let has_logs = !catalog.streams().is_empty() || !catalog.recoveries().is_empty();
+        let backlog = paging::pager(cluster).map_or(0, |pager| pager.backlog.get() as u64);
+        self.rows + backlog + if has_logs { self.journal } else { self.journal / 8 }
+    }
+
+    /// The least size of the reserve. The flush frees the journal before any merge starts.
+    fn need(&self, region: &Region) -> u64 {
+        let backfill = u64::from(paging::is_building(region.cluster())) * self.stored.min(2 * self.segment_bytes);
+        self.unflushed(region) + backfill + self.merge_room.saturating_sub(self.journal) + self.overhead()
+    }
+
+    /// For two catalogs, and for the storage's own rounding.
+    fn overhead(&self) -> u64 {
+        2 * self.catalog + self.segment_bytes / EXEMPT_SHARE / 2
+    }
+
+    fn headroom(&self) -> u64 {
+        (self.merge_room / HEADROOM_SHARE).max(self.overhead())
+    }
+
+    /// By how much it is below the size that needs no reserve.
+    fn exemption(&self, region: &Region) -> i64 {
+        (self.segment_bytes / EXEMPT_SHARE).cast_signed() - (self.stored + self.unflushed(region)).cast_signed()
+    }
+
+    fn credit(&self, region: &Region) -> i64 {
+        let (covered, exemption) = (
+            self.held.cast_signed() - self.need(region).cast_signed(),
+            self.exemption(region),
+        );
+        if exemption < 0 { covered } else { covered.max(exemption) }
+    }
+
+    /// The size that the reserve should have. It grows geometrically under a load.
+    pub fn target(&self, region: &Region) -> u64 {
+        let coming = region.executor.gate.admitted.space + self.demand;
+        if coming.cast_signed() <= self.exemption(region) {
+            return 0;
+        }
+        self.need(region) + coming + self.headroom() + self.unflushed(region) / 4
+    }
+
+    /// Whether the reserve has to grow. That starts before the credit is used up, so that writes rarely wait.
+    fn is_short(&self, region: &Region) -> bool {
+        let spare = self.headroom() / 2 + self.unflushed(region) / 8;
+        self.held < self.target(region).saturating_sub(spare)
+    }
+
+    pub fn is_busy(&self) -> bool {
+        self.phase != Phase::Idle || self.resizing.is_some()
+    }
+
+    /// Whether a commit waits for the reserve. A batch that no checkpoint can flush would stay in the journal for good.
+    pub fn holds_commit(&self, region: &Region) -> bool {
+        let admitted = region.executor.gate.admitted;
+        let is_uncovered = admitted.grows && admitted.space.cast_signed() > self.credit(region);
+        self.phase == Phase::Releasing || self.resizing.is_some() && (is_uncovered || self.phase != Phase::Idle)
+    }
+
+    /// Sends the next action, if any. It is `is_quiet` if no checkpoint or merge has one in flight.
+    pub fn step(
+        &mut self,
+        contents: &Contents<'_>,
+        is_working: bool,
+        is_quiet: bool,
+        out: &mut Outbox,
+    ) -> Result<(), Violation> {
+        let region = &*contents.region;
+        let gate = &region.executor.gate;
+        if let Some(demand) = gate.demand.take() {
+            (self.demand, self.has_written, self.is_probe_due) = (demand, true, self.is_full);
+        } else if !gate.is_holding {
+            self.demand = 0;
+        }
+        self.has_written |= gate.admitted.grows;
+        if !self.is_enabled || self.resizing.is_some() {
+            return Ok(());
+        }
+        let is_active = is_working && self.has_written && !self.is_suspended;
+        if self.phase == Phase::Idle && self.is_full && is_active {
+            let is_exhausted = self.journal > 0 && self.credit(region) + 2 * self.headroom().cast_signed() <= 0;
+            let is_worthwhile = self.freed >= self.headroom()
+                || self.may_reclaim && is_exhausted
+                || self.is_probe_due && (region.now() >= self.reclaims_at || self.freed >= self.headroom() / 4);
+            if is_worthwhile {
+                self.phase = Phase::Releasing;
+            } else if self.is_probe_due {
+                self.phase = Phase::Refilling;
+            }
+        }
+        let bytes = match self.phase {
+            Phase::Idle if !is_active || self.is_full => return Ok(()),
+            Phase::Idle => {
+                let is_long = self.ceiling.take().is_some_and(|ceiling| self.held > ceiling);
+                if !(is_long && self.held > self.target(region) || self.is_short(region)) {
+                    return Ok(());
+                }
+                self.target(region)
+            }
+            Phase::Releasing if is_quiet => 0,
+            Phase::Refilling if !is_working => {
+                self.phase = Phase::Idle;
+                return Ok(());
+            }
+            Phase::Refilling if is_quiet => self.held.max(self.target(region)) + self.headroom(),
+            Phase::Returning(bytes) => bytes,
+            Phase::Releasing | Phase::Flushing | Phase::Merging | Phase::Refilling => return Ok(()),
+        };
+        self.resizing = Some((out.send(Action::Reserve { bytes })?, bytes));
+        Ok(())
+    }
+
+    pub fn is_own(&self, action: Id) -> bool {
+        self.resizing.is_some_and(|(own, _)| own == action)
+    }
+
+    /// Takes the new size of the reserve; `None` after a failure that is not for lack of space.
+    pub fn complete(&mut self, contents: &Contents<'_>, held: Option<u64>, out: &mut Outbox) {
+        let Some((_, asked)) = self.resizing.take() else { return };
+        let (region, before) = (&*contents.region, self.held);
+        self.held = held.unwrap_or(before.min(asked));
+        self.is_suspended |= held.is_none() && !self.is_full;
+        self.phase = match self.phase {
+            Phase::Releasing if asked == 0 => {
+                (self.merged, self.freed, self.may_reclaim) = (0, 0, false);
+                self.first_checkpoint = contents.journal.inventory.next_checkpoint();
+                self.reclaims_at = region.now() + RECLAIM_INTERVAL;
+                Phase::Flushing
+            }
+            Phase::Releasing | Phase::Flushing | Phase::Merging => self.phase,
+            Phase::Idle if held.is_some() && self.held < asked => Phase::Releasing,
+            Phase::Idle | Phase::Returning(_) => Phase::Idle,
+            Phase::Refilling => {
+                self.is_probe_due = false;
+                self.refuses_until = if self.held < asked {
+                    self.demand = 0;
+                    region.now() + REFUSAL
+                } else {
+                    Time::default()
+                };
+                // One write that is too large does not stop the others.
+                let is_full = self.held < asked.min(self.target(region) + self.headroom());
+                if held.is_some() && std::mem::replace(&mut self.is_full, is_full) != is_full {
+                    out.emit(Event::Space { is_full });
+                }
+                let kept = (self.held - self.headroom().min(self.held / 2)).min(self.target(region));
+                match kept.max(before) {
+                    kept if kept < self.held => Phase::Returning(kept),
+                    _ => Phase::Idle,
+                }
+            }
+        };
+    }
+
+    /// In a shared store, this takes the place of [`Space::publish`].
+    pub fn set_shortage(&mut self, region: &mut Region, shortage: Option<Shortage>) {
+        let (mut bytes, mut deletable) = (self.segment_bytes, u64::MAX);
+        if let Some(shortage) = shortage {
+            bytes = (self.merge_room / PIECE_SHARE).max(bytes / 128).min(bytes);
+            (self.first_checkpoint, deletable) = (shortage.first_checkpoint, shortage.margin.into());
+        }
+        (self.has_shortage, self.demand) = (shortage.is_some(), 0);
+        paging::set_space(region.cluster_mut(), bytes as usize, deletable, self.has_shortage);
+    }
+
+    /// Passes its limits to the gate, to background jobs and to the writers of runs. Returns whether those of the gate have changed.
+    pub fn publish(&self, region: &mut Region, buffer_bytes: u64, is_working: bool, is_flushing: bool) -> bool {
+        if !self.is_enabled {
+            return false;
+        }
+        let limits = Limits {
+            patience: if self.is_unloading {
+                Patience::Never
+            } else {
+                self.patience
+            },
+            batch_bytes: (2 * buffer_bytes.max(self.segment_bytes))
+                .min(region.executor.memory().limit_bytes() / BATCH_MEMORY_SHARE)
+                .max(BATCH_BYTES_MIN),
+            credit: if self.is_suspended {
+                UNLIMITED
+            } else {
+                self.credit(region)
+            },
+            margin: 2 * self.headroom().cast_signed(),
+            is_full: self.is_full,
+            is_paused: self.phase != Phase::Idle,
+            is_flushing,
+            refuses_until: self.refuses_until,
+        };
+        let segment_bytes = if self.is_reclaiming() {
+            (self.merge_room / PIECE_SHARE).max(self.segment_bytes / 128)
+        } else {
+            // The flush of a journal at its limit stays in one segment.
+            ((self.stored + self.rows) / SEGMENT_SHARE).max(self.segment_bytes / 3)
+        };
+        let is_scarce = limits.is_paused || limits.is_full;
+        let deletable = match limits.credit + limits.margin {
+            _ if limits.is_paused => 0,
+            bytes if is_scarce => bytes.max(0),
+            bytes => bytes.max(limits.margin),
+        };
+        let (segment_bytes, deletable) = (segment_bytes.min(self.segment_bytes), deletable.cast_unsigned());
+        paging::set_space(region.cluster_mut(), segment_bytes as usize, deletable, is_scarce);
+        // An outage rejects the writes that are waiting.
+        let limits = is_working.then_some(limits);
+        std::mem::replace(&mut region.executor.gate.limits, limits) != limits
+    }
+}

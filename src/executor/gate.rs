@@ -1,0 +1,230 @@
+//! Admission control for the writes of a stored database: a write starts only if its commit batch fits in memory, and its rows in the
+//! storage. `database::space` sets the limits.
+
+use super::{HostMemory, MemoryEstimate};
+use crate::cluster::{Cluster, backup, paging};
+use crate::error::{Error, Unavailable};
+use crate::request::plan::{Action, Control, RecoveryChange, TableAsk, Work, Write};
+use crate::rows::flushed_bytes;
+use crate::table::{IndexChange, Table};
+use crate::time::Time;
+use std::cell::Cell;
+use std::rc::Rc;
+
+/// The memory of a change, apart from its images.
+const CHANGE_BYTES: u64 = 1024;
+/// The stored size of a table's definition.
+const DEFINITION_BYTES: u64 = 512;
+
+/// When a write may wait at the gate. Otherwise it starts, unless the storage is full.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Patience {
+    /// The host has its own queue, or the page is unloading.
+    #[default]
+    Never,
+    /// On a virtual clock, the order of events must not depend on the speed of a working storage.
+    WhenFull,
+    /// Whenever it exceeds a limit.
+    Always,
+}
+
+/// What the storage can take.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Limits {
+    /// When writes wait.
+    pub patience: Patience,
+    /// The memory of the writes in one commit batch.
+    pub batch_bytes: u64,
+    /// The space for the writes that are in no batch yet. It is negative once deletions use the margin.
+    pub credit: i64,
+    /// Further space for deletions whose items stay stored.
+    pub margin: i64,
+    /// Whether no write may grow the data.
+    pub is_full: bool,
+    /// Whether space is being reclaimed, which needs all that is free.
+    pub is_paused: bool,
+    /// Whether a checkpoint is about to free memory.
+    pub is_flushing: bool,
+    /// Until then, a write beyond the credit is rejected instead of asking for more.
+    pub refuses_until: Time,
+}
+
+/// The estimated needs of writes, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cost {
+    /// Until the next checkpoint, with their old images.
+    pub memory: u64,
+    /// In that checkpoint.
+    pub space: u64,
+    /// False if they only delete.
+    pub grows: bool,
+}
+
+/// The gate of one database.
+#[derive(Debug, Default)]
+pub struct Gate {
+    /// Without them, it is open.
+    pub limits: Option<Limits>,
+    /// The writes that have started since the last commit batch.
+    pub admitted: Cost,
+    /// The space that a write has asked for in vain.
+    pub demand: Cell<Option<u64>>,
+    /// Whether a write is waiting.
+    pub is_holding: bool,
+}
+
+impl Gate {
+    /// Whether a write may start now. If so, it is counted. `request_bytes` bounds what its updates add.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if the storage is full.
+    #[inline(never)]
+    pub fn pass(
+        &mut self,
+        cluster: &Cluster,
+        memory: &dyn HostMemory,
+        now: Time,
+        work: &Work,
+        request_bytes: usize,
+    ) -> Result<bool, Error> {
+        self.is_holding = false;
+        let Some(limits) = self.limits else { return Ok(true) };
+        let cost = cost_of(work, request_bytes as u64, cluster);
+        let total = Cost {
+            memory: self.admitted.memory + cost.memory,
+            space: self.admitted.space + cost.space,
+            grows: self.admitted.grows || cost.grows,
+        };
+        let (excess, mut retaining) = (total.space.cast_signed() - limits.credit, None);
+        if !cost.grows && excess > limits.margin {
+            work.for_each_write(&mut |write| retaining = retaining.take().or_else(|| retaining_table(write, cluster)));
+        }
+        let lacks_space = cost.grows && (limits.is_full || excess > 0) || retaining.is_some();
+        let (is_first, may_ask) = (self.admitted.memory == 0, now >= limits.refuses_until);
+        // Earlier writes may free space, and their batch corrects the estimates.
+        let is_final = limits.patience == Patience::Never || is_first && !may_ask && !limits.is_paused;
+        if lacks_space && is_final && (limits.is_full || !may_ask) {
+            return Err(full(retaining));
+        }
+        self.is_holding = match limits.patience {
+            Patience::Never => false,
+            Patience::WhenFull => limits.is_paused || lacks_space && (limits.is_full || !may_ask),
+            Patience::Always => {
+                let lacks_memory = || {
+                    let (growth, buffer) = (cost.memory as usize, total.memory as usize);
+                    !memory.has_free(MemoryEstimate::GrowWithBuffer { growth, buffer })
+                };
+                limits.is_paused
+                    || lacks_space
+                    || !is_first && total.memory > limits.batch_bytes
+                    || (!is_first || limits.is_flushing) && lacks_memory()
+            }
+        };
+        if !self.is_holding {
+            self.admitted = total;
+        } else if lacks_space && may_ask {
+            self.demand.set(Some(cost.space));
+        }
+        Ok(!self.is_holding)
+    }
+
+    /// For a shard, whose writes cannot wait.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if the data must not grow.
+    pub fn check_growth(&self, now: Time) -> Result<(), Error> {
+        let Some(limits) = self.limits.filter(|limits| limits.is_full || limits.is_paused) else {
+            return Ok(());
+        };
+        self.demand.set((now >= limits.refuses_until).then_some(0));
+        Err(full(None))
+    }
+
+    /// The same for a deletion.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if its item would stay stored, and the margin is used up.
+    pub fn check_deletion(&self, write: &Write, cluster: &Cluster) -> Result<(), Error> {
+        let is_exhausted = (self.limits).is_some_and(|limits| limits.is_full && limits.credit + limits.margin <= 0);
+        let retaining = is_exhausted.then(|| retaining_table(write, cluster)).flatten();
+        retaining.map_or(Ok(()), |table| Err(full(Some(table))))
+    }
+}
+
+fn full(retaining: Option<(Rc<Table>, &'static str)>) -> Error {
+    Error::ServiceUnavailable(Unavailable::Full {
+        remedy: match retaining {
+            Some((table, remedy)) => [remedy, " of the table ", table.name.as_str(), ", or delete other data"].concat(),
+            None => "Reads and deletes still work, and writes resume once there is space".to_owned(),
+        },
+    })
+}
+
+/// The table of a deletion that frees no space, and how to change that.
+fn retaining_table(write: &Write, cluster: &Cluster) -> Option<(Rc<Table>, &'static str)> {
+    let table = &write.table;
+    let remedy = if backup::list(cluster).any(|(backup, _)| backup.table.id == table.id) {
+        "Backups keep deleted items: delete the backups"
+    } else if cluster.latest_catalog().recovery(table.id).is_some() {
+        "PITR history keeps deleted items: disable point-in-time recovery"
+    } else if table.has_stream() {
+        "Stream records keep deleted items for 24 hours: disable the stream"
+    } else {
+        return None;
+    };
+    Some((Rc::clone(table), remedy))
+}
+
+fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
+    let mut cost = Cost::default();
+    work.for_each_write(&mut |write| {
+        let (table, key) = (&write.table, write.key.bytes.as_bytes());
+        let (old, new, item) = match &write.action {
+            // A lookup would slow down every put.
+            Action::Put(item) => {
+                let new = item.bytes().len() as u64;
+                (paging::row_bytes(cluster, write, false).max(new), new, Some(item))
+            }
+            Action::Update { .. } | Action::Replace(_) | Action::Migrate(_) => {
+                let old = paging::row_bytes(cluster, write, true);
+                (old, old + std::mem::take(&mut request_bytes).max(1), None)
+            }
+            Action::Delete | Action::Expire { .. } => (paging::row_bytes(cluster, write, true), 0, None),
+            Action::Check => return,
+        };
+        let has_history = cluster.latest_catalog().recovery(table.id).is_some();
+        let logged = u64::from(table.has_stream()) * (old + new) + u64::from(has_history) * old;
+        cost.memory += CHANGE_BYTES + old + new;
+        cost.space += flushed_bytes(table, key, new, item) + logged;
+        cost.grows |= new > 0;
+    });
+    if let Work::Control(control) = work {
+        (cost.memory, cost.space, cost.grows) = (CHANGE_BYTES, DEFINITION_BYTES, adds_data(control));
+    }
+    cost
+}
+
+/// Settings can be changed in a full storage, because that may be the way to free it.
+fn adds_data(control: &Control) -> bool {
+    let ask = match control {
+        Control::Create(_) | Control::Import(_) | Control::Restore(_) => return true,
+        Control::DeleteBackup(_) | Control::CancelTransfer(_) => return false,
+        Control::Of(_, ask) => ask,
+        Control::Shared(shared) => &shared.ask,
+    };
+    match ask {
+        TableAsk::BackUp(_) | TableAsk::BulkPut(_) | TableAsk::Recovery(Some(RecoveryChange::On(_))) => true,
+        TableAsk::Update(change) => {
+            (change.indexes.iter()).any(|index| matches!(index, IndexChange::Create(_) | IndexChange::CreateVector(_)))
+        }
+        TableAsk::Describe
+        | TableAsk::Delete
+        | TableAsk::Export(_)
+        | TableAsk::Recovery(_)
+        | TableAsk::Kinesis(_)
+        | TableAsk::Annotate(_)
+        | TableAsk::Scale(_)
+        | TableAsk::Replicas(_)
+        | TableAsk::TimeToLive(_) => false,
+    }
+}

@@ -1,0 +1,35 @@
+//! Estimates the stored size of a row before a checkpoint has encoded it.
+
+use super::Row;
+use crate::table::{KeySchema, Projection, Table};
+use crate::value::Item;
+
+/// The lengths, flags and filter bits of an entry.
+const ENTRY_BYTES: u64 = 16;
+/// The assumed length of an index key.
+const INDEX_KEY_BYTES: u64 = 48;
+
+/// What a flush writes to the runs of a table and its indexes for an item of `item_bytes`, or for a deletion if that is 0. Without the
+/// `item`, it is assumed to be in every index.
+#[inline(never)]
+pub fn flushed_bytes(table: &Table, key: &[u8], item_bytes: u64, item: Option<&Item>) -> u64 {
+    let entry = ENTRY_BYTES + key.len() as u64;
+    let is_indexed = |schema: &KeySchema| {
+        item.is_none_or(|item| (schema.attributes()).all(|key| item.attributes().get(key.name.as_bytes()).is_some()))
+    };
+    // An entry that moves leaves a tombstone.
+    let derived = 2 * (entry + INDEX_KEY_BYTES);
+    let copies = (table.local_indexes.len() + table.vector_indexes.len()) as u64;
+    let mut bytes = entry + item_bytes + copies * (derived + item_bytes);
+    for index in &table.global_indexes {
+        bytes +=
+            derived + u64::from(index.projection != Projection::KeysOnly && is_indexed(&index.schema)) * item_bytes;
+    }
+    bytes + u64::from(table.time_to_live.is_some()) * 2 * entry
+}
+
+/// The same for a row, or its tombstone.
+pub fn flushed_row_bytes(table: &Table, key: &[u8], row: Option<&Row>) -> u64 {
+    let item = row.map(Row::item);
+    flushed_bytes(table, key, item.map_or(0, |item| item.bytes().len() as u64), item)
+}

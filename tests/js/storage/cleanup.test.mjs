@@ -1,0 +1,117 @@
+// Obsolete data leaves the storage by a deadline, without further writes.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '../../support/storage.mjs';
+import { openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+
+const DAY = 86_400_000;
+const SECRET = { note: 'personal data' };
+
+/** A database with a secret in item 0. */
+async function withSecret(t, { isExclusive = true, table, count = 5 } = {}) {
+  const storage = new QuotaStorage(undefined, isExclusive);
+  const time = { now: Date.UTC(2030, 0) };
+  const reopen = (other = storage) => openOn(t, other, { clock: () => time.now });
+  const opened = await reopen();
+  await opened.create('Things', table);
+  await Promise.all(range(count).map((id) => opened.put('Things', id, 50_000, id === 0 ? SECRET : {})));
+  /** Opens and closes it after so many days. Returns the number of changes to the storage. */
+  const visit = async (days, other = storage) => {
+    let changes = 0;
+    other.onChange = () => changes++;
+    time.now += days * DAY;
+    await (await reopen(other)).db.close();
+    return changes;
+  };
+  return { ...opened, storage, time, visit, hasSecret: () => storage.contains(SECRET.note) };
+}
+
+test('inserts make no debt', async (t) => {
+  const { db, visit } = await withSecret(t, { count: 30 });
+  await db.close();
+  assert.equal(await visit(100), 0);
+});
+
+test('a dropped table is gone after close, and after a crash within a day', async (t) => {
+  const { db, storage, visit, hasSecret } = await withSecret(t, { count: 30 });
+  await db.deleteTable({ TableName: 'Things' });
+  const crashed = storage.copy();
+  await db.close();
+  assert.equal(hasSecret(), false);
+  await visit(1, crashed);
+  assert.ok(crashed.bytes() < 2_000, `${[...crashed.entries.keys()]}`);
+});
+
+for (const isExclusive of [true, false]) {
+  test(`a ${isExclusive ? 'locked' : 'fenced'} database catches up when it opens, once`, async (t) => {
+    const { db, remove, visit, hasSecret } = await withSecret(t, { isExclusive });
+    await remove('Things', 0);
+    await db.close();
+    assert.equal(await visit(0.5), 0);
+    await visit(0.5);
+    assert.equal(hasSecret(), false);
+    assert.equal(await visit(100), 0);
+  });
+}
+
+test('a read starts the cleanup of an open database', async (t) => {
+  const { db, put, time, hasSecret } = await withSecret(t);
+  await put('Things', 0);
+  time.now += DAY;
+  await db.listTables();
+  await until(() => !hasSecret());
+});
+
+test('one deletion rewrites a large table within 30 days, but not daily', async (t) => {
+  const { db, storage, remove, visit, hasSecret } = await withSecret(t, { count: 200 });
+  await db.compact();
+  await remove('Things', 0);
+  await db.close();
+  await visit(1);
+  assert.ok(storage.bytes('/journal/') < 1_000);
+  assert.equal(await visit(20), 0);
+  await visit(9);
+  assert.equal(hasSecret(), false);
+  assert.equal(await visit(100), 0);
+});
+
+test('stream records are deleted within a day of their expiry, and not before it', async (t) => {
+  const table = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' } };
+  const { db, remove, visit, hasSecret } = await withSecret(t, { table });
+  await remove('Things', 0);
+  await db.close();
+  await visit(0.99);
+  assert.equal(hasSecret(), true);
+  await visit(1);
+  assert.equal(hasSecret(), false);
+  assert.equal(await visit(100), 0);
+});
+
+test('a cleanup that a crash interrupts at any step is repeated', async (t) => {
+  const { db, storage, remove, time, visit } = await withSecret(t);
+  await db.compact();
+  await remove('Things', 0);
+  const crashes = [];
+  storage.onChange = () => crashes.push(storage.copy());
+  time.now += DAY;
+  await db.listTables();
+  await db.close();
+  assert.ok(crashes.length > 3);
+  for (const crash of crashes) {
+    await visit(0, crash);
+    assert.equal(crash.contains(SECRET.note), false);
+  }
+});
+
+test('a cleanup that fails is reported, and retried after an hour', async (t) => {
+  const { db, storage, remove, time, events, hasSecret } = await withSecret(t);
+  await remove('Things', 0);
+  storage.onChange = () => assert.fail('the disk fails');
+  time.now += DAY;
+  await until(() => db.listTables().then(() => events.length > 0));
+  for (const _ of range(10)) await db.listTables();
+  assert.deepEqual(events, ['growing failed']);
+  storage.onChange = () => {};
+  time.now += DAY / 24;
+  await until(() => db.listTables().then(() => !hasSecret()));
+});

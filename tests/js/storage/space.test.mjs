@@ -1,0 +1,182 @@
+// A storage that fills up: deletions keep working, and writes resume by themselves.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { until } from '../../support/storage.mjs';
+import { isFull, MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+
+const STREAM = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' } };
+const INDEX = { IndexName: 'ByGroup', KeySchema: [key('group')], Projection: ALL };
+const AttributeDefinitions = [attribute('id', 'N'), attribute('group')];
+const TTL = { TableName: 'Things', TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } };
+const START = Date.UTC(2030, 0);
+
+for (const [name, isExclusive, options] of [
+  ['locked', true, {}],
+  ['fenced', false, {}],
+  ['relaxed', true, { durability: 'relaxed' }],
+  ['virtual clock', true, { clock: 'virtual' }],
+  ['frozen clock', true, { clock: () => START }],
+  ['encrypted', true, { encryptionKey: new Uint8Array(32) }],
+]) {
+  test(`${name}: deleting a tenth of a full database makes it writable, also after reopening`, async (t) => {
+    const storage = new QuotaStorage(6 * MB, isExclusive);
+    const first = await openOn(t, storage, options);
+    await first.create('Things');
+    const count = await first.fill('Things');
+    assert.ok(count * 20_000 > 0.7 * storage.quota, `${count} items`);
+    await first.db.close();
+    assert.deepEqual(first.events, ['failing full']);
+
+    const { db, ids, fill, remove, events } = await openOn(t, storage, options);
+    assert.deepEqual(await ids('Things'), range(count));
+    const more = await fill('Things', count);
+    for (const id of range(25)) await remove('Things', id);
+    const last = await fill('Things', more);
+    assert.ok(last > more + 10, `${last - more} more items`);
+    await db.compact();
+    assert.deepEqual(await ids('Things'), range(last - 25, 25));
+    assert.deepEqual(await db.verify(), []);
+    assert.deepEqual(events.slice(0, 3), ['failing full', 'saved', 'failing full']);
+  });
+}
+
+test('a storage that something else has filled can drop a table, delete large items and compact', async (t) => {
+  const original = new QuotaStorage();
+  const first = await openOn(t, original);
+  for (const table of ['Things', 'Others']) await first.create(table);
+  await Promise.all(range(50).map((id) => first.put('Things', id, 300_000)));
+  await Promise.all(range(100).map((id) => first.put('Others', id)));
+  await first.db.compact();
+  await first.db.close();
+  original.quota = original.bytes();
+  const deletions = range(20).map((id) => ({ DeleteRequest: { Key: { id } } }));
+  for (const free of [
+    ({ db }) => db.deleteTable({ TableName: 'Others' }),
+    ({ client }) => client.batchWrite({ RequestItems: { Things: deletions } }),
+    ({ db, remove }) => Promise.all(range(5).map((id) => remove('Things', id))).then(() => db.compact()),
+  ]) {
+    const opened = await openOn(t, original.copy());
+    await free(opened);
+    for (const id of range(20, 100)) await opened.put('Things', id);
+    assert.deepEqual(await opened.db.verify(), []);
+  }
+});
+
+test('a burst that exceeds the storage stores a part, and the rejected writes have no effect', async (t) => {
+  const { create, put, ids, db } = await openOn(t, new QuotaStorage(8 * MB));
+  await create('Things', { AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] });
+  const results = await Promise.allSettled(range(100).map((id) => put('Things', id, 200_000, { group: 'a' })));
+  for (const { reason } of results) assert.ok(reason === undefined || isFull(reason), reason);
+  const stored = range(100).filter((id) => results[id].status === 'fulfilled');
+  assert.ok(stored.length >= 10, `${stored.length} items`);
+  assert.deepEqual(await ids('Things'), stored);
+  await db.deleteTable({ TableName: 'Things' });
+  await create('Others');
+});
+
+test('overwrites continue in a storage that is two thirds full', async (t) => {
+  const { create, put, events } = await openOn(t, new QuotaStorage(6 * MB));
+  await create('Things');
+  for (const at of range(800)) await put('Things', at % 200);
+  assert.deepEqual(events, []);
+});
+
+test('writes resume when the quota is raised', async (t) => {
+  const storage = new QuotaStorage(MB);
+  const { db, create, put, fill, events } = await openOn(t, storage, { clock: () => START });
+  await create('Things');
+  const count = await fill('Things');
+  storage.quota *= 2;
+  await db.flush();
+  await put('Things', count);
+  assert.deepEqual(events, ['failing full', 'saved']);
+});
+
+for (const [name, more] of [
+  ['without a stream', {}],
+  ['with a stream', STREAM],
+]) {
+  test(`TTL frees a full storage, ${name}`, async (t) => {
+    let now = START;
+    const { db, create, put, fill, ids, events } = await openOn(t, new QuotaStorage(4 * MB), { clock: () => now });
+    await create('Things', more);
+    await db.updateTimeToLive(TTL);
+    await fill('Things', 0, 5_000, { expires: START / 1000 + 60 });
+    await until(async () => {
+      now += 3_600_000;
+      return (await ids('Things')).length === 0 && events.at(-1) === 'saved';
+    });
+    await put('Things', 0);
+  });
+}
+
+test('a deletion that history retains names what to remove', async (t) => {
+  let now = START;
+  const { db, create, put, fill, remove } = await openOn(t, new QuotaStorage(4 * MB), { clock: () => now });
+  const setPitr = (PointInTimeRecoveryEnabled) =>
+    db.updateContinuousBackups({ TableName: 'Things', PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled } });
+  await create('Things', STREAM);
+  await setPitr(true);
+  const count = await fill('Things');
+  await assert.rejects(db.createBackup({ TableName: 'Things', BackupName: 'late' }), isFull);
+  now += 10_000;
+  const removeAll = async () => {
+    for (const id of range(count)) await remove('Things', id);
+  };
+  await assert.rejects(removeAll, (error) => isFull(error) && /point-in-time recovery of the table Things/.test(error.message));
+  await setPitr(false);
+  await db.updateTable({ TableName: 'Things', StreamSpecification: { StreamEnabled: false } });
+  await removeAll();
+  await put('Things', 0);
+});
+
+test('a backfill that does not fit waits, and completes once there is space', async (t) => {
+  const { db, create, put, events } = await openOn(t, new QuotaStorage(24 * MB));
+  for (const table of ['Things', 'Others']) {
+    await create(table);
+    await Promise.all(range(160).map((id) => put(table, id, 50_000, { group: 'a' })));
+  }
+  await db.updateTable({ TableName: 'Things', AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create: INDEX }] });
+  await until(() => events.includes('failing full'));
+  await db.deleteTable({ TableName: 'Others' });
+  const index = async () => (await db.describeTable({ TableName: 'Things' })).Table.GlobalSecondaryIndexes[0];
+  await until(async () => (await index()).IndexStatus === 'ACTIVE');
+  assert.deepEqual(await db.verify(), []);
+});
+
+test('a crash at any step of reclaiming space loses nothing, and the next owner continues', async (t) => {
+  const storage = new QuotaStorage();
+  const first = await openOn(t, storage);
+  await first.create('Things');
+  for (const id of range(40)) await first.put('Things', id);
+  await first.db.compact();
+  storage.quota = storage.bytes();
+  const crashes = [];
+  storage.onChange = () => crashes.push(storage.copy());
+  await Promise.all(range(20).map((id) => first.remove('Things', id)));
+  await first.db.close();
+  assert.ok(crashes.length > 10);
+  for (const crash of crashes) {
+    const { db, ids, put, remove } = await openOn(t, crash);
+    await Promise.all(range(20).map((id) => remove('Things', id)));
+    await put('Things', 40);
+    assert.deepEqual(await ids('Things'), range(21, 20));
+    await db.close();
+  }
+});
+
+test('the reserve follows the size of the database', async (t) => {
+  const storage = new QuotaStorage();
+  const { db, create, put } = await openOn(t, storage);
+  await create('Things');
+  for (const id of range(100)) await put('Things', id, 100);
+  assert.equal(storage.bytes('/reserve/'), 0);
+  await Promise.all(range(400).map((id) => put('Things', id)));
+  await db.compact();
+  const share = storage.bytes('/reserve/') / storage.bytes('/segment/');
+  assert.ok(share > 0.1 && share < 0.3, `${share}`);
+  await db.deleteTable({ TableName: 'Things' });
+  await db.close();
+  assert.ok(storage.bytes() < 2_000, `${[...storage.entries.keys()]}`);
+});
