@@ -13,8 +13,10 @@ const HOUR_MS = 3_600_000;
 const MONTH_HOURS = 730;
 /** At full scale. */
 const STEPS_PER_HOUR = 50;
-/** The mean time between evictions. The journal's length is a sawtooth, so a stable mean takes many openings. */
-const LIFE_HOURS = 4;
+/** Counted from 0. */
+const [EARLY_MONTH, LATE_MONTH] = [1, 11];
+/** The mean time between evictions. The journal's length is a sawtooth, so the compared months need many openings for a stable mean. */
+const lifeHours = (month) => (month === EARLY_MONTH || month === LATE_MONTH ? 4 : 48);
 const CACHE_BYTES = 2 ** 20;
 const GROWTH_MAX = 1.2;
 
@@ -80,7 +82,7 @@ class Host {
     // The abandoned database's clock stops.
     const time = { ...this.time };
     (await engineModule()).traps.noteTrap();
-    const { readBytes } = this.store;
+    const { readBytes, calls } = this.store;
     const db = await Snowglobe.open({
       storage,
       clock: () => time.ms,
@@ -95,6 +97,8 @@ class Host {
       },
     });
     Object.assign(this, { time, db, doc });
+    // An opening's calls would outweigh those of requests.
+    this.store.calls = calls;
     return this.store.readBytes - readBytes;
   }
 }
@@ -114,8 +118,8 @@ async function runMonth(host, workloads, { month, rate, isEvicted }) {
     }
     stored.push(store.storedBytes);
     memory.push((await engineModule()).memory.buffer.byteLength);
-    // Each month has the same evictions, so that they add the same number of calls.
-    if (isEvicted && mix(hour % MONTH_HOURS) < 2 ** 32 / LIFE_HOURS) opening.push(await host.restart());
+    // The compared months have the same evictions, and so the same number of cold caches.
+    if (isEvicted && mix(hour % MONTH_HOURS) < 2 ** 32 / lifeHours(month)) opening.push(await host.restart());
   }
   for (const workload of workloads) await workload.check(host.db);
   return {
@@ -150,12 +154,12 @@ export async function measureSoak({ scale }) {
     const months = await runYear(scenario, rate);
     for (const metric of Object.keys(months[0])) {
       const values = months.map((month) => month[metric]);
-      series.push({ name: `${scenario.name}: ${metric}`, values, growth: values[11] / values[1] });
+      series.push({ name: `${scenario.name}: ${metric}`, values, growth: values[LATE_MONTH] / values[EARLY_MONTH] });
     }
   }
   printTable('A simulated year', [
     [`${rate} steps per hour`, 'Month 2', 'Month 12', 'Ratio'],
-    ...series.map(({ name, values, growth }) => [name, figure(values[1]), figure(values[11]), ratio(growth)]),
+    ...series.map(({ name, values, growth }) => [name, figure(values[EARLY_MONTH]), figure(values[LATE_MONTH]), ratio(growth)]),
   ]);
   const grown = series.filter(({ growth }) => !(growth <= GROWTH_MAX));
   printTarget(grown.length === 0, `month 12 is within ${GROWTH_MAX}× of month 2`);
