@@ -42,11 +42,13 @@ async function startSink() {
 
 /** One browser. It is launched when the first tab is opened. */
 class Browser {
+  #options;
   #sink;
   #driver;
   #tabs = [];
 
-  constructor(name) {
+  constructor(name, options) {
+    this.#options = options;
     this.name = name;
   }
 
@@ -74,7 +76,7 @@ class Browser {
     const programs = findBrowser(this.name);
     if (programs === undefined) throw missingBrowser(this.name);
     this.#sink = await startSink();
-    return LAUNCHERS[this.name](programs, this.#sink.address().port);
+    return LAUNCHERS[this.name](programs, this.#sink.address().port, this.#options);
   }
 
   async #closeTabs() {
@@ -95,15 +97,15 @@ class Browser {
   }
 }
 
-/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. */
-export function inEachBrowser(title, define) {
+/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`. */
+export function inEachBrowser(title, define, options = {}) {
   const selected = process.env.BROWSERS?.toLowerCase().split(',');
   const unknown = selected?.find((name) => !BROWSER_NAMES.some((known) => known.toLowerCase() === name));
   if (unknown !== undefined) throw new Error(`BROWSERS has "${unknown}". Choose from ${BROWSER_NAMES.join(', ')}`);
   for (const name of BROWSER_NAMES) {
     if (selected?.includes(name.toLowerCase()) === false) continue;
     describe(`${title} in ${name}`, () => {
-      const browser = new Browser(name);
+      const browser = new Browser(name, options);
       after(() => browser.quit());
       define(browser);
     });

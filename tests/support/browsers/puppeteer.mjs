@@ -5,12 +5,13 @@ import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
 
 const TIMEOUT_MS = 180_000;
 
-async function launch(options) {
+async function launch(options, prepare) {
   const puppeteer = createRequire(new URL('../../runtimes/', import.meta.url))('puppeteer-core');
   const browser = await puppeteer.launch({ timeout: TIMEOUT_MS, protocolTimeout: 2 * TIMEOUT_MS, ...options });
   return {
     async newPage(url) {
       const page = await browser.newPage();
+      await prepare?.(browser, url);
       await page.goto(url, { timeout: TIMEOUT_MS });
       return {
         run: (expression) => page.evaluate(expression),
@@ -22,18 +23,26 @@ async function launch(options) {
   };
 }
 
+/** The override ends with its session, so it uses the initial tab, which no test closes. */
+async function overrideQuota(browser, url, quotaSize) {
+  const session = await (await browser.pages())[0].createCDPSession();
+  await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(url).origin, quotaSize });
+}
+
 /** Chromium bypasses the proxy for loopback addresses. */
-export const launchChromium = ({ CHROMIUM }, sinkPort) =>
+export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes }) =>
   launch({
     executablePath: CHROMIUM,
     args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
-  });
+  }, quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)));
 
-export const launchFirefox = ({ FIREFOX }, sinkPort) =>
+export const launchFirefox = ({ FIREFOX }, sinkPort, { quotaBytes }) =>
   launch({
     browser: 'firefox',
     executablePath: FIREFOX,
     extraPrefsFirefox: {
+      // For all sites together.
+      ...(quotaBytes && { 'dom.quotaManager.temporaryStorage.fixedLimit': quotaBytes / 1024 }),
       // Process isolation and the back/forward cache as users have them.
       'fission.webContentIsolationStrategy': 1,
       'fission.bfcacheInParent': true,
