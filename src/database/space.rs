@@ -175,10 +175,13 @@ impl Space {
         }
     }
 
-    /// What the next flush writes. Logs and definitions take no more than their part of the journal.
+    /// What the next flush writes. Logs, tokens, outboxes and definitions take no more than their part of the journal.
     fn unflushed(&self, region: &Region) -> u64 {
         let (cluster, catalog) = (region.cluster(), region.cluster().latest_catalog());
-        let has_logs = !catalog.streams().is_empty() || !catalog.recoveries().is_empty();
+        let has_logs = !catalog.streams().is_empty()
+            || !catalog.recoveries().is_empty()
+            || paging::tokens(cluster).recent.has_overlay()
+            || region.shard.get().is_some_and(|shard| shard.is_split());
         let backlog = paging::pager(cluster).map_or(0, |pager| pager.backlog.get() as u64);
         self.rows + backlog + if has_logs { self.journal } else { self.journal / 8 }
     }

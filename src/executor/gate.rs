@@ -128,7 +128,7 @@ impl Gate {
         Ok(!self.is_holding)
     }
 
-    /// For a shard, whose writes cannot wait.
+    /// For a write of a shard that cannot wait any more.
     ///
     /// # Errors
     /// ServiceUnavailable if the data must not grow.
@@ -140,7 +140,25 @@ impl Gate {
         Err(full(None))
     }
 
-    /// The same for a deletion.
+    /// For a task of a shard that is about to add `bytes`. `None` while it has to wait for the reserve.
+    pub fn claim(&mut self, now: Time, bytes: u64) -> Option<Result<(), Error>> {
+        let Some(limits) = self.limits.filter(|limits| limits.patience != Patience::Never) else {
+            return Some(Ok(()));
+        };
+        let lacks_space = limits.is_full || (self.admitted.space + bytes).cast_signed() > limits.credit;
+        if lacks_space && now >= limits.refuses_until {
+            self.demand.set(self.demand.get().max(Some(bytes)));
+        } else if lacks_space && !limits.is_paused {
+            return Some(Err(full(None)));
+        } else if !limits.is_paused {
+            (self.admitted.space, self.admitted.grows) = (self.admitted.space + bytes, true);
+            return Some(Ok(()));
+        }
+        self.is_holding = true;
+        None
+    }
+
+    /// As [`Gate::check_growth`], for a deletion.
     ///
     /// # Errors
     /// ServiceUnavailable if its item would stay stored, and the margin is used up.
@@ -205,7 +223,7 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
 }
 
 /// Settings can be changed in a full storage, because that may be the way to free it.
-fn adds_data(control: &Control) -> bool {
+pub fn adds_data(control: &Control) -> bool {
     let ask = match control {
         Control::Create(_) | Control::Import(_) | Control::Restore(_) => return true,
         Control::DeleteBackup(_) | Control::CancelTransfer(_) => return false,

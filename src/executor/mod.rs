@@ -16,7 +16,7 @@ mod request;
 mod snapshot_query;
 
 pub use action::ItemAction;
-pub use gate::{Cost, Gate, Limits, Patience};
+pub use gate::{Cost, Gate, Limits, Patience, adds_data};
 pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
@@ -375,8 +375,12 @@ impl Executor {
         (self.gate).pass(&self.cluster, &*self.memory, now, work, request.tree.len())
     }
 
+    /// As [`Executor::admit`], without the check for space.
+    ///
+    /// # Errors
+    /// The same.
     #[inline]
-    fn check_resources(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+    pub fn check_resources(&self, estimate: MemoryEstimate) -> Result<(), Error> {
         match &self.write_rejection {
             Some(reason) if estimate != MemoryEstimate::Read => {
                 let reason = reason.clone();

@@ -5,7 +5,6 @@ use super::node::Node;
 use super::retry::Backoff;
 use super::state::{Section, decode, number_of};
 use super::{outbox, rows};
-use crate::executor::MemoryEstimate;
 use crate::table::IndexId;
 use crate::time::Span;
 use crate::value::key::OrderedBytes;
@@ -72,7 +71,8 @@ fn step(node: &Node) -> Option<bool> {
         Progress::Sending(_) => None,
     })?;
     let (table, index) = (definitions.catalog.after(None)).find_map(|table| Some((table, table.fed_index(id)?)))?;
-    if node.executor().admit(MemoryEstimate::Grow(SLICE_BYTES)).is_err() {
+    // The size of the slice is unknown, but the reserve has to cover the previous one.
+    if node.claim_space(0)?.is_err() {
         return Some(false);
     }
     let mut range = served.keys();

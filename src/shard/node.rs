@@ -211,6 +211,21 @@ impl Node {
         self.load.borrow_mut().record(self.now(), hash, &self.settings);
     }
 
+    /// Waits until the storage's reserve covers a write. Other tasks run meanwhile, so it precedes the checks of ownership and locks.
+    pub async fn await_space(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+        let MemoryEstimate::Grow(bytes) = estimate else {
+            return Ok(());
+        };
+        self.executor().check_resources(estimate)?;
+        self.wait(|| self.claim_space(bytes)).await
+    }
+
+    /// One attempt of [`Node::await_space`].
+    pub fn claim_space(&self, bytes: usize) -> Option<Result<(), Error>> {
+        let now = self.executor().now();
+        self.executor().gate.claim(now, bytes as u64)
+    }
+
     /// Executes work on the local rows.
     pub fn submit(&self, work: Work) -> impl Future<Output = Result<Outcome, Error>> {
         let estimate = MemoryEstimate::of(&work, &self.executor().cluster);

@@ -11,7 +11,6 @@ use super::retry::Backoff;
 use super::rows::{self, RowId, RowImage};
 use super::state::{Section, decode, number_of};
 use crate::error::Error;
-use crate::executor::MemoryEstimate;
 use crate::ordered::OrderedMap;
 use crate::replica::{Canary, is_in};
 use crate::request::plan::Action;
@@ -276,6 +275,12 @@ impl Propagate {
 
     /// Applies the changes after the sender's stored number, and returns the number of the last.
     async fn apply(self, node: &Rc<Node>, from: ShardNumber) -> Reply<Option<u64>> {
+        let estimate = rows::estimate(node, self.0.iter().map(|(_, entry)| entry));
+        // Its own changes only move within its storage. A full shard must drain them, or it could not split.
+        if from != node.number() {
+            node.check_owner(self.0.iter().map(|(_, entry)| entry.row.hash()))?;
+            node.await_space(estimate).await?;
+        }
         node.until(|| !node.fence.holds_all()).await;
         node.check_owner(self.0.iter().map(|(_, entry)| entry.row.hash()))?;
         let key = Section::Sender.numbered(from);
@@ -288,15 +293,10 @@ impl Propagate {
         let Some((last, first)) = numbers.last().zip(entries.first()) else {
             return Ok(None);
         };
-        let estimate = rows::estimate(node, &entries);
-        if from == node.number() {
-            // They only move within this storage. A full shard must drain them, or it could not split.
-            node.executor().admit(MemoryEstimate::Delete)?;
-            node.executor().memory().check(estimate)?;
-        } else {
+        if from != node.number() {
             node.record_load(first.row.hash());
-            node.executor().admit(estimate)?;
         }
+        node.executor().check_resources(estimate)?;
         rows::apply(node, &entries, Action::Migrate).await?;
         Ok(Some(*last))
     }

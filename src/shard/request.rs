@@ -7,7 +7,7 @@ use super::retry::{Retry, at_most_once};
 use super::state::Role;
 use super::{control, publication, rollback, rows, streams, support, transaction, walk};
 use crate::error::Error;
-use crate::executor::{Caller, MemoryEstimate, OwnedRequest, Request, RequestMeter};
+use crate::executor::{Caller, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
 use crate::request::plan::{Outcome, Plan, Work};
 use crate::request::policy::Environment;
 use crate::request::respond::respond;
@@ -191,18 +191,22 @@ async fn forward(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>, plan:
 
 /// Executes a plan as its lead. A fault other than an error means that nothing was written.
 async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, retry: &mut Retry) -> Reply<Vec<u8>> {
-    let meter = {
-        let executor = node.executor();
-        let estimate = MemoryEstimate::of(&work, &executor.cluster);
-        if matches!(work, Work::BatchWrite(_)) {
+    let estimate = MemoryEstimate::of(&work, &node.executor().cluster);
+    match &work {
+        Work::BatchWrite(_) => {
             // A batch stays in memory as a whole, but its owners journal and admit it in slices.
-            executor.admit(MemoryEstimate::Delete)?;
-            executor.memory().check(estimate)?;
-        } else {
-            executor.admit(estimate)?;
+            node.executor().admit(MemoryEstimate::Delete)?;
+            node.executor().memory().check(estimate)?;
         }
-        RequestMeter::start(&executor.cluster, node.now(), request.operation, &work)
-    };
+        Work::Control(control) if !adds_data(control) => node.executor().check_resources(estimate)?,
+        // Its plan depends on the current catalog, so it cannot wait.
+        Work::Control(_) => node.executor().admit(estimate)?,
+        _ => {
+            node.await_space(estimate).await?;
+            node.executor().admit(estimate)?;
+        }
+    }
+    let meter = RequestMeter::start(&node.executor().cluster, node.now(), request.operation, &work);
     let outcome = match work {
         Work::Get(get) => rows::get(node, get).await,
         Work::Write(write) => rows::write(node, write).await,

@@ -114,12 +114,12 @@ pub async fn apply(node: &Node, images: &[RowImage], action: fn(Option<Item>) ->
 }
 
 /// What [`apply`] needs for these rows.
-pub fn estimate(node: &Node, images: &[RowImage]) -> MemoryEstimate {
+pub fn estimate<'a>(node: &Node, images: impl Iterator<Item = &'a RowImage> + Clone) -> MemoryEstimate {
     match images
-        .iter()
+        .clone()
         .any(|image| image.item.is_some() && image.row.resolve(node).is_some())
     {
-        true => MemoryEstimate::Grow(images.iter().map(RowImage::size_bytes).sum()),
+        true => MemoryEstimate::Grow(images.map(RowImage::size_bytes).sum()),
         false => MemoryEstimate::Delete,
     }
 }
@@ -210,6 +210,14 @@ pub fn admit_writes(node: &Node, rows: &[RowId], grows: bool) -> Reply<()> {
     }
     if is_throttled(node, rows, grows) {
         return Err(throttled().into());
+    }
+    for deletion in rows
+        .iter()
+        .filter(|_| !grows)
+        .filter_map(|row| row.write(node, Action::Delete))
+    {
+        let executor = node.executor();
+        executor.gate.check_deletion(&deletion, &executor.cluster)?;
     }
     admit_reads(node, rows)
 }
@@ -380,6 +388,7 @@ impl WriteRows {
 async fn write_locally(node: &Node, mut writes: Vec<Write>) -> Reply<Vec<Result<Box<Written>, Error>>> {
     let rows: Vec<RowId> = writes.iter().map(RowId::of_write).collect();
     let grows = writes.iter().any(grows);
+    node.await_space(MemoryEstimate::of_writes(writes.iter())).await?;
     await_release(node, &rows, grows).await;
     admit_writes(node, &rows, grows)?;
     let locked: Vec<bool> = rows.iter().map(|row| node.fence.is_locked(row)).collect();

@@ -65,6 +65,8 @@ pub struct Piece {
 
 impl Piece {
     pub(in crate::shard) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<()> {
+        let estimate = rows::estimate(node, self.images.iter());
+        node.await_space(estimate).await?;
         if node.role() != Role::Copying {
             return Err(Fault::Gone);
         }
@@ -72,7 +74,6 @@ impl Piece {
         if node.state().get(&key) >= Some(self.number) && !is_in(Canary::ApplyLatePieces) {
             return Ok(());
         }
-        let estimate = rows::estimate(node, &self.images);
         node.executor().admit(estimate)?;
         rows::apply(node, &self.images, Action::Migrate).await?;
         for (key, value) in self.values {

@@ -144,14 +144,16 @@ impl Prepare {
     /// A decision is applied whatever it costs, so this is the last point at which a full shard can reject rows that `may_grow`.
     pub(super) async fn vote(self, node: &Rc<Node>, from: ShardNumber, may_grow: bool) -> Reply<Vote> {
         let Prepare { id, rows } = self;
+        let estimate = match may_grow {
+            true => MemoryEstimate::Grow(rows.len() * rows::ROW_OVERHEAD_BYTES),
+            false => MemoryEstimate::Delete,
+        };
+        node.await_space(estimate).await?;
         if nonce(node, id).is_some() {
             return Err(Fault::Busy);
         }
         rows::admit_writes(node, &rows, may_grow)?;
-        node.executor().admit(match may_grow {
-            true => MemoryEstimate::Grow(rows.len() * rows::ROW_OVERHEAD_BYTES),
-            false => MemoryEstimate::Delete,
-        })?;
+        node.executor().admit(estimate)?;
         let items = rows::read_all(node, &rows).await?;
         check_size(items.iter().flatten())?;
         let current = |(row, item): (&RowId, Option<Item>)| CurrentRow {
