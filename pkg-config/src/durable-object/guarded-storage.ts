@@ -16,7 +16,7 @@ import {
   watchedRemovals,
 } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
-import { cipherKey, journalPrefix } from '../storage/keys.js';
+import { allSegmentsPrefix, cipherKey, journalPrefix } from '../storage/keys.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import type { Lease } from './lease.js';
 import { registry } from './registry.js';
@@ -52,6 +52,8 @@ export class GuardedStorage implements StorageAdapter {
   readonly #growing = new GrowingValue();
   /** Holds random bytes, by which the registry recognises the engine of an earlier instance of the same object. */
   readonly #idKey: string;
+  /** Concurrent first writes share it. */
+  #storingId: Promise<void> | undefined;
   /** The latest write. Before the first one, the newest values that were found. */
   #witnesses: readonly Witness[] = [];
   /** The journal values that were listed during the load, the oldest first. */
@@ -129,7 +131,8 @@ export class GuardedStorage implements StorageAdapter {
     const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values));
     const keys = await this.#run(() => this.#reads.run(prefix, list));
     const newest = keys.at(-1);
-    if (newest !== undefined && !this.#hasWritten) this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
+    if (newest !== undefined && !this.#hasWritten && !this.#isReserve(newest))
+      this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
     return keys;
   }
 
@@ -157,7 +160,18 @@ export class GuardedStorage implements StorageAdapter {
     this.#witnesses = [...this.#witnesses, this.#witness(key, value)];
   }
 
-  /** The encryption key is the only value that is overwritten, so only its presence counts. */
+  /** The reserve holds no data, and is overwritten and deleted at any time. So it is never a witness. */
+  #isReserve(key: string): boolean {
+    return key.startsWith(`${this.database}/reserve/`);
+  }
+
+  /** A segment does not replace the witness of the latest commit, because it may be deleted as a leftover. */
+  #noteWritten(witness: Witness): void {
+    const isSegment = ({ key }: Witness): boolean => key.startsWith(allSegmentsPrefix(this.database));
+    this.#witnesses = isSegment(witness) ? [...this.#witnesses.filter((other) => !isSegment(other)), witness] : [witness];
+  }
+
+  /** The encryption key is the only witness that is overwritten, so only its presence counts. */
   #witness(key: string, value: Uint8Array): Witness {
     return witnessOf(key, key === cipherKey(this.database) ? NOTHING : value);
   }
@@ -171,11 +185,20 @@ export class GuardedStorage implements StorageAdapter {
     return this.#write(key, this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]));
   }
 
-  async #write(key: string, value: Uint8Array): Promise<void> {
-    if (this.lease.objectId === undefined && key !== this.#idKey) {
-      const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
+  async #storeId(): Promise<void> {
+    const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
+    try {
       await this.#write(this.#idKey, id);
       this.lease.objectId = id.join();
+    } finally {
+      this.#storingId = undefined;
+    }
+  }
+
+  async #write(key: string, value: Uint8Array): Promise<void> {
+    if (this.lease.objectId === undefined && key !== this.#idKey) {
+      this.#storingId ??= this.#storeId();
+      await this.#storingId;
     }
     const witness = this.#witness(key, value);
     const isConfirmed = this.isIntactNow();
@@ -194,8 +217,10 @@ export class GuardedStorage implements StorageAdapter {
       await this.storage.delete(key);
       throw emptiedError(this.database);
     }
+    if (this.#isReserve(key)) return;
     this.#hasWritten = true;
-    this.#witnesses = mayHideGap ? [...this.#witnesses, witness] : [witness];
+    if (mayHideGap) this.#witnesses = [...this.#witnesses, witness];
+    else this.#noteWritten(witness);
   }
 
   delete(key: string): Promise<void> {
@@ -206,8 +231,8 @@ export class GuardedStorage implements StorageAdapter {
     await this.rejectIfEmptied();
     const keys = new Set(operations.map(({ key }) => key));
     const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
-    const hasId = this.lease.objectId !== undefined;
-    if (kept.length < this.#witnesses.length) this.#witnesses = hasId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
+    const needsId = this.lease.objectId !== undefined && kept.length === 0;
+    if (kept.length < this.#witnesses.length) this.#witnesses = needsId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
     await this.#run(() => this.storage.batch(operations));
     const last = operations.findLast(({ value }) => value !== undefined);
     // A deletion that is rolled back loses nothing.
@@ -217,7 +242,7 @@ export class GuardedStorage implements StorageAdapter {
       await this.storage.batch([...keys].map((key) => ({ key })));
       throw emptiedError(this.database);
     }
-    this.#witnesses = [this.#witness(last.key, last.value!)];
+    this.#noteWritten(this.#witness(last.key, last.value!));
   }
 
   sync(): Promise<void> {

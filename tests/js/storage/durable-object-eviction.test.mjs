@@ -9,6 +9,9 @@ import { load } from '../support/compiled.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 const { registry } = await load('durable-object/registry.js');
+const { GuardedStorage } = await load('durable-object/guarded-storage.js');
+const { Lease, Workload } = await load('durable-object/lease.js');
+const { settingsOf } = await load('options/options.js');
 const { engineModule } = await load('engine/engine.js');
 const { TableName } = ID_TABLE;
 
@@ -429,4 +432,29 @@ test('a named subscription opens after a check of the storage has failed, althou
   await put(1);
   await subscription.drained();
   assert.equal(changes.length, 1);
+});
+
+describe('the guard', () => {
+  function guardOf(host) {
+    const lease = new Lease({ workload: new Workload() });
+    return new GuardedStorage(new DurableObjectStorage(host), settingsOf({ name: 'db' }), lease, assert.fail);
+  }
+
+  test('does not take concurrent overwrites of the reserve for a rollback', async () => {
+    const guard = guardOf(hostStorage());
+    await guard.put('db/reserve/1', Uint8Array.of(1));
+    await Promise.all([1, 2].map((piece) => guard.put(`db/reserve/${piece}`, Uint8Array.of(2))));
+    assert.equal(await guard.isIntact(), true);
+  });
+
+  for (const kind of ['reserve', 'segment']) {
+    test(`notices a rolled-back commit after a later ${kind} value was deleted`, async () => {
+      const host = hostStorage();
+      const guard = guardOf(host);
+      for (const key of ['db/journal/1', `db/${kind}/1`]) await guard.put(key, Uint8Array.of(1));
+      await guard.delete(`db/${kind}/1`);
+      host.data.delete('db/journal/1');
+      assert.equal(await guard.isIntact(), false);
+    });
+  }
 });
