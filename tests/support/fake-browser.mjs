@@ -106,6 +106,8 @@ class Browser {
   isRejected = () => false;
   /** Says whether a transaction that stores a value exceeds the quota. */
   isFull = () => false;
+  /** The limit of `databases.usedBytes`. As in Chromium, a transaction that only deletes is exempt. */
+  quotaBytes = Number.POSITIVE_INFINITY;
   /** Says whether an opening or a transaction fails. */
   isStorageDown = () => false;
   /** Called before a transaction runs. */

@@ -11,7 +11,11 @@ const noRoom = () => new DOMException('No room', 'QuotaExceededError');
 /** Keys of the database itself, as opposed to those of the fence. */
 const isData = (key) => !key.startsWith('\0');
 
+const hasClaim = (entries) => [...entries.keys()].some((key) => key.startsWith('\0owner/') && key.endsWith('-0'));
+
 const keysIn = (entries, [from, to]) => [...entries.keys()].filter((key) => key >= from && key <= to).sort();
+
+const bytesOf = (entries) => [...entries].reduce((sum, [key, value]) => sum + key.length + value.byteLength, 0);
 
 /** One database: its entries, by key. */
 class Store extends Map {
@@ -20,6 +24,8 @@ class Store extends Map {
   reader;
   /** The tab that has recovered the database last. */
   owner;
+  /** Whether it had no room for its claim. Until the next claim, it only detects the changes of other tabs. */
+  isProvisional = false;
   /** The entries after the last transaction with `durability: 'strict'`. */
   durable = new Map();
 
@@ -33,6 +39,10 @@ class Store extends Map {
 export class Databases extends Map {
   /** By name, a deletion that waits for connections to close, and the requests behind it (the standard, "connection queue"). */
   #blocked = new Map();
+
+  get usedBytes() {
+    return [...this.values()].reduce((sum, store) => sum + bytesOf(store), 0);
+  }
 
   open(tab, name, request) {
     if (this.#blocked.has(name))
@@ -139,11 +149,27 @@ class FakeTransaction {
       if (tab.isGone) return;
       // Others wait until the tab has heard of it, and asks for nothing more.
       if (!this.#isCommitted) entries.reader = tab;
-      tab.browser.later(db, tab, () => {
-        if (!this.#isCommitted) entries.reader = undefined;
-        this.#report();
-      });
+      tab.browser.later(db, tab, () =>
+        this.#isCommitted || !this.#requests[0]?.request.onsuccess ? this.#end() : this.#continue(),
+      );
     });
+  }
+
+  /** The callback of a read may add requests. */
+  #continue() {
+    const { db } = this;
+    this.#report();
+    db.tab.browser.later(db, db.tab, () => {
+      this.#run();
+      this.#end();
+    });
+  }
+
+  #end() {
+    if (!this.#isCommitted) this.db.entries.reader = undefined;
+    this.#report();
+    if (this.#isAborted || this.error !== null) this.onabort?.();
+    else this.oncomplete?.();
   }
 
   #run() {
@@ -165,7 +191,7 @@ class FakeTransaction {
     this.#isAborted ||= decisive.some(({ error }) => error !== undefined);
     if (this.#isAborted) return;
     // A failed commit is reported only by `abort`, after its requests have succeeded (the standard, "Committing a transaction").
-    if (tab.browser.isFull() && [...changed].some(([key, value]) => entries.get(key) !== value)) {
+    if (this.#exceedsQuota(changed) && [...changed].some(([key, value]) => entries.get(key) !== value)) {
       for (const operation of this.#requests) operation.error ??= null;
       this.error = noRoom();
       return;
@@ -176,12 +202,23 @@ class FakeTransaction {
     if (this.durability === 'strict') entries.durable = changed;
   }
 
+  #exceedsQuota(changed) {
+    const { tab, entries } = this.db;
+    const { databases, quotaBytes } = tab.browser;
+    return (
+      tab.browser.isFull() ||
+      (Number.isFinite(quotaBytes) && databases.usedBytes - bytesOf(entries) + bytesOf(changed) > quotaBytes)
+    );
+  }
+
   /** A tab that lists the data, and finds whatever else it asks for, recovers the database. From then on, no other tab may change it. */
   #checkOwner(changed) {
     const { tab, entries } = this.db;
     const isListed = this.#requests.some(({ from }) => from !== undefined && isData(from));
-    if (isListed && this.#requests.every(({ result }) => result !== undefined)) entries.owner = tab;
-    if (entries.owner === tab) return;
+    if (isListed && this.#requests.some(({ from }) => from === '\0')) entries.isProvisional ||= !hasClaim(entries);
+    else if (entries.isProvisional && hasClaim(changed)) Object.assign(entries, { owner: tab, isProvisional: false });
+    else if (isListed && this.#requests.every(({ result }) => result !== undefined)) entries.owner = tab;
+    if (entries.owner === tab || entries.isProvisional) return;
     for (const key of new Set([...entries.keys(), ...changed.keys()])) {
       if (isData(key) && entries.get(key) !== changed.get(key)) tab.browser.staleWrites.push(`${tab.name}: ${key}`);
     }
@@ -189,13 +226,11 @@ class FakeTransaction {
 
   #report() {
     if (this.db.isLost) this.error = connectionLost();
-    for (const { request, result, error = this.error } of this.#requests) {
+    for (const { request, result, error = this.error } of this.#requests.splice(0)) {
       Object.assign(request, { readyState: 'done', result, error });
       if (error === null) request.onsuccess?.();
       else request.onerror?.();
     }
-    if (this.#isAborted || this.error !== null) this.onabort?.();
-    else this.oncomplete?.();
   }
 
   #ask(work, from) {

@@ -165,10 +165,12 @@ class Process {
     return encoding ? bytes.toString(encoding) : Buffer.from(bytes);
   }
 
-  #write(fd, bytes, offset = 0, length = bytes.length - offset, position = undefined) {
+  #write(fd, bytes, offset = 0, requested = bytes.length - offset, position = undefined) {
     const [inode, descriptor] = [this.#accessible(fd), this.#descriptor(fd)];
     if (descriptor.flags === O_RDONLY) throw systemError('EBADF');
-    const [start, half] = [position ?? descriptor.position, length >> 1];
+    const start = position ?? descriptor.position;
+    const length = this.machine.volume.fitting(inode, start, requested);
+    const half = length >> 1;
     // In two parts, so that a power failure can tear it.
     inode.write(bytes.subarray(offset, offset + half), start);
     inode.write(bytes.subarray(offset + half, offset + length), start + half);
@@ -176,6 +178,10 @@ class Process {
     if (descriptor.flags & O_DSYNC) this.machine.volume.flush(inode);
     descriptor.stat = this.machine.refresh(descriptor.path, inode);
     return length;
+  }
+
+  #writeAll(fd, bytes) {
+    for (let at = 0; at < bytes.length; ) at += this.#write(fd, bytes, at);
   }
 
   /** Makes each function an asynchronous call, on `path` or on its first argument. */
@@ -221,7 +227,7 @@ class Process {
     const effects = {
       open: (path, mode) => this.#handle(this.#open(path, mode)),
       readFile: (path, encoding) => this.#with(path, 'r', (fd) => this.#readAll(fd, encoding)),
-      writeFile: (path, data, { flag = 'w' } = {}) => this.#with(path, flag, (fd) => this.#write(fd, Buffer.from(data))),
+      writeFile: (path, data, { flag = 'w' } = {}) => this.#with(path, flag, (fd) => this.#writeAll(fd, Buffer.from(data))),
       stat,
       lstat: stat,
       realpath: (path) => path,

@@ -5,6 +5,9 @@
 
 export const systemError = (code, path = '') => Object.assign(new Error(`${code}: ${path}`), { code });
 
+const BLOCK_BYTES = 4096;
+const inBlocks = (bytes) => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
+
 class Inode {
   nlink = 0;
   openCount = 0;
@@ -46,10 +49,39 @@ class Inode {
 }
 
 export class Volume {
+  /** The limits of `usedBytes` and `usedInodes`. */
+  quotaBytes = Number.POSITIVE_INFINITY;
+  quotaInodes = Number.POSITIVE_INFINITY;
   #root = new Inode(0, true);
   #inodes = [];
   /** Functions that undo the changes of names since the last flush of a directory. */
   #unflushed = [];
+
+  /** A deleted file takes space until it is closed. */
+  get #used() {
+    return this.#inodes.filter(({ nlink, openCount }) => nlink + openCount > 0);
+  }
+
+  get usedInodes() {
+    return this.#used.length;
+  }
+
+  /** Files take whole blocks, and a directory takes one. */
+  get usedBytes() {
+    return this.#used.reduce((sum, { children, size }) => sum + (children ? BLOCK_BYTES : inBlocks(size)), 0);
+  }
+
+  get #freeBytes() {
+    if (!Number.isFinite(this.quotaBytes)) return this.quotaBytes;
+    return Math.max(Math.floor((this.quotaBytes - this.usedBytes) / BLOCK_BYTES), 0) * BLOCK_BYTES;
+  }
+
+  /** How many bytes of a write fit. It fails only if none does (POSIX, write()). */
+  fitting(inode, position, length) {
+    const room = inBlocks(inode.size) + this.#freeBytes - position;
+    if (room <= 0 && length > 0) throw systemError('ENOSPC');
+    return Math.min(length, room);
+  }
 
   find(path) {
     let inode = this.#root;
@@ -64,6 +96,8 @@ export class Volume {
   }
 
   create(path, isDirectory = false) {
+    const isFull = this.usedInodes >= this.quotaInodes || (isDirectory && this.#freeBytes === 0);
+    if (isFull && !this.find(path)) throw systemError('ENOSPC', path);
     const free = this.#inodes.findIndex(({ nlink, openCount }) => nlink + openCount === 0);
     const at = free < 0 ? this.#inodes.length : free;
     this.#inodes[at] = new Inode(at + 1, isDirectory);

@@ -28,7 +28,7 @@ export class StorageError extends Error {
 
 /** The reason and message for each system error code, and for the error names of browsers and Deno. */
 const KNOWN_ERRORS: readonly (readonly [StorageErrorReason, string, readonly string[]])[] = [
-  ['full', 'is full', ['ENOSPC', 'EDQUOT', 'QuotaExceededError']],
+  ['full', 'is full', ['ENOSPC', 'EDQUOT', 'QuotaExceededError', 'SQLITE_FULL', 'NS_ERROR_FILE_NO_DEVICE_SPACE']],
   [
     'denied',
     'is not accessible to this program',
@@ -45,7 +45,19 @@ export function storageError(store: string, cause: unknown): StorageError {
   const { name = '', code, message = String(cause) } = (cause ?? {}) as { name?: string; code?: unknown; message?: string };
   const known = KNOWN_ERRORS.find(([, , codes]) => codes.includes(name) || codes.includes(String(code)));
   const [reason, description] = known ?? ['failed', 'cannot be used'];
-  return new StorageError(reason, `${store} ${description}: ${message}`, { cause });
+  return new StorageError(reason, `${store} ${description}: ${message || name}`, { cause });
+}
+
+/** Whether an error of any origin means that a storage is out of space. */
+export function isFull(error: unknown): boolean {
+  // `node:sqlite` has one `code` for all errors, and SQLite's own as a number.
+  const { code, errcode } = (error ?? {}) as { code?: unknown; errcode?: unknown };
+  return storageError('', error).reason === 'full' || (code === 'ERR_SQLITE_ERROR' && errcode === 13);
+}
+
+export function ignoreFull(error: unknown): undefined {
+  if (isFull(error)) return undefined;
+  throw error;
 }
 
 /** Awaits an operation of the host's storage. @throws StorageError if it fails */

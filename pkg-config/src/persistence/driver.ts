@@ -3,7 +3,7 @@
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { deadlineTimer, elapsedMs } from '../base/host-timers.js';
 import { nextTurn } from '../base/next-turn.js';
-import { StorageError, type StorageErrorReason } from '../base/storage-error.js';
+import { isFull, StorageError, type StorageErrorReason } from '../base/storage-error.js';
 import type { Loader } from '../engine/loader.js';
 import type {
   Action,
@@ -46,7 +46,8 @@ export interface DriverListener {
   onStopped?(reason: unknown): void;
 }
 
-export const reasonOf = (error: unknown): StorageErrorReason => (error instanceof StorageError ? error.reason : 'failed');
+export const reasonOf = (error: unknown): StorageErrorReason =>
+  error instanceof StorageError ? error.reason : isFull(error) ? 'full' : 'failed';
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 export class Driver {

@@ -1,4 +1,5 @@
 import type { FileHandle } from 'node:fs/promises';
+import { isFull } from '../base/storage-error.js';
 
 type SyncFiles = typeof import('node:fs');
 
@@ -76,12 +77,19 @@ export class AppendFile {
     return padded;
   }
 
+  /** Lets {@link close} remove what a failed write has left. */
+  #discardFrom(position: number, length: number): void {
+    this.#length = position;
+    this.#allocated = Math.max(this.#allocated, position + length);
+  }
+
   /** Uses the callback API, which takes measurably less time per commit than `FileHandle.write`. */
   #write(bytes: Uint8Array, appended: number): Promise<void> {
     const position = this.#length;
     return new Promise((resolve, reject) => {
       const writeFrom = (at: number): void =>
         this.files.write(this.file.fd, bytes, at, bytes.length - at, position + at, (error, count) => {
+          if (error && isFull(error)) this.#discardFrom(position, bytes.length);
           if (error) return reject(error);
           this.#length = position + Math.min(at + count, appended);
           if (at + count < appended) writeFrom(at + count);

@@ -1,5 +1,5 @@
 // The parts of a database directory that both its owner and its readers use.
-import { textOf } from './file-names.js';
+import { ENTRIES, nameOf, textOf } from './file-names.js';
 import { type FolderHost, ignoreAbsent } from './folder-host.js';
 
 /** The file of a committed batch. */
@@ -9,6 +9,9 @@ export interface BatchJournal {
   readonly put: readonly string[];
   readonly delete: readonly string[];
 }
+
+export const entryPath = ({ paths }: FolderHost, root: string, key: string): string =>
+  paths.join(root, ENTRIES, ...key.split('/').map(nameOf));
 
 /** The keys that begin with `prefix`, sorted. */
 export async function listEntries(

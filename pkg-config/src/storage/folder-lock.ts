@@ -5,12 +5,14 @@ import type { FileHandle } from 'node:fs/promises';
 import { failed } from '../base/deferred.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { SharedCheck } from '../base/shared-check.js';
-import { StorageError, storageError } from '../base/storage-error.js';
+import { ignoreFull, StorageError, storageError } from '../base/storage-error.js';
 import { ENTRIES } from './file-names.js';
 import { type Holder, isLockedBySystem, readLock, whyHeld } from './folder-holder.js';
 import { codeOf, type DenoFile, type DenoLike, type FolderHost, ignoreAbsent, isAbsent, isSameFile } from './folder-host.js';
 import { hex } from './keys.js';
 import type { RevocableLock } from './revocable-lock.js';
+
+export const LOCK = 'LOCK';
 
 const BEAT_MS = 2_000;
 /** The counter has a fixed width, so that a reader finds valid JSON even during a heartbeat. */
@@ -33,8 +35,22 @@ const ATTEMPTS_MAX = 100;
 /** A directory as errors name it. */
 export const named = (root: string): string => `the database directory ${root}`;
 
+export const busyError = (root: string, reason = 'in use by another process'): StorageError =>
+  new StorageError('busy', `${named(root)} is ${reason}`);
+
+export const takenError = (root: string, why: string): StorageError =>
+  new StorageError(
+    'taken',
+    `this process no longer owns ${named(root)}: ${why}. Reopen it to continue from the persisted state`,
+  );
+
+export const newToken = (): string => Array.from(crypto.getRandomValues(new Uint32Array(4)), (word) => hex(word, 8)).join('');
+
+/** What an open directory needs of its lock. */
+export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;
+
 export class FolderLock implements RevocableLock {
-  readonly token = Array.from(crypto.getRandomValues(new Uint32Array(4)), (word) => hex(word, 8)).join('');
+  readonly token = newToken();
   /** The lock file and the folder of entries stay open, so that no copy of them can get their inode numbers. */
   readonly #descriptors: number[] = [];
   #file!: Stats;
@@ -70,28 +86,29 @@ export class FolderLock implements RevocableLock {
   }
 
   /** @throws StorageError `busy`, which says who has the directory open */
-  static async take(host: FolderHost, root: string, path = host.paths.join(root, 'LOCK')): Promise<FolderLock> {
-    const busy = (reason = 'in use by another process') => new StorageError('busy', `${named(root)} is ${reason}`);
+  static async take(host: FolderHost, root: string, path = host.paths.join(root, LOCK)): Promise<FolderLock> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const lock = await FolderLock.#create(host, root, path);
       if (lock !== undefined) return lock;
       const state = await readLock(host, path).catch(async (error) => {
         // Earlier releases in Deno keep a mandatory lock.
-        throw host.deno !== undefined && (await isLockedBySystem(host.deno, path)) ? busy() : error;
+        throw host.deno !== undefined && (await isLockedBySystem(host.deno, path)) ? busyError(root) : error;
       });
       if (state === undefined) continue;
       const reason = await whyHeld(host, path, state);
-      if (reason !== undefined) throw busy(reason);
+      if (reason !== undefined) throw busyError(root, reason);
       // Only one of the processes that find a stale lock may remove it. A second one would remove the new lock of the first.
       const { holder } = state;
-      const removal = await FolderLock.take(host, root, `${path}.${holder ? `${holder.pid}-${holder.started}` : 'unread'}`);
+      const removalPath = `${path}.${holder ? `${holder.pid}-${holder.started}` : 'unread'}`;
+      // On a full disk that race is accepted: it only fences the first process.
+      const removal = await FolderLock.take(host, root, removalPath).catch(ignoreFull);
       try {
         if ((await readLock(host, path))?.version === state.version) await host.files.unlink(path).catch(ignoreAbsent);
       } finally {
-        await removal.release();
+        await removal?.release();
       }
     }
-    throw busy();
+    throw busyError(root);
   }
 
   /** Undefined if another process has the file. */
@@ -284,8 +301,7 @@ export class FolderLock implements RevocableLock {
   /** Fences this owner for good. Returns the error of all later checks. */
   lose(why: string): StorageError {
     if (this.#ended !== undefined) return this.#ended;
-    const message = `this process no longer owns ${named(this.root)}: ${why}. Reopen it to continue from the persisted state`;
-    const error = new StorageError('taken', message);
+    const error = takenError(this.root, why);
     this.#ended = error;
     clearHostTimeout(this.#timer);
     this.#closeFiles();

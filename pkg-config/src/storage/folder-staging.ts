@@ -1,20 +1,16 @@
 // Fences the file operations of a directory's owner. Checking the lock is not enough, because a process can be suspended between the check
 // and the operation. So each owner has a staging folder, creates files by renaming them out of it, and deletes files by renaming them into
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
+import { ignoreFull } from '../base/storage-error.js';
 import { writeTo } from './append-file.js';
 import { codeOf, type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
-import type { FolderLock } from './folder-lock.js';
+import type { DirectoryLock } from './folder-lock.js';
 
 /** The parent of the staging folders. */
 export const STAGING = 'entries.tmp';
 /** Its first line is the key of the file that is open for appends. */
 const APPENDING = 'appending';
 const ATTEMPTS_MAX = 10;
-
-/** A full disk must prevent neither an opening nor a deletion. */
-function ignoreFull(error: unknown): void {
-  if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
-}
 
 export class Staging {
   readonly #parent: string;
@@ -25,7 +21,7 @@ export class Staging {
   constructor(
     private readonly host: FolderHost,
     root: string,
-    private readonly lock: FolderLock,
+    private readonly lock: DirectoryLock,
   ) {
     this.#parent = host.paths.join(root, STAGING);
   }

@@ -1,13 +1,14 @@
 import type { FileHandle } from 'node:fs/promises';
 import { Queue } from '../base/queue.js';
-import { fromStore, StorageError, storageError } from '../base/storage-error.js';
+import { fromStore, isFull, StorageError, storageError } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 import { AppendFile } from './append-file.js';
 import { readInto } from './direct-read.js';
 import { ENTRIES, nameOf, textOf } from './file-names.js';
-import { type BatchJournal, JOURNAL, listEntries } from './folder-entries.js';
+import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
 import { codeOf, type FolderHost, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
-import { FolderLock, named } from './folder-lock.js';
+import { type DirectoryLock, named } from './folder-lock.js';
+import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
 import { OpenFiles } from './open-files.js';
 import { revocableLock } from './revocable-lock.js';
@@ -31,7 +32,7 @@ export class Folder implements StorageAdapter {
   readonly #root: string;
   /** A batch that is written, and not carried out yet. */
   #unfinished: BatchJournal | undefined;
-  readonly #lock: FolderLock;
+  readonly #lock: DirectoryLock;
   readonly #staging: Staging;
   /** Resolves when the puts, deletes and batches so far have ended. */
   #writes: Promise<void> | undefined;
@@ -43,7 +44,7 @@ export class Folder implements StorageAdapter {
   /** Keys whose files end in zeros that could not be removed. */
   readonly #padded = new Set<string>();
 
-  private constructor(host: FolderHost, root: string, lock: FolderLock) {
+  private constructor(host: FolderHost, root: string, lock: DirectoryLock) {
     this.#host = host;
     this.#files = host.files;
     this.#openFiles = new OpenFiles(host.syncFiles, (key) => this.#place(key));
@@ -69,12 +70,12 @@ export class Folder implements StorageAdapter {
       const { reason } = storageError(root, cause);
       throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
     });
-    const lock = await fromStore(named(root), FolderLock.take(host, root));
+    const lock = await fromStore(named(root), takeOrDefer(host, root));
     const storage = new Folder(host, root, lock);
     storage.#preallocates = preallocates;
     try {
       await storage.#confirmed(storage.#recover());
-      await lock.outlastLease();
+      await (lock instanceof PendingLock ? storage.#confirmed(lock.watch()) : lock.outlastLease());
     } catch (error) {
       await storage.close();
       throw error;
@@ -87,7 +88,7 @@ export class Folder implements StorageAdapter {
     return Folder.open(this.#root, this.#preallocates, this.#host);
   }
 
-  get [revocableLock](): FolderLock {
+  get [revocableLock](): DirectoryLock {
     return this.#lock;
   }
 
@@ -110,7 +111,7 @@ export class Folder implements StorageAdapter {
   }
 
   put(key: string, value: Uint8Array): Promise<void> {
-    return this.#confirmed(this.#write(key, value));
+    return this.#confirmed(this.#change([{ key, value }], () => this.#write(key, value)));
   }
 
   append(key: string, bytes: Uint8Array): Promise<void> {
@@ -119,7 +120,7 @@ export class Folder implements StorageAdapter {
   }
 
   delete(key: string): Promise<void> {
-    return this.#confirmed(this.#remove([key]));
+    return this.#confirmed(this.#change([{ key }], () => this.#remove([key])));
   }
 
   list(prefix: string): Promise<string[]> {
@@ -127,7 +128,7 @@ export class Folder implements StorageAdapter {
   }
 
   batch(operations: readonly StorageOperation[]): Promise<void> {
-    return this.#confirmed(this.#batches.run(() => this.#writeAll(operations)));
+    return this.#confirmed(this.#batches.run(() => this.#change(operations, () => this.#writeAll(operations))));
   }
 
   async close(): Promise<void> {
@@ -148,6 +149,22 @@ export class Folder implements StorageAdapter {
     );
   }
 
+  /** Set while the disk has had no room for the lock. */
+  get #pending(): PendingLock | undefined {
+    return this.#lock instanceof PendingLock && !this.#lock.isAcquired ? this.#lock : undefined;
+  }
+
+  async #change(operations: readonly StorageOperation[], apply: () => Promise<void>): Promise<void> {
+    if (this.#pending !== undefined) await this.#pending.acquire(operations, () => this.#recover());
+    try {
+      await apply();
+    } catch (error) {
+      // Frees the space that is preallocated for appends.
+      if (isFull(error)) await this.#appends.run(() => this.#endGrowing());
+      throw error;
+    }
+  }
+
   /** If the lock is held after a write, any successor sees that write. If it is lost, that also explains a failure. */
   #confirmed(write: Promise<void>): Promise<void> {
     const confirmed = fromStore(named(this.#root), write).finally(() => this.#lock.confirm());
@@ -161,11 +178,13 @@ export class Folder implements StorageAdapter {
 
   async #grow(key: string, bytes: Uint8Array): Promise<void> {
     try {
+      if (this.#pending !== undefined) await this.#pending.acquire([{ key, value: bytes }], () => this.#recover());
       await this.#lock.confirm();
       const file = this.#growing?.key === key ? this.#growing.file : undefined;
       if (file?.isIntact() === false) throw this.#lock.lose('its journal was deleted or replaced');
       await (file?.append(bytes) ?? this.#beginGrowing(key, bytes));
     } catch (error) {
+      if (isFull(error)) await this.#endGrowing().catch(() => {});
       await this.#lock.confirm();
       throw storageError(named(this.#root), error);
     }
@@ -180,9 +199,11 @@ export class Folder implements StorageAdapter {
     const { O_DSYNC, O_SYNC, O_WRONLY } = this.#files.constants;
     const open = () => this.#files.open(place, O_WRONLY | (writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
     await this.#staging.announceAppends(key);
+    let isNew = false;
     const handle = await open().catch(async (error) => {
       if (!isAbsent(error)) throw error;
       await this.#staging.write(place, new Uint8Array(0));
+      isNew = true;
       return open();
     });
     const file = new AppendFile(syncFiles, handle, place, { writesThrough, preallocates: this.#preallocates });
@@ -195,6 +216,7 @@ export class Folder implements StorageAdapter {
     } catch (error) {
       // The file's name is not durable yet, so the next append must come here again.
       await this.#endGrowing().catch(() => {});
+      if (isNew && isFull(error)) await this.#remove([key]);
       throw error;
     }
   }
@@ -245,6 +267,7 @@ export class Folder implements StorageAdapter {
       if (value !== undefined) await this.#write(key, value);
     } catch {
       // A full disk must not prevent the opening. The next writer epoch of a journal voids late appends too.
+      await this.#flushFolder(this.#place(key)).catch(() => {});
     }
   }
 
@@ -264,9 +287,12 @@ export class Folder implements StorageAdapter {
     await this.#flushFolder(this.#paths.dirname(place));
   }
 
+  #unlink(key: string): Promise<void> {
+    return this.#unlinking(key, () => this.#staging.remove(this.#place(key)));
+  }
+
   async #remove(keys: readonly string[]): Promise<void> {
-    const unlink = (key: string) => this.#unlinking(key, () => this.#staging.remove(this.#place(key)));
-    for (const key of keys) await unlink(key);
+    for (const key of keys) await this.#unlink(key);
     // Once for all: to learn that a folder is not empty, some systems read the whole of it.
     for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
   }
@@ -280,6 +306,7 @@ export class Folder implements StorageAdapter {
     await this.#lock.confirm();
     const journal: { put: string[]; delete: string[] } = { put: [], delete: [] };
     for (const { key, value } of operations) (value === undefined ? journal.delete : journal.put).push(key);
+    if (this.#pending !== undefined) return this.#removeInTurn(journal.delete);
     const text = new TextEncoder().encode(JSON.stringify(journal));
     try {
       // The draft comes first, so that recovery finds the temporary files without a scan. They are written beside their entries,
@@ -289,10 +316,20 @@ export class Folder implements StorageAdapter {
       await this.#staging.write(this.#paths.join(this.#root, JOURNAL), text);
     } catch (error) {
       await this.#rollBack(journal.put).catch(() => {});
+      if (journal.put.length === 0 && isFull(error)) return this.#removeInTurn(journal.delete);
       throw error;
     }
     this.#unfinished = journal;
     await this.#finishBatch();
+  }
+
+  /** Deletes without a journal, so a crash may leave the first keys. A database lists its roots last, because they must go first. */
+  async #removeInTurn(keys: readonly string[]): Promise<void> {
+    for (const key of [...keys].reverse()) {
+      await this.#unlink(key);
+      await this.#flushFolder(this.#paths.dirname(this.#place(key)));
+    }
+    for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
   }
 
   /** Ends a batch that has begun. One that fails on the way is ended before anything else is written: a later opening would repeat it. */
@@ -376,7 +413,7 @@ export class Folder implements StorageAdapter {
   }
 
   #place(key: string): string {
-    return this.#paths.join(this.#root, ENTRIES, ...key.split('/').map(nameOf));
+    return entryPath(this.#host, this.#root, key);
   }
 
   /** `~` ends no name, so a half-written file is never taken for a key. */

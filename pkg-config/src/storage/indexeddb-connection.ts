@@ -1,11 +1,16 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
-import { StorageError, storageError } from '../base/storage-error.js';
+import { delay } from '../base/host-timers.js';
+import { isFull, StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
 const SCHEMA_VERSION = 1;
 /** The first attempt may only find out that the connection was lost long ago. */
 const ATTEMPTS_MAX = 3;
+const SCRATCH = 'snowglobe-scratch';
+/** After deletions, a write that exceeds Chromium's quota waits for so many compactions. */
+const COMPACTIONS_MAX = 5;
+const COMPACTION_MS = 100;
 /** Sorts after every character of the keys that this project writes. */
 const LAST_CHARACTER = '\uffff';
 
@@ -16,6 +21,8 @@ export class IndexedDbConnection {
   readonly name: string;
   /** Counts lost connections. A transaction that was in progress then may have been committed. */
   losses = 0;
+  /** Whether values were deleted since a write last waited for their space. */
+  hasGarbage = true;
   /** Called when the connection has ended without {@link close}. The data may be gone, and the next transaction finds that out. */
   onInterrupted: () => void = () => {};
   /** Whether `indexedDB.deleteDatabase()` has closed this connection. */
@@ -30,12 +37,39 @@ export class IndexedDbConnection {
     this.#wasOpen = mustExist;
   }
 
+  /** Runs `write`, and retries it if it exceeds the quota: browsers count deleted values until they have reclaimed their space. */
+  async reclaiming(write: () => Promise<void>): Promise<void> {
+    const isChromium = /Chrome\//.test(globalThis.navigator?.userAgent);
+    for (let retries = isChromium && this.hasGarbage ? COMPACTIONS_MAX : 1; ; retries -= 1) {
+      try {
+        return await write();
+      } catch (error) {
+        if (!isFull(error)) throw error;
+        this.hasGarbage &&= retries > 0;
+        if (retries === 0) throw error;
+      }
+      if (isChromium) await compactLevelDb();
+    }
+  }
+
   /** Runs `work` in a transaction, and again on a new connection if the old one is lost. @throws StorageError */
-  async transact<T>(mode: IDBTransactionMode, work: Work<T>, durability: IDBTransactionDurability = 'strict'): Promise<T> {
+  async transact<T>(
+    mode: IDBTransactionMode,
+    work: Work<T>,
+    durability: IDBTransactionDurability = 'strict',
+    onlyDeletes = false,
+  ): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       const opening = this.#connect();
       try {
-        const transaction = (await opening).transaction(ENTRIES, mode, { durability });
+        const database = await opening;
+        let transaction = database.transaction(ENTRIES, mode, { durability });
+        // After a quota error, Firefox gives the next write transaction this mode. It ignores the quota and reclaims space, but cannot store.
+        if ((transaction.mode as string) === 'cleanup' && !onlyDeletes) {
+          transaction.objectStore(ENTRIES).get('');
+          transaction.commit();
+          transaction = database.transaction(ENTRIES, mode, { durability });
+        }
         return await work(transaction.objectStore(ENTRIES), transaction);
       } catch (error) {
         // A value that is not bytes is the caller's mistake: the store has nothing to do with it.
@@ -86,6 +120,14 @@ export class IndexedDbConnection {
     );
     return opening;
   }
+}
+
+/** Chromium compacts a site's LevelDB only after writes, which a full one rejects, or when a database is deleted. No event reports the end. */
+function compactLevelDb(): Promise<void> {
+  const request = indexedDB.open(SCRATCH);
+  request.onsuccess = () => request.result.close();
+  indexedDB.deleteDatabase(SCRATCH);
+  return delay(COMPACTION_MS);
 }
 
 /** @throws StorageError when the page may not store, or when the data of a database that was open are not there any more */

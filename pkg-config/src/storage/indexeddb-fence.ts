@@ -7,7 +7,7 @@
 import { deferred } from '../base/deferred.js';
 import { elapsedMs } from '../base/host-timers.js';
 import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
-import { StorageError } from '../base/storage-error.js';
+import { isFull, StorageError } from '../base/storage-error.js';
 import type { StorageOperation } from './adapter.js';
 import { ended, failureOf, type IndexedDbConnection, isEmptied, keysOf, settled, type Work } from './indexeddb-connection.js';
 import { ownBytes } from './own-bytes.js';
@@ -25,6 +25,11 @@ const MARK = new Uint8Array(1);
 /** An id is `generation-random-slot`. Those of release 0.2.0 are digits. */
 const ID = /\/(\d+)-\d+-[01]$/;
 const generationOf = (key: string): number | undefined => (ID.test(key) ? Number(ID.exec(key)![1]) : undefined);
+
+/** Both ids of the owner that has this key. */
+const idsOf = (key: string): string[] => ['-0', '-1'].map((slot) => key.slice(OWNER.length).replace(/-[01]$/, slot));
+/** Changes with every claim, and with the first write of an owner whose guard was deleted. */
+const stateOf = (keys: readonly string[]): string => keys.filter((key) => key.includes('/')).join();
 
 /** The marks of so many former owners are kept. Earlier ones are stopped by their expired lease. */
 const GENERATIONS_KEPT = 8;
@@ -69,7 +74,11 @@ export class Fence implements Ownership, SiteData {
   writes = 0;
   readonly #connection: IndexedDbConnection;
   readonly #id: string;
-  readonly #rule: AbortRule;
+  readonly #generation: number;
+  #rule: AbortRule = 'none';
+  /** Set while there is no room for this owner's keys. It is the owner for as long as the fence's keys are these. */
+  #provisional: string | undefined;
+  #completing: Promise<void> | undefined;
   readonly #responseLeaseMs = isPage() && hostLocks() !== undefined ? RESPONSE_LEASE_MS : SHORT_RESPONSE_LEASE_MS;
   /** The guard is the last request, so its key stays. Writes alternate between two keys, and each deletes the other. */
   #slot = 0;
@@ -87,19 +96,22 @@ export class Fence implements Ownership, SiteData {
   readonly #delayed = new Set<() => void>();
   readonly #listeners = [onPageLeft(() => this.#hide()), onPageRestored(() => this.#show())];
 
-  private constructor(connection: IndexedDbConnection, generation: number, rule: AbortRule) {
+  private constructor(connection: IndexedDbConnection, keys: readonly string[]) {
+    this.#generation = 1 + keys.reduce((latest, key) => Math.max(latest, generationOf(key) ?? 0), 0);
     this.#connection = connection;
-    this.#id = `${generation}-${Math.floor(Math.random() * Number.MAX_SAFE_INTEGER)}`;
-    this.#rule = rule;
+    this.#id = `${this.#generation}-${Math.floor(Math.random() * Number.MAX_SAFE_INTEGER)}`;
   }
 
-  /** Becomes the owner, and fences all earlier ones. */
-  static async claim(connection: IndexedDbConnection): Promise<Fence> {
-    const [keys, rule] = await Promise.all([reservedKeys(connection), abortRule(connection)]);
-    const generation = 1 + keys.reduce((latest, key) => Math.max(latest, generationOf(key) ?? 0), 0);
-    const fence = new Fence(connection, generation, rule);
+  /** Becomes the owner, and fences all earlier ones. A provisional claim needs no space, and is completed before a value is stored. */
+  static async claim(connection: IndexedDbConnection, isProvisional = false): Promise<Fence> {
+    const [keys, rule] = await Promise.all([
+      reservedKeys(connection),
+      isProvisional ? ('none' as const) : abortRule(connection),
+    ]);
+    const fence = new Fence(connection, keys);
+    fence.#rule = rule;
     try {
-      await fence.#displace(await fence.#register(), generation);
+      await (isProvisional ? fence.#revokeOwners() : fence.#displace(await fence.#register()));
       connection.onInterrupted = () => fence.#recheck();
       return fence;
     } catch (error) {
@@ -108,10 +120,12 @@ export class Fence implements Ownership, SiteData {
     }
   }
 
-  /** False if the owner is of release 0.2.0, and this browser ignores the guard with which that release begins its writes. */
+  /** False if the owner is of release 0.2.0, and this browser ignores the guard with which that release begins its writes, or has no room for its mark. */
   static async canDisplaceOwner(connection: IndexedDbConnection): Promise<boolean> {
     const owners = (await reservedKeys(connection)).filter((key) => key.startsWith(OWNER));
-    return owners.every((key) => ID.test(key)) || (await abortRule(connection)) === 'any';
+    return (
+      owners.every((key) => ID.test(key)) || ((await abortRule(connection).catch(() => {})) === 'any' && hasRoom(connection))
+    );
   }
 
   #key(prefix: string, slot: number): string {
@@ -134,22 +148,81 @@ export class Fence implements Ownership, SiteData {
     );
   }
 
-  #displace(keys: readonly string[], generation: number): Promise<void> {
+  #displace(keys: readonly string[]): Promise<void> {
+    return this.#apply({
+      operations: this.#marking(keys),
+      way: 'put',
+      durability: 'relaxed',
+      needsRollback: false,
+      onStored: () => {},
+    });
+  }
+
+  /** The operations that replace the keys of all other owners with marks. */
+  #marking(keys: readonly string[]): StorageOperation[] {
+    const generation = this.#generation;
     const isOwn = (key: string): boolean => key.startsWith(`${OWNER}${this.#id}-`);
     const former = keys.filter((key) => key.startsWith(OWNER) && !isOwn(key));
     // An owner of release 0.2.0 has no lease, so its mark stays for good.
     const isOld = (key: string): boolean => (generationOf(key) ?? generation) < generation - GENERATIONS_KEPT;
-    const operations = [
+    // A provisional claim leaves only the key of slot 1.
+    const ids = new Set(former.flatMap(idsOf));
+    return [
       ...keys.filter((key) => key.startsWith(LOST) && isOld(key)).map((key) => ({ key })),
-      ...former.map((key) => ({ key: LOST + key.slice(OWNER.length), value: MARK })),
+      ...[...ids].map((id) => ({ key: LOST + id, value: MARK })),
       ...former.map((key) => ({ key })),
     ];
-    return this.#apply({ operations, way: 'put', durability: 'relaxed', needsRollback: false, onStored: () => {} });
   }
 
-  /** Whether a write of several values is committed explicitly, and so can complete after the page has unloaded. */
+  /** Deletes the key that an owner checks, so that it acknowledges nothing, and its guard, so that a late write of it shows as a new key. */
+  #revokeOwners(): Promise<void> {
+    return this.#update(true, (keys) => {
+      const owners = keys.filter((key) => key.startsWith(OWNER) && key.endsWith('-0'));
+      const revoked = [...owners, ...owners.flatMap(idsOf).map((id) => LOST + id)];
+      this.#provisional = stateOf(keys.filter((key) => !revoked.includes(key)));
+      return revoked.map((key) => ({ key }));
+    });
+  }
+
+  async #completeClaim(): Promise<void> {
+    const own = [0, 1].map((slot) => ({ key: this.#key(OWNER, slot), value: MARK }));
+    await this.#updateIfOwner(false, (keys) => [...own, ...this.#marking(keys)]);
+    this.#rule = await abortRule(this.#connection);
+    this.#provisional = undefined;
+  }
+
+  #isOwner(keys: readonly string[]): boolean {
+    return keys.includes(this.#key(OWNER, 0)) || stateOf(keys) === this.#provisional;
+  }
+
+  #updateIfOwner(onlyDeletes: boolean, plan: (keys: string[]) => readonly StorageOperation[]): Promise<void> {
+    const started = now();
+    return this.#update(onlyDeletes, (keys, transaction) => {
+      this.#noteOwnership(this.#lost === undefined && this.#isOwner(keys), transaction, started);
+      return plan(keys);
+    });
+  }
+
+  /** Reads the reserved keys, and then writes without a guard. It is only for a full storage, because a tab that is frozen in between blocks all others. */
+  #update(
+    onlyDeletes: boolean,
+    plan: (keys: string[], transaction: IDBTransaction) => readonly StorageOperation[],
+  ): Promise<void> {
+    const work: Work<void> = async (entries, transaction) => {
+      const end = ended(transaction);
+      const operations = plan(await settled(keysOf(entries, RESERVED)), transaction);
+      const requests = operations.map(({ key, value }) =>
+        value === undefined ? entries.delete(key) : entries.put(value, key),
+      );
+      refuseIfFailed(transaction, await end, requests);
+    };
+    const update = () => this.#transact('readwrite', work, 'strict', onlyDeletes);
+    return onlyDeletes ? this.#connection.reclaiming(update) : update();
+  }
+
+  /** Whether a write of several values is committed explicitly, and so can complete after the page has unloaded. Assumed until it can be tested. */
   get commitsBatches(): boolean {
-    return this.#rule === 'any';
+    return this.#rule === 'any' || this.#provisional !== undefined;
   }
 
   storedNothingAfter(count: number): boolean {
@@ -157,6 +230,8 @@ export class Fence implements Ownership, SiteData {
   }
 
   whenConfirmed(): Promise<void> | undefined {
+    // Another provisional owner may complete its claim at any time.
+    if (this.#provisional !== undefined) return this.confirm();
     return this.#hasLease(this.#responseLeaseMs) ? undefined : this.#confirm();
   }
 
@@ -212,9 +287,14 @@ export class Fence implements Ownership, SiteData {
     throw this.#lost;
   }
 
-  async #transact<T>(mode: IDBTransactionMode, work: Work<T>, durability?: IDBTransactionDurability): Promise<T> {
+  async #transact<T>(
+    mode: IDBTransactionMode,
+    work: Work<T>,
+    durability?: IDBTransactionDurability,
+    onlyDeletes?: boolean,
+  ): Promise<T> {
     try {
-      return await this.#connection.transact(mode, work, durability);
+      return await this.#connection.transact(mode, work, durability, onlyDeletes);
     } catch (error) {
       if (!isEmptied(error)) throw error;
       if (this.#lost === undefined) {
@@ -232,11 +312,12 @@ export class Fence implements Ownership, SiteData {
 
   async #readOwned<T>(request: IDBRequest<T>, entries: IDBObjectStore, transaction: IDBTransaction): Promise<T> {
     const started = now();
-    const results = Promise.all([settled(entries.get(this.#key(OWNER, 0))), settled(request)]);
+    const check = this.#provisional === undefined ? entries.get(this.#key(OWNER, 0)) : keysOf(entries, RESERVED);
+    const results = Promise.all([settled(check), settled(request)]);
     // Otherwise the transaction ends only when this tab has seen the result. If it is frozen, all others would wait for that.
     transaction.commit();
     const [owner, result] = await results;
-    this.#noteOwnership(owner !== undefined, transaction, started);
+    this.#noteOwnership(Array.isArray(owner) ? this.#isOwner(owner) : owner !== undefined, transaction, started);
     return result;
   }
 
@@ -249,8 +330,24 @@ export class Fence implements Ownership, SiteData {
     };
     if (hasValue) this.#inProgress.add(write);
     try {
-      if (!this.#isPageHidden && !this.#hasLease(WRITE_LEASE_MS)) await this.#confirmUnlessLeft();
-      await this.#apply({ operations, way, durability: 'strict', needsRollback: hasValue && operations.length > 1, onStored });
+      const apply = async (): Promise<void> => {
+        if (this.#provisional !== undefined) {
+          this.#completing ??= this.#completeClaim().finally(() => (this.#completing = undefined));
+          await this.#completing;
+        }
+        if (!this.#isPageHidden && !this.#hasLease(WRITE_LEASE_MS)) await this.#confirmUnlessLeft();
+        return this.#apply({
+          operations,
+          way,
+          durability: 'strict',
+          needsRollback: hasValue && operations.length > 1,
+          onStored,
+        });
+      };
+      if (hasValue) return await this.#connection.reclaiming(apply);
+      // The guard needs space.
+      await apply().catch((error) => (isFull(error) ? this.#updateIfOwner(true, () => operations) : Promise.reject(error)));
+      this.#connection.hasGarbage = true;
     } finally {
       this.#inProgress.delete(write);
     }
@@ -344,6 +441,14 @@ function reservedKeys(connection: IndexedDbConnection): Promise<string[]> {
   });
 }
 
+function hasRoom(connection: IndexedDbConnection): Promise<boolean> {
+  return connection.transact('readwrite', (entries, transaction) => {
+    entries.put(MARK, PROBE);
+    transaction.commit();
+    return ended(transaction);
+  });
+}
+
 /** Tries out the rule of this browser. */
 async function abortRule(connection: IndexedDbConnection): Promise<AbortRule> {
   const aborts = (failure: 'any' | 'last'): Promise<boolean> =>
@@ -354,7 +459,9 @@ async function abortRule(connection: IndexedDbConnection): Promise<AbortRule> {
         const failing = entries.add(MARK, PROBE);
         if (failure === 'any') entries.delete(PROBE);
         transaction.commit();
-        return !(await ended(transaction)) && errorOf(failing)?.name === 'ConstraintError';
+        const isCommitted = await ended(transaction);
+        if (isFull(transaction.error)) throw transaction.error;
+        return !isCommitted && errorOf(failing)?.name === 'ConstraintError';
       },
       'relaxed',
     );

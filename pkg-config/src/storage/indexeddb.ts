@@ -1,4 +1,4 @@
-import { StorageError } from '../base/storage-error.js';
+import { ignoreFull, StorageError } from '../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from './adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from './growing-value.js';
 import {
@@ -59,7 +59,7 @@ export class IndexedDbStorage implements JournalStorage {
     const connection = new IndexedDbConnection(name, expected !== undefined);
     let fence: Fence | undefined;
     try {
-      fence = await Fence.claim(connection);
+      fence = (await Fence.claim(connection).catch(ignoreFull)) ?? (await Fence.claim(connection, true));
       const storage = new IndexedDbStorage(connection, fence, lock);
       // Read after the claim: from then on, a deletion fences this owner.
       storage.instance = await readInstance(connection);
