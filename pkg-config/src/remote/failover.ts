@@ -21,6 +21,7 @@ const TAKEN = 'Another tab has taken over the database';
 class FencedPersistence implements SessionPersistence {
   onTrap: (cause: unknown) => void = () => {};
   onSettled: () => void = () => {};
+  onResume: () => void = () => {};
   /** The count of storage writes before the last change. None of them contains it. */
   #writesBefore = 0;
   /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
@@ -32,11 +33,20 @@ class FencedPersistence implements SessionPersistence {
   ) {
     local.persistence.onTrap = (cause) => this.onTrap(cause);
     local.persistence.onSettled = () => this.onSettled();
+    local.persistence.onResume = () => this.onResume();
   }
 
   touch(needsCheckpoint: boolean): void {
     this.#writesBefore = this.local.ownership.writes;
     this.local.persistence.touch(needsCheckpoint);
+  }
+
+  wake(): void {
+    this.local.persistence.wake?.();
+  }
+
+  async cleanUp(): Promise<void> {
+    await this.local.persistence.cleanUp?.();
   }
 
   whenStored(kind: ResponseKind): Promise<void> | undefined {
