@@ -206,7 +206,7 @@ class FakeTransaction {
     const { tab, entries } = this.db;
     const { databases, quotaBytes } = tab.browser;
     return (
-      tab.browser.isFull() ||
+      tab.browser.isFull(changed) ||
       (Number.isFinite(quotaBytes) && databases.usedBytes - bytesOf(entries) + bytesOf(changed) > quotaBytes)
     );
   }

@@ -7,6 +7,7 @@
 // A request that has timed out may store the marker again, in the next database of that name. So the claims of epochs are deleted after all
 // data, and a marker counts only while there are claims, and the tombstone covers them all.
 import { delay } from '../base/host-timers.js';
+import { isFull } from '../base/storage-error.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import {
   ballotPrefix,
@@ -24,6 +25,7 @@ import {
   tombstoneKey,
 } from '../storage/keys.js';
 import { deleteKeys, storedKeys } from '../storage/values.js';
+import { Reserve } from './reserve.js';
 
 /** A root of an unknown format, so that earlier releases reject the partly deleted database. */
 const MARKER = Uint8Array.from('SNOWGLOB\xff\xff\0\0', (character) => character.charCodeAt(0));
@@ -69,7 +71,15 @@ export async function deleteStored(storage: StorageAdapter, database: string, ma
   const term = latestTerm(database, before) + 1;
   const needsTombstone = mayHaveOwners || before.some(isTombstone);
   const claim = claimsOf(database, before).length === 0 ? [{ key: termKey(database, term, 0), value: new Uint8Array(1) }] : [];
-  await storage.batch([{ key: marker, value: MARKER }, ...(needsTombstone ? [tombstoneOf(database, term), ...claim] : [])]);
+  const commit = () =>
+    storage.batch([{ key: marker, value: MARKER }, ...(needsTombstone ? [tombstoneOf(database, term), ...claim] : [])]);
+  try {
+    await commit();
+  } catch (error) {
+    if (!isFull(error)) throw error;
+    await new Reserve(storage, database).resize(0);
+    await commit();
+  }
   const keys = await keysOf(storage, database);
   if (!claimsOf(database, keys).some((key) => termOf(database, key) <= term)) {
     // Another process has completed it, and the keys may be those of a new database.

@@ -1,4 +1,5 @@
 // Stores a single owner's commit batches as journal values. Their keys have its epoch, so two owners never write the same key.
+import { isFull } from '../base/storage-error.js';
 import type { Batches } from '../engine/stored-format.js';
 import { journalKey } from '../storage/keys.js';
 import { type JournalStorage, partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
@@ -81,9 +82,21 @@ export class Journal {
     for (const part of partsOf(storage, key, bytes)) this.keys.add(part.key);
     // A custom adapter may have an `append` that means something else.
     const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
-    if (!grows || bytes.length > this.#bytesMax) return putWhole(storage, key, bytes);
+    if (bytes.length > this.#bytesMax) return this.#putParts(key, bytes);
+    if (!grows) return putWhole(storage, key, bytes);
     this.#value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
     return storage.append!(key, bytes);
+  }
+
+  async #putParts(key: string, bytes: Uint8Array): Promise<void> {
+    const { storage } = this;
+    try {
+      await putWhole(storage, key, bytes);
+    } catch (error) {
+      // The retry has another key, and needs their space.
+      if (isFull(error)) for (const part of partsOf(storage, key, bytes)) await storage.delete(part.key);
+      throw error;
+    }
   }
 
   /** Stores all or none, each as a value of its own. */

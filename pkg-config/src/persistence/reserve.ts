@@ -1,8 +1,7 @@
 // Holds space in a storage for the time when it is full. The values are random, so that no compression or deduplication frees it.
 
-import type { StorageAdapter } from '../storage/adapter.js';
 import { hex } from '../storage/keys.js';
-import { getValue, storedKeys } from '../storage/values.js';
+import { getValue, type JournalStorage, storedKeys } from '../storage/values.js';
 import { reasonOf } from './driver.js';
 
 const PIECE_BYTES = 512 * 1024;
@@ -24,7 +23,7 @@ export class Reserve {
   readonly #pieceBytes: number;
 
   constructor(
-    private readonly storage: StorageAdapter,
+    private readonly storage: JournalStorage,
     private readonly database: string,
     /** The length of the pieces that are known to be stored. */
     public bytes = 0,
@@ -44,16 +43,19 @@ export class Reserve {
 
   /** Returns its new size, which is less than `bytes` if the storage is full. Releasing all of it needs no space. */
   async resize(bytes: number): Promise<number> {
+    // The size that the stored marker has, if it stays.
+    const marked = bytes < this.bytes ? 0 : this.bytes;
     if (bytes < this.bytes || this.bytes === 0) await this.#truncate(bytes);
     for (let step = CONCURRENT_PIECES * this.#pieceBytes; this.bytes < bytes; ) {
       const added = Math.min(step, bytes - this.bytes);
       if (await this.#extend(this.bytes + added)) continue;
       step = Math.floor(Math.min(added, this.#pieceBytes) / 2);
-      if (step < STEP_BYTES) break;
+      // Chromium frees a value of that size only when it compacts.
+      if (step < (this.storage.journalPartBytes ?? STEP_BYTES)) break;
     }
     const marker = new TextEncoder().encode(`${this.bytes} ${this.bytes} ${this.#pieceBytes}`);
-    if (this.bytes === 0 || (await this.#put(0, marker))) return this.bytes;
-    return this.resize(Math.max(this.bytes - Math.max(2 * STEP_BYTES, this.bytes >>> 4), 0));
+    if (this.bytes === marked || (await this.#put(0, marker))) return this.bytes;
+    return this.resize(marked || Math.max(this.bytes - Math.max(2 * STEP_BYTES, this.bytes >>> 4), 0));
   }
 
   /** Keeps the whole pieces within `bytes`. */
