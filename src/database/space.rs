@@ -72,6 +72,8 @@ pub(super) struct Space {
     is_full: bool,
     /// Whether anything has changed since space was last reclaimed.
     may_reclaim: bool,
+    /// Whether the reserve that was released has room for the flush.
+    pub covers_flush: bool,
     /// Whether a full database is to try its reserve again.
     is_probe_due: bool,
     held: u64,
@@ -129,11 +131,19 @@ impl Space {
         (self.rows, self.journal) = (self.rows.saturating_add_signed(tally.flushed), self.journal + bytes);
         self.freed += tally.obsolete + u64::from(tally.has_dropped) * self.headroom();
         (self.has_written, self.may_reclaim) = (true, true);
+        if self.freed >= self.headroom() / 4 {
+            self.refuses_until = Time::default();
+        }
     }
 
     /// Tries the reserve of a full database again.
     pub fn probe(&mut self) {
-        self.is_probe_due = self.is_full;
+        (self.is_probe_due, self.refuses_until) = (self.is_full, Time::default());
+    }
+
+    /// Lets the next probe repeat a reclamation that has failed for another reason than space.
+    pub fn note_interruption(&mut self) {
+        self.reclaims_at = Time::default();
     }
 
     /// Lets new work release the reserve, even if that was of no use before.
@@ -171,7 +181,7 @@ impl Space {
                 Phase::Refilling
             };
             self.may_reclaim = self.merged > 0;
-            self.freed = u64::from(is_paused) * self.merge_room;
+            self.freed += u64::from(is_paused) * self.merge_room;
         }
     }
 
@@ -259,7 +269,7 @@ impl Space {
         if !self.is_enabled || self.resizing.is_some() {
             return Ok(());
         }
-        let is_active = is_working && self.has_written && !self.is_suspended;
+        let is_active = is_working && self.has_written && (!self.is_suspended || self.is_full);
         if self.phase == Phase::Idle && self.is_full && is_active {
             let is_exhausted = self.journal > 0 && self.credit(region) + 2 * self.headroom().cast_signed() <= 0;
             let is_worthwhile = self.freed >= self.headroom()
@@ -306,12 +316,18 @@ impl Space {
         self.phase = match self.phase {
             Phase::Releasing if asked == 0 => {
                 (self.merged, self.freed, self.may_reclaim) = (0, 0, false);
+                self.covers_flush = before >= self.unflushed(region);
                 self.first_checkpoint = contents.journal.inventory.next_checkpoint();
                 self.reclaims_at = region.now() + RECLAIM_INTERVAL;
                 Phase::Flushing
             }
             Phase::Releasing | Phase::Flushing | Phase::Merging => self.phase,
             Phase::Idle if held.is_some() && self.held < asked => Phase::Releasing,
+            // A slow storage may have taken all of the refusal, and the write would ask again.
+            Phase::Returning(_) if self.refuses_until != Time::default() => {
+                (self.refuses_until, self.is_probe_due) = (region.now() + REFUSAL, false);
+                Phase::Idle
+            }
             Phase::Idle | Phase::Returning(_) => Phase::Idle,
             Phase::Refilling => {
                 self.is_probe_due = false;
@@ -335,15 +351,24 @@ impl Space {
         };
     }
 
+    fn new_segment_bytes(&self, is_reclaiming: bool) -> usize {
+        let bytes = if is_reclaiming {
+            (self.merge_room / PIECE_SHARE).max(self.segment_bytes / 128)
+        } else {
+            // The flush of a journal at its limit stays in one segment.
+            ((self.stored + self.rows) / SEGMENT_SHARE).max(self.segment_bytes / 3)
+        };
+        bytes.min(self.segment_bytes) as usize
+    }
+
     /// In a shared store, this takes the place of [`Space::publish`].
     pub fn set_shortage(&mut self, region: &mut Region, shortage: Option<Shortage>) {
-        let (mut bytes, mut deletable) = (self.segment_bytes, u64::MAX);
+        let (bytes, mut deletable) = (self.new_segment_bytes(shortage.is_some()), u64::MAX);
         if let Some(shortage) = shortage {
-            bytes = (self.merge_room / PIECE_SHARE).max(bytes / 128).min(bytes);
             (self.first_checkpoint, deletable) = (shortage.first_checkpoint, shortage.margin.into());
         }
         (self.has_shortage, self.demand) = (shortage.is_some(), 0);
-        paging::set_space(region.cluster_mut(), bytes as usize, deletable, self.has_shortage);
+        paging::set_space(region.cluster_mut(), bytes, deletable, self.has_shortage);
     }
 
     /// Passes its limits to the gate, to background jobs and to the writers of runs. Returns whether those of the gate have changed.
@@ -371,20 +396,19 @@ impl Space {
             is_flushing,
             refuses_until: self.refuses_until,
         };
-        let segment_bytes = if self.is_reclaiming() {
-            (self.merge_room / PIECE_SHARE).max(self.segment_bytes / 128)
-        } else {
-            // The flush of a journal at its limit stays in one segment.
-            ((self.stored + self.rows) / SEGMENT_SHARE).max(self.segment_bytes / 3)
-        };
         let is_scarce = limits.is_paused || limits.is_full;
         let deletable = match limits.credit + limits.margin {
             _ if limits.is_paused => 0,
             bytes if is_scarce => bytes.max(0),
             bytes => bytes.max(limits.margin),
         };
-        let (segment_bytes, deletable) = (segment_bytes.min(self.segment_bytes), deletable.cast_unsigned());
-        paging::set_space(region.cluster_mut(), segment_bytes as usize, deletable, is_scarce);
+        let segment_bytes = self.new_segment_bytes(self.is_reclaiming());
+        paging::set_space(
+            region.cluster_mut(),
+            segment_bytes,
+            deletable.cast_unsigned(),
+            is_scarce,
+        );
         // An outage rejects the writes that are waiting.
         let limits = is_working.then_some(limits);
         std::mem::replace(&mut region.executor.gate.limits, limits) != limits

@@ -11,7 +11,6 @@ use super::protocol::{
 };
 use super::space::Phase;
 use super::{Contents, Freshness};
-use crate::executor::Cost;
 use crate::persistence::{Journal, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
@@ -291,17 +290,12 @@ impl Writer {
     }
 
     fn step_budgets(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
-        self.forget_admitted(contents.region, contents.revision);
+        if self.taken.revision == contents.revision && contents.region.executor.gate.forget_completed() {
+            self.unblock(contents.region);
+        }
         (self.maintenance).step_space(contents, self.health == Health::Working, &mut self.out)?;
         self.publish_limits(contents.region);
         Ok(())
-    }
-
-    /// Drops the estimates of the writes that are in a batch, or have changed nothing.
-    fn forget_admitted(&mut self, region: &mut Region, revision: u32) {
-        if self.taken.revision == revision && std::mem::take(&mut region.executor.gate.admitted) != Cost::default() {
-            self.unblock(region);
-        }
     }
 
     pub fn publish_limits(&mut self, region: &mut Region) {
@@ -335,6 +329,12 @@ impl Writer {
         Ok(self.out.pop())
     }
 
+    /// Whether a checkpoint is using the space of the reserve, and has yet to free the journal.
+    fn awaits_flush(&self) -> bool {
+        let is_running = self.maintenance.action().is_some() || self.maintenance.has_work() && self.may_maintain();
+        self.maintenance.space.phase == Phase::Flushing && is_running
+    }
+
     fn continue_commit(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
         let Some(commit) = self.commit else { return Ok(()) };
         match commit.stage {
@@ -349,6 +349,7 @@ impl Writer {
             Stage::Ready if self.maintenance.space.holds_commit(contents.region) => {}
             // Its checkpoint replaces the running one, between two actions.
             Stage::Ready if self.maintenance.action().is_some() && self.needs_rewrite(contents) => {}
+            Stage::Ready if self.awaits_flush() && !self.needs_rewrite(contents) => {}
             Stage::Ready | Stage::RetryingRoot => {
                 let stage = self.first_stage(contents, commit)?;
                 self.set_stage(stage);
@@ -379,7 +380,10 @@ impl Writer {
             ));
         }
         // A batch would take the space that its flush needs.
-        if self.needs_rewrite(contents) || self.maintenance.space.phase == Phase::Flushing && !self.is_saved(contents) {
+        let space = &self.maintenance.space;
+        if self.needs_rewrite(contents)
+            || space.phase == Phase::Flushing && space.covers_flush && !self.is_saved(contents)
+        {
             return self.begin_rewrite(contents);
         }
         let is_required = match self.ownership {
@@ -451,6 +455,9 @@ impl Writer {
         }
         (self.rewrite, self.converts) = (None, false);
         contents.region.global.track_changes(&mut contents.region.executor);
+        if self.taken.revision != contents.revision {
+            self.maintenance.space.allow_reclaiming();
+        }
         // Its changes are not examined, so any of them may be a deletion.
         let tally = Tally {
             obsolete: u64::from(self.stored.batch > 0 && self.taken.revision != contents.revision),
@@ -587,6 +594,9 @@ impl Writer {
 
     fn fail_maintenance(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
         let retries = failure == Failure::Full && self.maintenance.space.note_exhaustion();
+        if failure != Failure::Full {
+            self.maintenance.space.note_interruption();
+        }
         let was_discarding = self.maintenance.fail(&mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {

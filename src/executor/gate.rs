@@ -43,7 +43,7 @@ pub struct Limits {
     pub is_full: bool,
     /// Whether space is being reclaimed, which needs all that is free.
     pub is_paused: bool,
-    /// Whether a checkpoint is about to free memory.
+    /// Whether a checkpoint or a merge is about to free memory.
     pub is_flushing: bool,
     /// Until then, a write beyond the credit is rejected instead of asking for more.
     pub refuses_until: Time,
@@ -71,6 +71,10 @@ pub struct Gate {
     pub demand: Cell<Option<u64>>,
     /// Whether a write is waiting.
     pub is_holding: bool,
+    /// The last write that has started.
+    last: Cost,
+    /// Those that have not completed, and so may be in no batch.
+    in_flight: Cost,
 }
 
 impl Gate {
@@ -121,11 +125,45 @@ impl Gate {
             }
         };
         if !self.is_holding {
-            self.admitted = total;
+            (self.admitted, self.last) = (total, cost);
         } else if lacks_space && may_ask {
             self.demand.set(Some(cost.space));
         }
         Ok(!self.is_holding)
+    }
+
+    /// Takes the last write, which has not completed at once.
+    pub(super) fn begin_flight(&mut self) -> Cost {
+        self.in_flight.memory += self.last.memory;
+        self.in_flight.space += self.last.space;
+        std::mem::take(&mut self.last)
+    }
+
+    pub(super) fn end_flight(&mut self, cost: Cost) {
+        self.in_flight.memory -= cost.memory;
+        self.in_flight.space -= cost.space;
+    }
+
+    /// Drops the estimates of the completed writes, once a batch has all changes. Returns whether there were any.
+    pub fn forget_completed(&mut self) -> bool {
+        let grows = self.admitted.grows && self.in_flight.memory > 0;
+        std::mem::replace(
+            &mut self.admitted,
+            Cost {
+                grows,
+                ..self.in_flight
+            },
+        ) != self.admitted
+    }
+
+    /// For a job that adds its rows at once: whether there is space for them. If not, it asks for it.
+    pub fn covers(&self, bytes: u64) -> bool {
+        let fits = |limits: Limits| !limits.is_full && (self.admitted.space + bytes).cast_signed() <= limits.credit;
+        let is_covered = self.limits.is_none_or(fits);
+        if !is_covered {
+            self.demand.set(Some(bytes));
+        }
+        is_covered
     }
 
     /// For a write of a shard that cannot wait any more.
@@ -203,11 +241,16 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
                 let new = item.bytes().len() as u64;
                 (paging::row_bytes(cluster, write, false).max(new), new, Some(item))
             }
-            Action::Update { .. } | Action::Replace(_) | Action::Migrate(_) => {
+            Action::Replace(replacement) if replacement.item.is_none() => {
+                (paging::row_bytes(cluster, write, true), 0, None)
+            }
+            Action::Update { .. } | Action::Replace(_) | Action::Migrate(Some(_)) => {
                 let old = paging::row_bytes(cluster, write, true);
                 (old, old + std::mem::take(&mut request_bytes).max(1), None)
             }
-            Action::Delete | Action::Expire { .. } => (paging::row_bytes(cluster, write, true), 0, None),
+            Action::Delete | Action::Expire { .. } | Action::Migrate(None) => {
+                (paging::row_bytes(cluster, write, true), 0, None)
+            }
             Action::Check => return,
         };
         let has_history = cluster.latest_catalog().recovery(table.id).is_some();

@@ -238,6 +238,7 @@ impl Executor {
                         origin: self.origin_of(request).clone(),
                         meter,
                         is_write,
+                        cost: Cost::default(),
                         freshness: Freshness {
                             // Under simulated latency it reads a later state, whose age the host has not checked.
                             may_be_stale: may_be_stale && self.cluster.network().is_instant(),
@@ -258,7 +259,10 @@ impl Executor {
     }
 
     #[inline(never)]
-    fn keep_in_flight(&mut self, request: InFlight) {
+    fn keep_in_flight(&mut self, mut request: InFlight) {
+        if request.is_write {
+            request.cost = self.gate.begin_flight();
+        }
         self.pending.in_flight.insert(request.ticket, Box::new(request));
     }
 
@@ -289,6 +293,7 @@ impl Executor {
                 Some(_) | None => self.reports.push_back(completion),
             };
         };
+        self.gate.end_flight(request.cost);
         request
             .meter
             .finish(&mut self.cluster.counters(), completion.at, &completion.result);

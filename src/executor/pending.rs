@@ -1,6 +1,6 @@
 //! Tracks pending requests, from their submission until the host takes their responses.
 
-use super::{Completed, Freshness, RequestMeter};
+use super::{Completed, Cost, Freshness, RequestMeter};
 use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::ordered::{OrderedMap, OrderedQueue};
@@ -28,6 +28,8 @@ pub(super) struct InFlight {
     pub origin: Origin,
     pub meter: RequestMeter,
     pub is_write: bool,
+    /// What the gate has counted for it.
+    pub cost: Cost,
     pub freshness: Freshness,
     pub is_watched: bool,
     pub change: Option<Box<Override>>,

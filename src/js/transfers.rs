@@ -80,6 +80,13 @@ impl Engine {
         transfer::finish(&mut self.database.region, Time::from_ms(now_ms), id, ending);
     }
 
+    /// Whether the storage has space for the table of an import. If not, its reserve tries to grow.
+    #[wasm_bindgen(js_name = coversImport)]
+    pub fn covers_import(&self, job: &ImportJob) -> bool {
+        let executor = &self.database.region.executor;
+        !executor.has_journal() || executor.gate.covers(job.0.stored_bytes())
+    }
+
     /// Ends an import that has read so many bytes: its table appears with all items that could be read.
     #[wasm_bindgen(js_name = endImport)]
     pub fn end_import(&mut self, id: &str, now_ms: f64, job: ImportJob, bytes: f64, failure: Vec<String>) {

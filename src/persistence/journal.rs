@@ -15,7 +15,7 @@ use crate::global::StoredVersions;
 use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Source;
-use crate::rows::{Rows, TableSnapshot, flushed_row_bytes};
+use crate::rows::{Rows, TableSnapshot, flushed_overlay_bytes, flushed_row_bytes};
 use crate::runs::Log;
 use crate::shard::ShardState;
 use crate::sort;
@@ -115,13 +115,10 @@ impl Journal {
 
     /// The estimated size of the runs that a checkpoint would flush.
     pub fn unflushed_bytes(&self) -> u64 {
-        let mut bytes = 0;
-        for stored in self.tables.values() {
-            for change in stored.rows.overlay(None) {
-                bytes += flushed_row_bytes(&stored.table, change.row.key(), change.after);
-            }
-        }
-        bytes
+        let tables = self.tables.values();
+        tables
+            .map(|stored| flushed_overlay_bytes(&stored.table, &stored.rows))
+            .sum()
     }
 
     /// Says that the storage may get a newer root than the one that the rows lie on, from this owner or from an earlier one.

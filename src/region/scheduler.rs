@@ -23,6 +23,8 @@ const LOADING_WRITES_MAX: usize = 1024;
 const QUEUE_SHARE: u64 = 4;
 /// The memory of a queued request, apart from its bytes.
 const QUEUED_BYTES: u64 = 512;
+/// The memory that the queue leaves free.
+const EXECUTION_BYTES: u64 = 1 << 20;
 
 /// The requests that have not started, in the order in which they will.
 #[derive(Debug, Default)]
@@ -150,7 +152,8 @@ impl Region {
         if queued > 0 && queued + request.tree.len() as u64 > share + u64::from(is_read) * share / 4 {
             return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
         }
-        memory.check(match request.tree.len() {
+        // The writes ahead of it need memory to execute.
+        memory.check(match request.tree.len() + queued.min(EXECUTION_BYTES) as usize {
             _ if is_read => MemoryEstimate::Read,
             _ if queued == 0 => MemoryEstimate::Delete,
             growth => MemoryEstimate::GrowWithBuffer { growth, buffer: growth },

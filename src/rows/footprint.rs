@@ -1,6 +1,6 @@
 //! Estimates the stored size of a row before a checkpoint has encoded it.
 
-use super::Row;
+use super::{Row, TableSnapshot};
 use crate::table::{KeySchema, Projection, Table};
 use crate::value::Item;
 
@@ -32,4 +32,12 @@ pub fn flushed_bytes(table: &Table, key: &[u8], item_bytes: u64, item: Option<&I
 pub fn flushed_row_bytes(table: &Table, key: &[u8], row: Option<&Row>) -> u64 {
     let item = row.map(Row::item);
     flushed_bytes(table, key, item.map_or(0, |item| item.bytes().len() as u64), item)
+}
+
+/// The same for all rows that no checkpoint has.
+pub fn flushed_overlay_bytes(table: &Table, rows: &TableSnapshot) -> u64 {
+    let changes = rows.overlay(None);
+    changes
+        .map(|change| flushed_row_bytes(table, change.row.key(), change.after))
+        .sum()
 }

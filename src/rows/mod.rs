@@ -19,7 +19,7 @@ mod tests;
 pub use base::{Base, MergeDebt};
 pub use build::{Build, BuildProgress};
 pub use derivation::{Derivation, Derived, expiry_key, local_row};
-pub use footprint::{flushed_bytes, flushed_row_bytes};
+pub use footprint::{flushed_bytes, flushed_overlay_bytes, flushed_row_bytes};
 pub use overlay::{ChangedRow, Hashes, Interrupted, READ_AHEAD_BYTES, READ_AHEAD_BYTES_MAX, Rows};
 pub use rebase::Rebase;
 pub use row::Row;

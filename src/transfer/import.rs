@@ -86,6 +86,11 @@ impl ImportReader {
         usize::try_from(self.counts.bytes).unwrap_or(usize::MAX)
     }
 
+    /// The estimated stored size of its table and indexes.
+    pub fn stored_bytes(&self) -> u64 {
+        crate::rows::flushed_overlay_bytes(self.builder.table(), &self.builder.rows())
+    }
+
     /// Ends the import at `now`. Its table appears with all valid items.
     pub fn finish(self, region: &mut Region, now: Time, id: TransferId, ending: Ending) {
         region.step(now);

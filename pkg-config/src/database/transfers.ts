@@ -16,6 +16,7 @@ export function runTransfers(session: Session, buckets: BucketsOption): void {
       useLoaded: (use) => session.useLoaded(use),
       change: (change) => session.change(change),
       putLine: (id, line) => session.putLine(id, line),
+      whenReserved: () => session.persistence?.whenReserved?.(),
       now: () => session.clock.now(),
       isOpen: () => session.isOpen,
       buckets,

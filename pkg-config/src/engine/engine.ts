@@ -177,6 +177,8 @@ export interface Engine {
   endTransfer(id: string, now: number, items: number, errors: number, bytes: number, failure: string[]): void;
   /** Ends an import, which creates its table. It consumes `lines`. */
   endImport(id: string, now: number, lines: ImportLines, bytes: number, failure: string[]): void;
+  /** Whether the storage has space for that table. If not, its reserve tries to grow. */
+  coversImport(lines: ImportLines): boolean;
   free(): void;
 }
 

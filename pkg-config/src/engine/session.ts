@@ -43,6 +43,8 @@ export interface SessionPersistence {
   touch(needsCheckpoint: boolean): void;
   /** Called if a write waits for the storage's budgets. */
   wake?(): void;
+  /** Resolves when the reserve has followed the demand, as far as it can. */
+  whenReserved?(): Promise<unknown> | undefined;
   /** Deletes obsolete data, if that is due. It never rejects. */
   cleanUp?(): Promise<void>;
   /** A promise that the response must await, if any. It rejects if the response must not be sent. See {@link Session.lastOrder}. */
@@ -184,7 +186,10 @@ export class Session extends Backend implements EncodedResponse {
     if (persistence !== undefined) {
       persistence.onTrap = (cause) => void this.fail(cause);
       persistence.onSettled = () => this.storageSettled();
-      persistence.onResume = () => this.resume(() => true);
+      persistence.onResume = () => {
+        this.resume(() => true);
+        this.onIdle?.();
+      };
       void persistence.cleanUp?.();
     }
     this.loader = loaders.get(engine);
@@ -412,7 +417,7 @@ export class Session extends Backend implements EncodedResponse {
       if (!this.waiting.delete(ticket)) return;
       const cancel = () => this.resume(() => this.engine.cancel(ticket));
       // A listener may abort a request within a tick.
-      if (this.isLoading) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
+      if (this.isLoading || this.isHolding) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
       if (this.waiting.size === 0) this.onIdle?.();
     };
     this.schedule();
@@ -863,7 +868,7 @@ export class Session extends Backend implements EncodedResponse {
     this.wakeSleepers(Number.POSITIVE_INFINITY);
     this.wakeJobWaiters();
     // Blocks load without the clock, so the requests that wait for them can complete in any case.
-    while (this.waiting.size > 0 && (mayWait || this.isLoading)) {
+    while (this.waiting.size > 0 && (mayWait || this.rounds > 0 || (this.isHolding && !this.isMidWrite))) {
       await new Promise<void>((resolve) => {
         this.onIdle = resolve;
       });

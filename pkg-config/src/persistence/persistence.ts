@@ -270,6 +270,11 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#storage.isExclusive === true) await this.#storage.sync?.();
   }
 
+  whenReserved(): Promise<unknown> | undefined {
+    this.#driver.begin();
+    return this.#log.whenReserved;
+  }
+
   /** Commits the whole database by a checkpoint, and deletes all earlier ones. */
   async storeAll(job: 'rewrite' | 'salvage' = 'rewrite'): Promise<void> {
     await this.#request(job);

@@ -13,6 +13,8 @@ export interface TransferHost {
   change: UseEngine;
   /** Puts the item in one line of a bulk operation. Returns the error, if any, or a promise of it. */
   putLine(id: string, line: Uint8Array): unknown;
+  /** Resolves when the reserve of the storage has grown as far as it can. */
+  whenReserved(): Promise<unknown> | undefined;
   /** Database time, in epoch milliseconds. */
   now(): number;
   /** False once the database is closed or its engine has failed. */

@@ -57,6 +57,9 @@ async function bulkPut(host: TransferHost, id: string, job: Serialized<BulkOpera
   host.change((engine) => engine.endTransfer(id, engine.now(), items, errors, bytes, failure));
 }
 
+/** Other writes may take the space that was reserved for an import. */
+const RESERVE_ATTEMPTS = 8;
+
 const NOT_IMPORTED =
   'Some of the items failed validation checks and were not imported. Please check CloudWatch error logs for more details.';
 
@@ -68,6 +71,10 @@ async function importTable(host: TransferHost, id: string, job: Serialized<Impor
   try {
     const { bytes, firstError } = await importObjects(host.use, id, lines, job, bucket);
     const failure = firstError === undefined ? [] : ['ItemValidationError', `${NOT_IMPORTED} The first: ${firstError}`];
+    for (let attempt = 0; !host.use((engine) => engine.coversImport(lines)); attempt += 1) {
+      if (attempt === RESERVE_ATTEMPTS) throw new Error('The storage is full. The imported table does not fit');
+      await host.whenReserved();
+    }
     host.change((engine) => {
       isConsumed = true;
       engine.endImport(id, engine.now(), lines, bytes, failure);

@@ -1,5 +1,6 @@
 // Obsolete data leaves the storage by a deadline, without further writes.
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { until } from '../../support/storage.mjs';
 import { openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
@@ -114,4 +115,22 @@ test('a cleanup that fails is reported, and retried after an hour', async (t) =>
   storage.onChange = () => {};
   time.now += DAY / 24;
   await until(() => db.listTables().then(() => !hasSecret()));
+});
+
+test('the stored fixture has its deadline and its reserve', async (t) => {
+  const fixture = JSON.parse(await readFile(new URL('../../released/debt.json', import.meta.url), 'utf8'));
+  // A number is the length of a piece of the reserve.
+  const decode = (value) => (typeof value === 'number' ? Buffer.alloc(value) : Buffer.from(value, 'base64'));
+  const storage = new QuotaStorage(
+    undefined,
+    true,
+    new Map(Object.entries(fixture).map(([key, value]) => [key, decode(value)])),
+  );
+  storage.quota = storage.bytes();
+  for (const days of [0, 1]) {
+    const { db, ids } = await openOn(t, storage, { clock: () => Date.UTC(2030, 0, 1 + days) });
+    assert.deepEqual(await ids('Things'), [1]);
+    await db.close();
+    assert.equal(storage.contains(SECRET.note), days === 0);
+  }
 });

@@ -1,8 +1,9 @@
 // A storage that fills up: deletions keep working, and writes resume by themselves.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryStorage } from 'snowglobe';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
-import { until } from '../../support/storage.mjs';
+import { ID_TABLE, until } from '../../support/storage.mjs';
 import { isFull, MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
 
 const STREAM = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' } };
@@ -82,6 +83,21 @@ test('overwrites continue in a storage that is two thirds full', async (t) => {
   assert.deepEqual(events, []);
 });
 
+test('a write that is too large stops no other, and succeeds after a deletion, on a slow storage', async (t) => {
+  let now = START;
+  const storage = new QuotaStorage(MB);
+  const { create, put, remove, events } = await openOn(t, storage, { clock: () => now });
+  await create('Things');
+  for (const id of range(15)) await put('Things', id);
+  storage.onChange = () => (now += 2_000);
+  await assert.rejects(put('Things', 100, 400_000), isFull);
+  storage.onChange = () => {};
+  await put('Things', 15, 100);
+  for (const id of range(15)) await remove('Things', id);
+  assert.deepEqual(events, []);
+  await put('Things', 100, 400_000);
+});
+
 test('writes resume when the quota is raised', async (t) => {
   const storage = new QuotaStorage(MB);
   const { db, create, put, fill, events } = await openOn(t, storage, { clock: () => START });
@@ -143,6 +159,22 @@ test('a backfill that does not fit waits, and completes once there is space', as
   const index = async () => (await db.describeTable({ TableName: 'Things' })).Table.GlobalSecondaryIndexes[0];
   await until(async () => (await index()).IndexStatus === 'ACTIVE');
   assert.deepEqual(await db.verify(), []);
+});
+
+test('an import that does not fit fails, and the database stays writable', async (t) => {
+  const input = new MemoryStorage();
+  const line = (id) => JSON.stringify({ Item: { id: { N: `${id}` }, text: { S: 'x'.repeat(100_000) } } });
+  const { db } = await openOn(t, new QuotaStorage(2 * MB), { buckets: { input } });
+  const run = async (count) => {
+    await input.put('items.json', Buffer.from(range(count).map(line).join('\n')));
+    const request = { S3BucketSource: { S3Bucket: 'input' }, InputFormat: 'DYNAMODB_JSON', TableCreationParameters: ID_TABLE };
+    const { ImportArn } = (await db.importTable(request)).ImportTableDescription;
+    const describe = async () => (await db.describeImport({ ImportArn })).ImportTableDescription;
+    await until(async () => (await describe()).ImportStatus !== 'IN_PROGRESS');
+    return describe();
+  };
+  assert.match((await run(30)).FailureMessage, /storage is full/);
+  assert.equal((await run(5)).ImportStatus, 'COMPLETED');
 });
 
 test('a crash at any step of reclaiming space loses nothing, and the next owner continues', async (t) => {

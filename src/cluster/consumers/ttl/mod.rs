@@ -149,7 +149,9 @@ impl Sweeper {
             }
             Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 => {
                 self.deadline = None;
-                self.arm_timer(out);
+                // Otherwise a long sleep would replay every tick.
+                let until = out.paging.as_ref().map_or(out.now(), |paging| paging.until);
+                self.arm_timer_after(until.max(out.now()), out);
             }
             Message::Control(ControlMessage::Tick) if out.budget().is_bounded() && !out.budget().may_sweep() => {
                 out.budget().postpone_sweep(own)

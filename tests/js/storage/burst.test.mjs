@@ -1,0 +1,46 @@
+// Bursts of writes under a memory limit. All databases of a process share the limit, so these tests have a file of their own.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+
+const memoryLimitBytes = 64 * MB;
+const INDEXED = {
+  AttributeDefinitions: [attribute('id', 'N'), attribute('group', 'N')],
+  GlobalSecondaryIndexes: [{ IndexName: 'ByGroup', KeySchema: [key('group')], Projection: ALL }],
+};
+
+/** The memory of the module, which the package does not expose. */
+let memory;
+const { get } = Object.getOwnPropertyDescriptor(WebAssembly.Memory.prototype, 'buffer');
+Object.defineProperty(WebAssembly.Memory.prototype, 'buffer', {
+  get() {
+    memory = this;
+    return get.call(this);
+  },
+});
+
+for (const [name, options] of [
+  ['real clock', {}],
+  ['custom clock, relaxed', { clock: Date.now, durability: 'relaxed' }],
+]) {
+  test(`${name}: a burst waits until the queue is full, and stays within the limit`, async (t) => {
+    const { client, create, put, remove, ids } = await openOn(t, new QuotaStorage(), { memoryLimitBytes, ...options });
+    const putAll = (all, bytes) => all.map((id) => put('Things', id, bytes, { group: id % 7 }));
+    await create('Things', INDEXED);
+    await Promise.all(putAll(range(2_000, 1_000), 500));
+    for (const first of [0, 25, 50, 75]) await Promise.all(putAll(range(25, first), 350_000));
+
+    const results = await Promise.allSettled(putAll(range(200), 350_000));
+    const accepted = results.findIndex(({ status }) => status === 'rejected');
+    assert.ok(accepted >= 40, `${accepted} writes`);
+    for (const { reason } of results.slice(accepted)) assert.match(`${reason}`, /^ServiceUnavailable: Not enough memory/);
+
+    // These requests are tiny, but their old images are not.
+    const update = (id) => client.update({ TableName: 'Things', Key: { id }, UpdateExpression: 'SET copied = id' });
+    await Promise.all(range(100).map(update));
+    await Promise.all(range(100).map((id) => remove('Things', id)));
+    assert.deepEqual(await ids('Things'), range(2_000, 1_000));
+    assert.ok(memory.buffer.byteLength <= memoryLimitBytes, `${memory.buffer.byteLength / MB} MB`);
+  });
+}
