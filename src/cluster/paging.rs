@@ -104,16 +104,24 @@ pub fn row_bytes(cluster: &Cluster, write: &Write, looks_up: bool) -> u64 {
     }
 }
 
-/// Whether stored data becomes obsolete without another write: logs and tokens expire, and a backfill ends.
-pub fn has_expiring_data(cluster: &Cluster) -> bool {
-    let has_history =
-        |id: &TableId| (cluster.backups().history(*id)).is_some_and(|history| history.parts().0.last().is_some());
-    is_building(cluster)
-        || !tokens(cluster).is_empty()
-        || cluster
-            .shard_chains()
-            .any(|chain| chain.history().stored.last().is_some())
-        || cluster.latest_catalog().recoveries().keys().any(has_history)
+/// An epoch second before which no stored data becomes obsolete without a write, if any does: logs and tokens expire, and a backfill ends.
+pub fn next_expiry(cluster: &Cluster) -> Option<u64> {
+    let has_records = cluster
+        .shard_chains()
+        .any(|chain| chain.history().stored.last().is_some());
+    if has_records || is_building(cluster) || !tokens(cluster).is_empty() {
+        return Some(0);
+    }
+    let expiries = cluster
+        .latest_catalog()
+        .recoveries()
+        .iter()
+        .filter_map(|(id, recovery)| {
+            let (log, _) = cluster.backups().history(*id)?.parts();
+            let second = log.time(log.segments().first()?.last.as_bytes());
+            Some(second.saturating_add(u64::from(recovery.days) * 86_400))
+        });
+    expiries.min()
 }
 
 /// Stops TTL and auto scaling. Backfills complete in memory, because no checkpoint will store them.

@@ -13,6 +13,8 @@ use crate::store::records::{RecordWriter, Tally};
 use crate::time::Time;
 
 const TAG: u64 = 60;
+/// Keeps the arithmetic on stored times from overflowing.
+const SECOND_MAX: u64 = 1 << 40;
 const HOUR: u64 = 3_600;
 /// The delay of a cleanup, and that of one which erases all deleted data. They leave time for retries within a day and within 30.
 const CLEANUP_DELAY: u64 = 20 * HOUR;
@@ -54,7 +56,7 @@ impl Debt {
     /// A process that is not the owner leaves it an hour, because a cleanup would take the database over.
     pub fn new(journal: &Journal, is_owner: bool) -> Self {
         let mut input = Decoder(journal.optional_record(TAG));
-        let mut next = || input.uint().unwrap_or(0).min(1 << 40);
+        let mut next = || input.uint().unwrap_or(0).min(SECOND_MAX);
         let current = Deadlines {
             due: next(),
             since: next(),
@@ -142,8 +144,8 @@ impl Debt {
             left.since = earlier(self.current.since, seconds(region.now()));
             left.due = earlier(left.due, (left.since + ERASURE_DELAY).max(soon));
         }
-        if has_garbage || paging::has_expiring_data(region.cluster()) {
-            left.due = earlier(left.due, soon);
+        if let Some(expiry) = has_garbage.then_some(0).or(paging::next_expiry(region.cluster())) {
+            left.due = earlier(left.due, soon.max(expiry.min(SECOND_MAX)));
         }
         (self.current, self.retry_at) = (left, 0);
     }

@@ -444,7 +444,7 @@ impl Maintenance {
 
     /// See [`Space::publish`].
     pub fn publish_limits(&self, region: &mut Region, is_working: bool) -> bool {
-        (self.space).publish(region, self.buffer.capacity, is_working, self.is_busy())
+        (self.space).publish(region, is_working, self.is_busy())
     }
 
     /// After [`Maintenance::start_commit`]: whether the commit is incomplete. A single owner's includes the deletion of earlier data,

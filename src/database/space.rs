@@ -25,7 +25,8 @@ const PIECE_SHARE: u64 = 24;
 const HEADROOM_SHARE: u64 = 8;
 /// Writes wait while space is reclaimed, so that pauses after the merges have written so many whole segments.
 const RECLAIMED_SEGMENTS_MAX: u64 = 128;
-/// A commit batch takes at most this share of the memory limit.
+/// A commit batch takes at most the memory of so many segments, and this share of the limit.
+const BATCH_SEGMENTS: u64 = 8;
 const BATCH_MEMORY_SHARE: u64 = 32;
 const BATCH_BYTES_MIN: u64 = 32 * 1024;
 /// How long writes are rejected before the reserve is tried again.
@@ -198,8 +199,7 @@ impl Space {
 
     /// The least size of the reserve. The flush frees the journal before any merge starts.
     fn need(&self, region: &Region) -> u64 {
-        let backfill = u64::from(paging::is_building(region.cluster())) * self.stored.min(2 * self.segment_bytes);
-        self.unflushed(region) + backfill + self.merge_room.saturating_sub(self.journal) + self.overhead()
+        self.unflushed(region) + self.merge_room.saturating_sub(self.journal) + self.overhead()
     }
 
     /// For two catalogs, and for the storage's own rounding.
@@ -216,6 +216,11 @@ impl Space {
         (self.segment_bytes / EXEMPT_SHARE).cast_signed() - (self.stored + self.unflushed(region)).cast_signed()
     }
 
+    /// Whether it stays below that size with so many more bytes.
+    pub fn is_exempt(&self, region: &Region, bytes: u64) -> bool {
+        bytes.cast_signed() <= self.exemption(region)
+    }
+
     fn credit(&self, region: &Region) -> i64 {
         let (covered, exemption) = (
             self.held.cast_signed() - self.need(region).cast_signed(),
@@ -227,10 +232,11 @@ impl Space {
     /// The size that the reserve should have. It grows geometrically under a load.
     pub fn target(&self, region: &Region) -> u64 {
         let coming = region.executor.gate.admitted.space + self.demand;
-        if coming.cast_signed() <= self.exemption(region) {
+        if self.is_exempt(region, coming) {
             return 0;
         }
-        self.need(region) + coming + self.headroom() + self.unflushed(region) / 4
+        let backfill = u64::from(paging::is_building(region.cluster())) * self.stored.min(2 * self.segment_bytes);
+        self.need(region) + coming + backfill + self.headroom() + self.unflushed(region) / 4
     }
 
     /// Whether the reserve has to grow. That starts before the credit is used up, so that writes rarely wait.
@@ -372,7 +378,7 @@ impl Space {
     }
 
     /// Passes its limits to the gate, to background jobs and to the writers of runs. Returns whether those of the gate have changed.
-    pub fn publish(&self, region: &mut Region, buffer_bytes: u64, is_working: bool, is_flushing: bool) -> bool {
+    pub fn publish(&self, region: &mut Region, is_working: bool, is_flushing: bool) -> bool {
         if !self.is_enabled {
             return false;
         }
@@ -382,7 +388,7 @@ impl Space {
             } else {
                 self.patience
             },
-            batch_bytes: (2 * buffer_bytes.max(self.segment_bytes))
+            batch_bytes: (BATCH_SEGMENTS * self.segment_bytes)
                 .min(region.executor.memory().limit_bytes() / BATCH_MEMORY_SHARE)
                 .max(BATCH_BYTES_MIN),
             credit: if self.is_suspended {

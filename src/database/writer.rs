@@ -425,6 +425,8 @@ impl Writer {
         }
         region.global.track_changes(&mut region.executor);
         let has_changed = journal.write_batch(region, &mut records).map_err(unencodable)?;
+        // A few expired records that repeat live items are not worth an alarm.
+        records.tally.expires &= !self.maintenance.space.is_exempt(region, records.len() as u64);
         let (has_changed, tally) = (has_changed || !self.maintenance.debt.is_recorded(), records.tally);
         self.maintenance.debt.record(tally, region.now(), journal, &mut records);
         self.mark_taken(contents);

@@ -19,8 +19,9 @@ const MB = 2 ** 20;
 class MeasuredStorage extends CrashingStorage {
   peak = 0;
 
+  /** Without the reserve, which has tests of its own. */
   get bytes() {
-    return [...this.entries.values()].reduce((sum, value) => sum + value.length, 0);
+    return [...this.entries].reduce((sum, [key, value]) => sum + (key.includes('/reserve/') ? 0 : value.length), 0);
   }
 
   async put(key, value) {

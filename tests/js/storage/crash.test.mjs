@@ -213,9 +213,11 @@ test('a storage that refuses any one change loses nothing that is answered befor
 test('a page that is left at any time, and comes back, goes on with everything', async (t) => {
   const dispatch = pretendPage(t);
   const whole = new AppendingStorage();
-  await live(whole, large);
-  // The last change stores the close marker.
-  const beforeClose = whole.changes - 1;
+  const undisturbed = await Snowglobe.open({ storage: whole, seed: 1 });
+  for (const { run } of large) await run(undisturbed.documentClient(), undisturbed);
+  await until(async () => (await whole.list('')).some(isRoot));
+  const beforeClose = whole.changes;
+  await undisturbed.close();
   for (let left = 2; left <= beforeClose; left += 1) {
     const storage = new AppendingStorage();
     const db = await Snowglobe.open({ storage, seed: 1 });

@@ -96,7 +96,7 @@ test('a merge whose write fails emits an event', async () => {
   // Only the output of a merge has so many parts.
   const { batch } = storage;
   storage.batch = (operations) =>
-    operations.some(({ key, value }) => value && key.endsWith('.20')) ? Promise.reject(error) : batch.call(storage, operations);
+    operations.some(({ key, value }) => value && key.endsWith('.12')) ? Promise.reject(error) : batch.call(storage, operations);
   for (let run = 0; run < 4; run += 1) await state.flush();
   await state.db.close();
   assert.deepEqual(events, [{ state: 'growing', reason: 'failed', error }, { state: 'saved' }]);
