@@ -33,7 +33,8 @@ export async function recoverPrefix(source: Source): Promise<Recovered & Pick<Sa
 }
 
 /** The edits after which the close markers require no batch. They still void the writes of fenced owners. */
-async function withoutEnds({ format, reads, settings: { name } }: Source): Promise<StorageOperation[]> {
+async function withoutEnds({ format, reads, log, settings: { name } }: Source): Promise<StorageOperation[]> {
+  if (log?.closeMarkers.length) return log.closeMarkers.map((key) => ({ key }));
   const markers = (await reads.list(format.manifestPrefix(name))).flatMap((key) => closeMarker(key) ?? []);
   return markers.flatMap(({ key, term, first }) => [
     { key },

@@ -10,6 +10,9 @@ import { anchorKey, headPrefix, LogKeys, PLACEHOLDER, randomId } from './keys.js
 /** The ids of earlier releases are wholly random, so they do not tell whether they predate a deletion. */
 const ID_PREFIX = 'ffff';
 const idOf = (number: number): string => ID_PREFIX + hex(number, 8);
+const isId = (text: string): boolean => /^[0-9a-f]{12}$/.test(text);
+/** Two random ids are never that close. */
+const differsInOneDigit = (a: string, b: string): boolean => [...a].filter((digit, at) => digit !== b[at]).length === 1;
 
 export class Anchor {
   readonly #key: string;
@@ -51,11 +54,12 @@ export class Anchor {
 
     const terms = await storedKeys(storage, database, termPrefix(database));
     const deleted = deletedTerm(database, terms);
-    if (deleted < 0) return stored;
-    const id = await this.#choose(stored, idOf(deleted), head);
+    const id = await (deleted < 0 ? this.#original(stored, head) : this.#choose(stored, idOf(deleted), head));
+    const best = id ?? stored;
+    if (best !== undefined && !isId(best)) throw new StorageError('damaged', `the value "${this.#key}" is damaged`);
     if (id === undefined || id === stored) return id;
     // Otherwise this database's own deletion has removed the anchor.
-    if (!hasSuccessor(database, terms)) return undefined;
+    if (deleted >= 0 && !hasSuccessor(database, terms)) return undefined;
     if (stored !== undefined) await storage.delete(this.#key);
     await this.#store(id);
     return id;
@@ -64,7 +68,7 @@ export class Anchor {
   /** Whether the storage rejects a second creation of the anchor. An id of an earlier release is not tried, since a late one would count. */
   async isProtected(): Promise<boolean> {
     const id = await this.#read();
-    if (!id?.startsWith(ID_PREFIX)) return false;
+    if (!id?.startsWith(ID_PREFIX) || !isId(id)) return false;
     return (await fromStore('the storage', Promise.resolve(this.#store(id)))) === false;
   }
 
@@ -74,11 +78,22 @@ export class Anchor {
     return id === undefined ? [] : this.#slotsOf(id);
   }
 
+  /** The id of a database without a predecessor. If the anchor is lost or damaged, a pointer whose slot exists still has it. */
+  async #original(stored: string | undefined, head: readonly string[]): Promise<string | undefined> {
+    if (stored !== undefined && this.#rootSlot(stored, head) !== undefined) return stored;
+    for (const id of this.idsIn(head)) {
+      const root = this.#rootSlot(id, head);
+      if (root !== undefined && (await this.#slotsOf(id)).some((slot) => slot >= root)) return id;
+    }
+    return stored;
+  }
+
   /** The id after a deletion. It is not the derived one if an earlier release has created the database, or the deletion has failed. */
   async #choose(stored: string | undefined, derived: string, head: readonly string[]): Promise<string | undefined> {
     if (stored === derived || (await this.#slotsOf(derived)).length > 0) return derived;
-    if (stored !== undefined && !stored.startsWith(ID_PREFIX)) return stored;
     const ids = this.idsIn(head);
+    const isIntact = stored !== undefined && isId(stored) && !ids.some((id) => differsInOneDigit(id, stored));
+    if (isIntact && !stored.startsWith(ID_PREFIX)) return stored;
     for (const id of ids.filter((id) => id === stored || !id.startsWith(ID_PREFIX))) {
       // A late pointer of a deleted database has no slot. That of a live one may have been superseded since the listing.
       const root = this.#rootSlot(id, head);
@@ -103,9 +118,7 @@ export class Anchor {
 
   async #read(): Promise<string | undefined> {
     const value = await getValue(this.storage, this.#key);
-    const id = value && new TextDecoder().decode(value);
-    if (id === undefined || /^[0-9a-f]{12}$/.test(id)) return id;
-    throw new StorageError('damaged', `the value "${this.#key}" is damaged`);
+    return value && new TextDecoder().decode(value);
   }
 
   #store(id: string): Promise<boolean> {

@@ -447,6 +447,7 @@ export class SharedBackend extends SwitchingBackend {
     await driver?.attend(this.#work, () => !driver.isDriving || isIdle());
     const rounds = this.#rounds;
     while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;
+    await rounds.markEnd();
     if (isIdle()) rounds.store.deadline.close();
     await rounds.stop(new DatabaseClosedError());
     this.detach('the database is closed');

@@ -98,11 +98,12 @@ export class Conversion<Engine> {
     return this.storage.put(sharedMarkerKey(this.database), HEADER);
   }
 
-  /** For a converted database, whose marker a late request of its predecessor's deletion may have removed. */
+  /** For a converted database, whose marker may be lost, or removed by a late request of its predecessor's deletion. */
   async restoreMarker(plain: StorageAdapter): Promise<void> {
     const { database } = this;
     if ((await getValue(plain, sharedMarkerKey(database))) !== undefined) return;
-    if (hasSuccessor(database, await storedKeys(plain, database, termPrefix(database)))) await this.mark();
+    const terms = await storedKeys(plain, database, termPrefix(database));
+    if (hasSuccessor(database, terms) || !terms.some(isTombstone)) await this.mark();
   }
 
   async #claimEpoch(): Promise<void> {

@@ -6,6 +6,7 @@ import { storedKeys } from '../storage/values.js';
 import { Anchor } from './anchor.js';
 import { GROUP_TERM } from './engines.js';
 import { SharedLog } from './log.js';
+import { Notice } from './notices.js';
 
 export class LogReader {
   readonly #log: SharedLog;
@@ -45,6 +46,11 @@ export class LogReader {
       // The slots of a successor may have another data key.
       (error: StorageError) => ['taken', 'busy', 'damaged', 'key'].includes(error.reason) || Promise.reject(error),
     );
+  }
+
+  /** After {@link read}, even a failed one: the keys that record where the log ends. */
+  get closeMarkers(): string[] {
+    return this.#log.notices?.keysOf(Notice.Closed) ?? [];
   }
 
   /** After {@link read}, even a failed one: the keys of the slots after the newest published root, if there is one. */

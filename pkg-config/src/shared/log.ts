@@ -9,6 +9,7 @@ import type { SharedStorage } from '../storage/adapter.js';
 import type { Anchor } from './anchor.js';
 import type { Group } from './copies.js';
 import { anchorKey, LogKeys, PLACEHOLDER, randomId } from './keys.js';
+import { Notice, Notices } from './notices.js';
 import { CONCURRENT_SLOTS, type RootFields, type Slot, Slots, type WriterEntry } from './slots.js';
 import { Turns } from './turns.js';
 
@@ -58,6 +59,8 @@ export class SharedLog {
   position = 0;
   /** The pointers of the last listing, oldest first. */
   pointers: readonly Pointer[] = [];
+  /** Undefined until the database has an anchor. */
+  notices: Notices | undefined;
   /** When the last call began that confirmed the end of the log. */
   confirmedAt = Number.NEGATIVE_INFINITY;
   readonly turns: Turns;
@@ -139,15 +142,28 @@ export class SharedLog {
     await this.plain.put(this.keys!.key('head', generation, slot), PLACEHOLDER);
   }
 
+  /** Records that the log reaches the last known slot. */
+  async markEnd(): Promise<void> {
+    if (this.position <= this.#provenEnd) return;
+    // The database may have been deleted.
+    await this.#listHead();
+    await this.notices!.raise(Notice.Closed, this.position);
+  }
+
+  /** The last slot that the head shows to have been committed. */
+  get #provenEnd(): number {
+    return Math.max(this.pointers.at(-1)?.slot ?? 0, this.notices?.get(Notice.Closed) ?? 0);
+  }
+
   /** The same state as another writer, whose calls do not wait for those of this one. */
   copy(): SharedLog {
     const copy = new SharedLog(this.storage, this.plain, this.database, this.anchor, this.predecessor);
-    const { root, position, pointers, confirmedAt } = this;
+    const { root, position, pointers, notices, confirmedAt } = this;
     copy.#slots = this.#slots;
     copy.#knownIds = this.#knownIds;
     copy.#writers = new Map(this.#writers);
     copy.#since = this.#since;
-    return Object.assign(copy, { root, groups: [...this.groups], position, pointers, confirmedAt });
+    return Object.assign(copy, { root, groups: [...this.groups], position, pointers, notices, confirmedAt });
   }
 
   #exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -239,7 +255,7 @@ export class SharedLog {
     if (start !== undefined && rootSlot?.root?.generation !== start.generation) throw source.missing(start.slot);
     const first = (rootSlot?.root ?? this).position + 1;
     const slots: Slot[] = [];
-    let last = this.pointers.at(-1)?.slot ?? 0;
+    let last = this.#provenEnd;
     let hasListed = false;
     for (let window = start ? LISTING_WINDOW : firstWindow; ; window = Math.min(2 * window, CONCURRENT_SLOTS)) {
       if (window === LISTING_WINDOW && !hasListed) {
@@ -312,6 +328,7 @@ export class SharedLog {
     const pointers = entries.filter(({ numbers }) => numbers.length === 2);
     if (pointers.length === 0 && this.pointers.length > 0) throw deletedError(this.database);
     this.pointers = pointers.map(({ key, numbers: [generation, slot] }) => ({ key, generation: generation!, slot: slot! }));
+    this.notices = new Notices(this.plain, this.keys!, keys);
     const tickets = entries.filter(({ numbers }) => numbers.length === 3);
     const others = tickets.filter(({ numbers }) => numbers[1] !== this.#writer).map(({ key }) => key);
     this.turns.observe(others, others.length < tickets.length, tripMs);

@@ -3,7 +3,7 @@
 
 import { type Deferred, deferred, failed } from '../base/deferred.js';
 import { isTrap } from '../base/errors.js';
-import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } from '../base/host-timers.js';
 import { nextTurn } from '../base/next-turn.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
@@ -19,6 +19,7 @@ import { SessionProgress } from './session-progress.js';
 
 /** After a failure, work that no request waits for is retried after this time. */
 const RETRY_MS = 5_000;
+const MARKING_MS = 2_000;
 
 /** The tasks of a database, numbered in the order of their arrival. */
 export interface Tasks {
@@ -500,6 +501,16 @@ export class Rounds {
     this.#inFlight?.round?.reject(error);
     this.#rejectNext(error);
     return successor;
+  }
+
+  /** Records the end of the log, if this instance has written. All data is stored, so a failing storage must not hold up `close()`. */
+  async markEnd(): Promise<void> {
+    if (this.#savedAt === undefined || this.#isStopped || this.isDeleted) return;
+    const ended = deferred();
+    const end = (): void => ended.resolve();
+    const cancel = deadlineTimer(end, MARKING_MS);
+    this.store.log.copy().markEnd().then(end, end);
+    await ended.promise.finally(cancel);
   }
 
   /** Resolves when the work in progress has ended. */

@@ -16,6 +16,11 @@ export class Store {
     this.values = values;
   }
 
+  /** The keys of a kind, such as `'slot'`. */
+  keys(kind) {
+    return [...this.values.keys()].filter((key) => key.includes(`/${kind}/`)).sort();
+  }
+
   /** The hooks `before` and `after` get the method and the key of each call, and may wait or throw. */
   adapter() {
     const { values } = this;

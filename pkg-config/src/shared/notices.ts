@@ -1,0 +1,50 @@
+// Numbers that instances publish in the names of keys in the head. Every round lists the head, so reading them costs no call. Earlier
+// releases ignore keys with four numbers.
+import type { StorageAdapter } from '../storage/adapter.js';
+import { deleteKeys } from '../storage/values.js';
+import { type LogKeys, PLACEHOLDER } from './keys.js';
+
+export const Notice = {
+  /** The log had this slot when a writer closed. Otherwise the loss of its last slots would go unnoticed. */
+  Closed: 1,
+} as const;
+
+type Kind = (typeof Notice)[keyof typeof Notice];
+
+/** The notices of one listing, with this instance's later changes. */
+export class Notices {
+  #entries: ReturnType<LogKeys['parse']>;
+
+  constructor(
+    private readonly storage: StorageAdapter,
+    private readonly keys: LogKeys,
+    head: readonly string[],
+  ) {
+    this.#entries = keys.parse('head', head).filter(({ numbers }) => numbers.length === 4);
+  }
+
+  /** The greatest value of a kind. */
+  get(kind: Kind): number | undefined {
+    return this.#entries.filter(({ numbers }) => numbers[0] === kind).at(-1)?.numbers[1];
+  }
+
+  keysOf(kind: Kind): string[] {
+    return this.#entries.filter(({ numbers }) => numbers[0] === kind).map(({ key }) => key);
+  }
+
+  /** Stores a value, and deletes the smaller ones. */
+  async raise(kind: Kind, value: number): Promise<void> {
+    if (value <= (this.get(kind) ?? -1)) return;
+    const numbers = [kind, value, 0, 0];
+    const key = this.keys.key('head', ...numbers);
+    const smaller = this.keysOf(kind);
+    await this.storage.put(key, PLACEHOLDER);
+    this.#entries.push({ key, numbers });
+    await this.remove(smaller);
+  }
+
+  async remove(keys: readonly string[]): Promise<void> {
+    await deleteKeys(this.storage, keys);
+    this.#entries = this.#entries.filter(({ key }) => !keys.includes(key));
+  }
+}
