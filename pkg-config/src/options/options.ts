@@ -335,11 +335,14 @@ export function engineOptions(settings: Settings): object {
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 
+export const memoryLimitOf = ({ memoryLimitBytes }: Settings): number =>
+  memoryLimitBytes ?? (isWorkerd ? ISOLATE_BYTES : MEMORY_BYTES_MAX);
+
 /** The options for an engine that is stored. A virtual clock advances synchronously, so its database cannot wait for blocks by default. */
 export function storedEngineOptions(settings: Settings): { cacheBytes: number } {
-  const { cacheBytes, clock, memoryLimitBytes = isWorkerd ? ISOLATE_BYTES : MEMORY_BYTES_MAX } = settings;
+  const { cacheBytes, clock } = settings;
   // Checkpoints and merges need room beside the cache.
-  const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitBytes / 8);
+  const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitOf(settings) / 8);
   return { ...engineOptions(settings), cacheBytes: cacheBytes ?? usual };
 }
 

@@ -41,6 +41,16 @@ export class Reserve {
     return this.bytes;
   }
 
+  keys(): Promise<string[]> {
+    return storedKeys(this.storage, this.database, this.#prefix);
+  }
+
+  /** Whether all pieces that the marker counts are among its {@link keys}. */
+  isComplete(keys: readonly string[]): boolean {
+    const last = Math.ceil(this.bytes / this.#pieceBytes);
+    return keys[last] === this.#key(last);
+  }
+
   /** Returns its new size, which is less than `bytes` if the storage is full. Releasing all of it needs no space. */
   async resize(bytes: number): Promise<number> {
     // The size that the stored marker has, if it stays.
@@ -67,7 +77,7 @@ export class Reserve {
     if (stored > 0) await storage.delete(this.#key(0));
     for (let piece = stored; piece > kept; piece -= 1) await storage.delete(this.#key(piece));
     // A crash may have left pieces that no marker counts.
-    if (kept === 0) for (const key of await storedKeys(storage, this.database, this.#prefix)) await storage.delete(key);
+    if (kept === 0) for (const key of await this.keys()) await storage.delete(key);
     this.bytes = kept * this.#pieceBytes;
   }
 

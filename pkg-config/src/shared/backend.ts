@@ -12,7 +12,8 @@ import type { Session, SessionPersistence, SupersededError } from '../engine/ses
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
-import type { CheckpointMode } from './committer.js';
+import { Backlog } from './backlog.js';
+import { Compaction } from './compaction.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
 import { RequestDriver, type SharedWork } from './request-driver.js';
@@ -53,6 +54,7 @@ export class SharedBackend extends SwitchingBackend {
   readonly #queue = new Set<Task>();
   /** The tasks that have started and are not settled, each with the interruption of its session. */
   readonly #running = new Map<Task, Interruption>();
+  readonly #backlog: Backlog;
   #lastStarted = 0;
   /** Shared with the tasks of the current session, which learn of it when they are interrupted. */
   #interruption: Interruption = {};
@@ -82,6 +84,7 @@ export class SharedBackend extends SwitchingBackend {
     private readonly settings: Settings,
   ) {
     super(settings);
+    this.#backlog = new Backlog(settings);
     engines.clock = this.clock;
     this.#rounds = new Rounds(store, engines, this.#tasks(), settings.staleMs);
     if (isWorkerd) {
@@ -105,7 +108,7 @@ export class SharedBackend extends SwitchingBackend {
         return backend.#lastStarted;
       },
       get hasQueued() {
-        return backend.#queue.size > 0;
+        return backend.#queue.size > 0 && backend.#backlog.mayStart;
       },
       start: (through) => this.#startQueued(through),
       reject: (cause) => this.#rejectAll(this.session!.unavailable(cause)),
@@ -128,6 +131,11 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   protected dispatch(task: Task): void {
+    if (!this.#backlog.accept(task)) {
+      const megabytes = Math.floor(this.#backlog.limitBytes / 2 ** 20);
+      const message = `Not enough memory for this request: all databases in a process share ${megabytes} MB. Retry once earlier requests are complete`;
+      return void task.pending.reject(this.serviceError('ServiceUnavailable', 503, message));
+    }
     if (this.#barrier === undefined) return void this.#admit(task);
     let isAborted = false;
     task.pending.onCancel = () => {
@@ -163,10 +171,11 @@ export class SharedBackend extends SwitchingBackend {
     const { onSettled } = task.pending;
     task.pending.onSettled = () => {
       this.#queue.delete(task);
-      if (this.#running.delete(task)) this.#rounds.recheck();
+      if (this.#end(task)) this.#rounds.recheck();
       onSettled?.();
     };
-    if (this.#driver === undefined && this.#queue.size === 0 && this.#rounds.isOpen) this.#start(task);
+    if (this.#driver === undefined && this.#queue.size === 0 && this.#backlog.mayStart && this.#rounds.isOpen)
+      this.#start(task);
     else this.#enqueue(task);
   }
 
@@ -181,6 +190,7 @@ export class SharedBackend extends SwitchingBackend {
     const count = queue.filter(({ number }) => number <= through).length || queue.length;
     const now = elapsedMs();
     for (const task of queue.slice(0, count)) {
+      if (!this.#backlog.mayStart) break;
       if (!this.#queue.delete(task)) continue;
       if (now - (this.#aliveAt.get(task) ?? now) < ORPHAN_MS) this.#start(task);
       else task.pending.reject(this.serviceError('ServiceUnavailable', 503, 'The request timed out before it was executed'));
@@ -193,6 +203,7 @@ export class SharedBackend extends SwitchingBackend {
     const interruption = this.#interruption;
     this.#lastStarted = Math.max(this.#lastStarted, task.number);
     this.#running.set(task, interruption);
+    this.#backlog.noteStart(task);
     this.runTask(this.session!, task, (error) => {
       // Otherwise it was aborted, or is being retried already.
       if (this.#running.get(task) === interruption) this.#interrupted(task, error, interruption.doubt);
@@ -200,8 +211,16 @@ export class SharedBackend extends SwitchingBackend {
     if ((this.#losses.get(task)?.count ?? 0) > STARVING_LOSSES) this.#rounds.protectStarted();
   }
 
+  /** Returns whether the task was running. */
+  #end(task: Task): boolean {
+    if (!this.#running.delete(task)) return false;
+    if (!this.#backlog.mayStart) this.#rounds.wake();
+    this.#backlog.noteEnd(task);
+    return true;
+  }
+
   #interrupted(task: Task, error: SupersededError, doubt: Doubt | undefined): void {
-    this.#running.delete(task);
+    this.#end(task);
     const { kind, number, pending } = task;
     const isInDoubt = doubt !== undefined && number <= doubt.through;
     // A request that was still executing has no `giveUp`, and was in no group.
@@ -233,7 +252,7 @@ export class SharedBackend extends SwitchingBackend {
     this.#rounds = this.#rounds.handOver(new StorageError('failed', 'the Worker request that was committing it was cancelled'));
     // These wait for promises of the cancelled request, so nothing interrupts them. All are idempotent.
     for (const task of [...this.#running.keys()].filter(({ kind }) => kind === 'control')) {
-      this.#running.delete(task);
+      this.#end(task);
       this.#enqueue(task);
     }
   }
@@ -364,18 +383,19 @@ export class SharedBackend extends SwitchingBackend {
     }
   }
 
-  /** The second checkpoint deletes what the first has replaced. The third deletes the slots of the first, which have copies of that. */
   async compact(): Promise<void> {
-    for (let mode of ['compact', 'checkpoint', 'checkpoint'] as CheckpointMode[]) {
-      for (let isUnfinished = true; isUnfinished; ) {
-        this.check();
-        const outcome = await this.#task(inOrder(() => this.#rounds.checkpoint(mode)));
-        if ('error' in outcome) throw outcome.error;
-        ({ isUnfinished } = outcome);
-        // Other writers replace the engine, and each new one would begin another merge of all runs.
-        if (mode === 'compact' && !outcome.isLost) mode = 'resumeCompaction';
-      }
+    for (const compaction = new Compaction(['compact']); !compaction.isDone; ) {
+      this.check();
+      await compaction.step((step) => this.#task(inOrder(() => this.#rounds.run(step))));
     }
+    if (this.#rounds.store.space.isReleased) await this.#task(() => this.#rounds.upkeep.restoreReserve());
+  }
+
+  /** Waits for the first step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */
+  async catchUp(): Promise<void> {
+    const { upkeep, isHealthy } = this.#rounds;
+    if (isHealthy && !isWorkerd) upkeep.cleanUp();
+    await upkeep.running;
   }
 
   /** Reads the log at the rate of `staleMs`, until the returned function is called. */
@@ -444,6 +464,9 @@ export class SharedBackend extends SwitchingBackend {
       this.#rounds.isSaved &&
       [...this.#queue, ...this.#running.keys()].every((task) => task.kind === 'control' && task.run === this.#confirm);
     if (!isIdle()) await this.#saved();
+    // What is left after a failure stays due.
+    if (this.#rounds.isHealthy && this.#rounds.upkeep.isUnfinished)
+      await this.#task(() => this.#rounds.upkeep.finish()).catch(() => {});
     await driver?.attend(this.#work, () => !driver.isDriving || isIdle());
     const rounds = this.#rounds;
     while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;

@@ -5,15 +5,27 @@ import { Driver } from '../persistence/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { CONFLICT, SlotLog } from './slot-log.js';
 
-/** Whether a checkpoint merges runs as needed, begins to merge all of them, or continues that. */
-export type CheckpointMode = 'checkpoint' | 'compact' | 'resumeCompaction';
+/** A job that waits for a commit. It is requested again on each new engine, until that commit succeeds. */
+export interface Step {
+  readonly job: 'checkpoint' | 'compact' | 'cleanup' | 'commit';
+  readonly isNeeded: ((loaded: LoadedEngine) => boolean) | undefined;
+  /** Called after the job is requested, and before the commit begins. */
+  prepare(loaded: LoadedEngine): void;
+}
 
-/** The end of a checkpoint: its error, or whether another one is needed for the same result. It `isLost` if another came first. */
-export type CheckpointOutcome = { readonly error: unknown } | { readonly isUnfinished: boolean; readonly isLost?: boolean };
+/** The end of a checkpoint. See src/database/shared.rs. */
+interface Progress {
+  readonly isUnfinished: boolean;
+  readonly isErased: boolean;
+  readonly unmerged: string;
+  readonly isPinned: boolean;
+}
 
-interface Request {
-  readonly mode: CheckpointMode;
-  resolve(outcome: CheckpointOutcome): void;
+/** A step is `done` if it has needed no checkpoint, and `lost` if another checkpoint came first. */
+export type StepOutcome = Progress | 'done' | 'lost' | { readonly error: unknown };
+
+interface Request extends Step {
+  resolve(outcome: StepOutcome): void;
 }
 
 export class Committer {
@@ -34,7 +46,7 @@ export class Committer {
 
   constructor(
     private readonly store: SharedStore,
-    private readonly onCheckpoint: (outcome: CheckpointOutcome) => void,
+    private readonly onCheckpoint: (outcome: StepOutcome) => void,
   ) {}
 
   /** Whether a checkpoint is to start, also without changes. */
@@ -42,9 +54,14 @@ export class Committer {
     return this.running === undefined && (this.#requests.length > 0 || (this.isBackfillDue && this.store.log.generation > 0));
   }
 
-  /** Makes the next commit start a checkpoint. */
-  request(mode: CheckpointMode): Promise<CheckpointOutcome> {
-    return new Promise((resolve) => this.#requests.push({ mode, resolve }));
+  /** Makes the next commit start a step. */
+  request(step: Step): Promise<StepOutcome> {
+    return new Promise((resolve) => this.#requests.push({ ...step, resolve }));
+  }
+
+  #finish(request: Request): void {
+    this.#requests = this.#requests.filter((other) => other !== request);
+    request.resolve('done');
   }
 
   failRequests(error: unknown): void {
@@ -67,9 +84,14 @@ export class Committer {
     return origin !== undefined && (origin.isInDoubt || this.store.log.keys !== undefined);
   }
 
+  /** A full store commits by a checkpoint, because a batch would have the old images of the deleted items. */
+  #lacksSpace({ isFull, engine }: LoadedEngine): boolean {
+    return isFull && !engine.isSaved();
+  }
+
   /** Whether the next commit has to wait for {@link running}. */
   mustWait(loaded: LoadedEngine): boolean {
-    return this.running !== undefined && loaded.engine.hasBackpressure();
+    return this.running !== undefined && (loaded.engine.hasBackpressure() || this.#lacksSpace(loaded));
   }
 
   /**
@@ -91,37 +113,44 @@ export class Committer {
 
   /**
    * Takes the engine's changes synchronously. Resolves with whether they are committed, or returns undefined if there are none.
+   * If a write `isWaiting` for the next batch, even an empty commit makes room for it.
    *
    * @throws if the outcome is unknown
    */
-  commit(loaded: LoadedEngine): Promise<boolean> | undefined {
-    const { isCheckpointDue } = this;
-    const converts = this.needsConversion(loaded);
-    if (loaded.engine.isSaved() && !isCheckpointDue && !converts) return undefined;
+  commit(loaded: LoadedEngine, isWaiting: boolean): Promise<boolean> | undefined {
+    for (const request of this.#requests) if (request.isNeeded?.(loaded) === false) this.#finish(request);
+    const isCheckpointDue = this.isCheckpointDue && !this.#lacksSpace(loaded);
+    const rewrites = this.needsConversion(loaded) || this.#lacksSpace(loaded);
+    if (loaded.engine.isSaved() && !isCheckpointDue && !rewrites && !isWaiting) return undefined;
     loaded.driver ??= this.#driverOf(loaded);
     const { driver } = loaded;
     this.#isFirstCommit = this.#commits === 0 && loaded.origin === undefined;
     this.#mayHaveStarted = this.running === undefined && !isCheckpointDue;
-    this.#served = isCheckpointDue ? this.#requests[0] : undefined;
-    if (isCheckpointDue) void driver.request(this.#served?.mode ?? 'checkpoint');
-    const [committed, commits] = [driver.request(converts ? 'rewrite' : 'commit')!, this.#commits];
+    const request = isCheckpointDue ? this.#requests[0] : undefined;
+    const isPlain = request?.job === 'commit';
+    this.#served = isPlain ? undefined : request;
+    if (isCheckpointDue && !isPlain) void driver.request(request?.job ?? 'checkpoint');
+    request?.prepare(loaded);
+    const [committed, commits] = [driver.request(rewrites ? 'rewrite' : 'commit')!, this.#commits];
+    const succeed = (): true => {
+      if (isPlain) this.#finish(request);
+      return true;
+    };
     driver.begin(this.running === undefined);
     // A commit without changes needs no action.
-    if (this.#commits !== commits) return undefined;
-    return committed.then(
-      () => true,
-      (error) => (error === CONFLICT ? false : Promise.reject(error)),
-    );
+    if (this.#commits !== commits) return void succeed();
+    return committed.then(succeed, (error) => (error === CONFLICT ? false : Promise.reject(error)));
   }
 
   #driverOf(loaded: LoadedEngine): Driver {
-    let end: ((outcome: CheckpointOutcome) => void) | undefined;
+    let end: ((outcome: StepOutcome) => void) | undefined;
     const log = new SlotLog(this.store, loaded, (hasCommitted) => {
       const [request, ended] = [hasCommitted ? undefined : this.#served, deferred()];
       this.#requests = this.#requests.filter((other) => other !== request);
       this.isBackfillDue &&= hasCommitted;
       this.running = ended.promise;
-      log.isThorough = request?.mode === 'compact';
+      log.isThorough = request?.job === 'compact';
+      log.trimsReserve = request?.job === 'compact' || request?.job === 'cleanup';
       loaded.retain('checkpoint');
       end = (outcome) => {
         const isAbandoned = !this.#drivers.has(driver);
@@ -138,9 +167,10 @@ export class Committer {
     const driver: Driver = new Driver(loaded.engine, loaded.loader, log, {
       onEvent: (event, error) => {
         if (event.kind === 'committed') this.#commits += 1;
-        else if (event.kind === 'checkpointed') end?.(event);
-        else if (event.kind === 'checkpointFailed')
-          end?.(error === CONFLICT ? { isUnfinished: true, isLost: true } : { error });
+        else if (event.kind === 'checkpointed') {
+          const { engine } = loaded;
+          end?.({ ...event, isErased: engine.hasErased(), unmerged: engine.unmergedTrees(), isPinned: log.isPinned });
+        } else if (event.kind === 'checkpointFailed') end?.(error === CONFLICT ? 'lost' : { error });
       },
       onFailure: (cause) => {
         loaded.hasFailed ||= isTrap(cause);

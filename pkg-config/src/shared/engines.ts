@@ -20,6 +20,7 @@ import type { Conversion, SingleWriterState } from './conversion.js';
 import { randomId } from './keys.js';
 import type { Root, SharedLog } from './log.js';
 import { ReadCache } from './read-cache.js';
+import type { Space } from './space.js';
 
 /** The writer epoch in the checksums of all groups. The slots order them, so no epoch has to. */
 export const GROUP_TERM = 1;
@@ -35,6 +36,7 @@ export interface SharedStore {
   readonly conversion: Conversion<Engine & StoredEngine>;
   readonly deadline: ReadDeadline;
   readonly health: StorageHealth;
+  readonly space: Space;
 }
 
 type EngineUser = 'session' | 'checkpoint';
@@ -43,6 +45,10 @@ type EngineUser = 'session' | 'checkpoint';
 export class LoadedEngine {
   /** False once it has changes that the log does not take. */
   isValid = true;
+  /** Whether all of its changes were admitted under the limits of a full store. */
+  isFull = false;
+  /** The last compaction that began on it, whose concurrent deletions it tracks. */
+  compaction: object | undefined;
   /** Created by its first commit. */
   driver: Driver | undefined;
   /** The writer epoch of its segments. It is random, so that no two engines use the same key. */

@@ -98,6 +98,10 @@ export class SharedLog {
     return (this.root?.group ?? 0) + this.groups.length;
   }
 
+  get groupBytes(): number {
+    return this.groups.reduce((sum, { payload }) => sum + payload.length, 0);
+  }
+
   /** Whether the writer of the root has not yet published it, or not deleted what it supersedes. */
   get hasGarbage(): boolean {
     return (this.pointers[0]?.generation ?? 0) < this.generation - 1;

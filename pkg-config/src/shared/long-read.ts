@@ -14,7 +14,8 @@ export async function longRead(
   refresh: () => Promise<SharedLog>,
   read: (session: Session) => unknown,
 ): Promise<unknown> {
-  const unpin = await pin(store);
+  const hadAnchor = store.log.keys !== undefined;
+  let unpin = await pin(store);
   let free: (() => void) | undefined;
   const release = (): Promise<void> => {
     free?.();
@@ -22,7 +23,13 @@ export async function longRead(
     return unpin();
   };
   try {
-    const loaded = await engines.load(await refresh());
+    let log = await refresh();
+    // A pin needs the database's id.
+    if (!hadAnchor && log.keys !== undefined) {
+      unpin = await pin({ ...store, log });
+      log = await refresh();
+    }
+    const loaded = await engines.load(log);
     const session = new Session(loaded.engine, store.module, clock.fork(), { seed: 0, sequence: 0 });
     free = () => {
       loaded.hasFailed = session.hasFailed;

@@ -7,6 +7,10 @@ import { type LogKeys, PLACEHOLDER } from './keys.js';
 export const Notice = {
   /** The log had this slot when a writer closed. Otherwise the loss of its last slots would go unnoticed. */
   Closed: 1,
+  /** The store is full. Its space was reclaimed up to this slot. */
+  Full: 2,
+  /** An instance is reclaiming space, until this second of the Unix epoch. */
+  Reclaiming: 3,
 } as const;
 
 type Kind = (typeof Notice)[keyof typeof Notice];
@@ -40,10 +44,14 @@ export class Notices {
     const smaller = this.keysOf(kind);
     await this.storage.put(key, PLACEHOLDER);
     this.#entries.push({ key, numbers });
-    await this.remove(smaller);
+    await this.#remove(smaller);
   }
 
-  async remove(keys: readonly string[]): Promise<void> {
+  clear(kind: Kind): Promise<void> {
+    return this.#remove(this.keysOf(kind));
+  }
+
+  async #remove(keys: readonly string[]): Promise<void> {
     await deleteKeys(this.storage, keys);
     this.#entries = this.#entries.filter(({ key }) => !keys.includes(key));
   }

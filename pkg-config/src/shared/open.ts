@@ -20,11 +20,16 @@ import { ReadDeadline } from '../storage/read-deadline.js';
 import { getValue } from '../storage/values.js';
 import { Anchor } from './anchor.js';
 import { SharedBackend } from './backend.js';
+import { batchBytesOf } from './backlog.js';
 import { Conversion } from './conversion.js';
 import { EngineFactory } from './engines.js';
 import { anchorKey, probeKey, randomId } from './keys.js';
 import { Lease } from './lease.js';
 import { SharedLog } from './log.js';
+import { ignoreFull, Space } from './space.js';
+
+/** The storages that were too full for their probe. */
+const unprobed = new WeakSet<StorageAdapter>();
 
 /**
  * Whether a storage's `create` is a conditional write. An adapter may have an unrelated method of that name.
@@ -32,6 +37,27 @@ import { SharedLog } from './log.js';
  * @throws StorageError if it reports success for a key that exists, or if the storage fails
  */
 export async function hasConditionalWrites(adapter: StorageAdapter, settings: Settings): Promise<boolean> {
+  try {
+    return await probe(adapter, settings);
+  } catch (error) {
+    ignoreFull(error);
+    unprobed.add(adapter);
+    return true;
+  }
+}
+
+/** Makes up for a probe before the first conditional write. */
+function probedOnUse(storage: SharedStorage, adapter: SharedStorage, settings: Settings): SharedStorage {
+  const create: SharedStorage['create'] = async (key, value) => {
+    if (unprobed.has(adapter) && !(await probe(adapter, settings)))
+      throw new StorageError('failed', 'the storage has no conditional writes: reopen the database');
+    unprobed.delete(adapter);
+    return adapter.create(key, value);
+  };
+  return unprobed.has(adapter) ? Object.assign(storage, { create }) : storage;
+}
+
+async function probe(adapter: StorageAdapter, settings: Settings): Promise<boolean> {
   const [storage, database] = [new ReadDeadline(settings).around(adapter), settings.name];
   if (typeof storage.create !== 'function' || storage.isExclusive === true) return false;
   if (await wasProbed(adapter, storage as SharedStorage, database)) return true;
@@ -43,6 +69,7 @@ export async function hasConditionalWrites(adapter: StorageAdapter, settings: Se
     if (typeof results[0] !== 'boolean') return false;
     results.push(await storage.create(key, second!));
   } catch (error) {
+    if (results.length > 0) await storage.delete(key).catch(() => {});
     // An unrelated method may throw as well. But it returns no boolean, and cannot have written a shared database.
     const isOutage = error instanceof StorageError || results.length > 0;
     if (isOutage || (await getValue(storage, sharedMarkerKey(database))) !== undefined)
@@ -92,7 +119,11 @@ export async function openShared(
 ) {
   const { name: database, encryptionKey } = settings;
   const deadline = new ReadDeadline(settings);
-  const plain = deadline.around(adapter, () => release(adapter));
+  const space = new Space(probedOnUse(deadline.around(adapter), adapter, settings), database, batchBytesOf(settings));
+  const plain: SharedStorage = Object.assign(
+    deadline.around(adapter, () => release(adapter)),
+    space.writes(),
+  );
   let storage = plain;
   let backend: SharedBackend | undefined;
   const events = new StorageEvents();
@@ -124,12 +155,14 @@ export async function openShared(
       conversion,
       deadline,
       health,
+      space,
     };
     const engines = new EngineFactory(store, settings);
     await log.sync();
-    if (log.root !== undefined) await conversion.restoreMarker(plain);
+    if (log.root !== undefined) await conversion.restoreMarker(plain).catch(ignoreFull);
     const shared = new SharedBackend(store, engines, await engines.load(log), settings);
     backend = shared;
+    await shared.catchUp();
     await encryption?.encryptRest(encryptionKey!, () => shared.compact().then(() => conversion.mark()));
     return {
       backend,

@@ -2,7 +2,7 @@
 // of the changes, or a check that no other instance has written. If one has, the engine is replaced and the tasks execute again.
 
 import { type Deferred, deferred, failed } from '../base/deferred.js';
-import { isTrap } from '../base/errors.js';
+import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } from '../base/host-timers.js';
 import { nextTurn } from '../base/next-turn.js';
 import { isWorkerd } from '../base/workerd.js';
@@ -10,16 +10,18 @@ import type { StorageState } from '../engine/backend.js';
 import type { ResponseKind, Session, SessionPersistence } from '../engine/session.js';
 import { Wait } from '../engine/stored-format.js';
 import { messageOf, reasonOf } from '../persistence/driver.js';
-import { type CheckpointMode, type CheckpointOutcome, Committer } from './committer.js';
+import { Committer, type Step, type StepOutcome } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { PLACEHOLDER, probeKey } from './keys.js';
 import { portableDeferred } from './portable-promise.js';
 import { slowLoadDetector } from './request-driver.js';
 import { SessionProgress } from './session-progress.js';
+import { Upkeep } from './upkeep.js';
 
 /** After a failure, work that no request waits for is retried after this time. */
 const RETRY_MS = 5_000;
 const MARKING_MS = 2_000;
+const UNLIMITED_BYTES = 2 ** 32 - 1;
 
 /** The tasks of a database, numbered in the order of their arrival. */
 export interface Tasks {
@@ -27,6 +29,7 @@ export interface Tasks {
   readonly lastNumber: number;
   /** The highest number that has run on the current session. */
   readonly lastStarted: number;
+  /** Whether a queued task can start. */
   readonly hasQueued: boolean;
   /** Starts the queued tasks up to a number, or all if there are none such. */
   start(through: number): void;
@@ -47,6 +50,7 @@ export interface Doubt {
 
 export class Rounds {
   readonly committer: Committer;
+  readonly upkeep: Upkeep;
   /** Set while all tasks belong to the `open()` that has read the log, so that they need no check. */
   isOpening = false;
   #loaded!: LoadedEngine;
@@ -65,6 +69,8 @@ export class Rounds {
   #confirmedThrough = 0;
   /** While a round waits for the engine to complete its requests, it takes no more. */
   #isSealed = false;
+  /** Whether a write waits in the engine for the next batch, or for space. */
+  #isHolding = false;
   #onChange: (() => void) | undefined;
   /** Why the engine must not respond: it could not be replaced, or the database is deleted. */
   #rejection: { readonly error: unknown } | undefined;
@@ -88,6 +94,16 @@ export class Rounds {
   ) {
     this.#probeKey = probeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
+    store.space.log = store.log;
+    this.upkeep = new Upkeep(store, {
+      loaded: () => {
+        if (this.#isStopped) throw new DatabaseClosedError();
+        return this.#loaded;
+      },
+      run: (step) => this.run(step),
+      tick: () => tasks.session.tickInBackground(),
+      wake: () => this.wake(),
+    });
   }
 
   /** Whether a task may start now. */
@@ -102,6 +118,11 @@ export class Rounds {
   /** Whether nothing is left to write. */
   get isSaved(): boolean {
     return !this.#hasChanges && !this.#inFlight?.through && this.committer.running === undefined;
+  }
+
+  /** Whether maintenance can be expected to succeed. */
+  get isHealthy(): boolean {
+    return !this.#isStopped && this.#rejection === undefined && this.#failure === undefined;
   }
 
   get isDeleted(): boolean {
@@ -143,7 +164,8 @@ export class Rounds {
     this.#loaded = loaded;
     this.#progress = new SessionProgress();
     this.#rejection = undefined;
-    this.#isInherited = false;
+    this.#isInherited = this.#isHolding = false;
+    this.store.space.limit(loaded, this.upkeep.isRecovering);
     this.committer.isBackfillDue = false;
     this.#persistence = this.#persistenceOf(loaded);
     this.tasks.replaceSession(loaded, this.#persistence, doubt);
@@ -163,10 +185,18 @@ export class Rounds {
         this.committer.isBackfillDue ||= needsCheckpoint;
         if (needsCheckpoint || this.#hasChanges) this.wake();
       },
+      wake: () => {
+        this.#isHolding ||= loaded === this.#loaded;
+        this.wake();
+      },
+      cleanUp: async () => this.wake(),
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
       state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
-      save: async () => this.#hold(!this.#hasChanges, false),
+      save: async () => {
+        this.upkeep.endRefusal();
+        return this.#hold(!this.#hasChanges, false);
+      },
       compact: unsupported,
       close: async () => {},
       abandon: async (failure) => {
@@ -239,6 +269,8 @@ export class Rounds {
   #hasWork(mayStartTasks: boolean): boolean {
     if (this.#isStopped) return false;
     if (this.#next !== undefined || (mayStartTasks && this.tasks.hasQueued)) return true;
+    const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
+    if (this.#isHolding && !this.#isInherited && !awaitsUpkeep) return true;
     if (this.isDeleted || elapsedMs() - this.#failedAt < RETRY_MS) return false;
     return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue;
   }
@@ -281,6 +313,8 @@ export class Rounds {
 
   /** Starts the next piece of work, if there is any. */
   #step(mayStartTasks: boolean): Promise<void> | undefined {
+    // A write that waits for space goes first: its recovery is a cleanup too.
+    if (this.isHealthy && !(this.#isHolding && this.#loaded.isFull)) this.upkeep.cleanUp();
     if (this.#hasWork(mayStartTasks)) return this.#guardedRound(mayStartTasks);
     const { turns } = this.store.log;
     return turns.isWaiting && this.committer.running === undefined ? turns.leave() : undefined;
@@ -303,6 +337,7 @@ export class Rounds {
     const { committer, tasks } = this;
     const loaded = this.#loaded;
     this.#isSealed = true;
+    if (!this.#isStopped) this.#resumeWrites();
     // Tasks that a lost round has confirmed run alone, or later ones would make them wait for another check.
     if (mayStartTasks && !this.#isStopped) tasks.start(this.#confirmedThrough);
     const [{ session }, progress] = [tasks, this.#progress];
@@ -311,7 +346,7 @@ export class Rounds {
       // A request that is partly in the group could not be repeated. One that waits for its blocks has changed nothing.
       const isExecuting = session.hasWaitingRequests && (session.isMidWrite || !session.isLoading);
       this.#isSealed = isExecuting || committer.mustWait(loaded);
-      if (!this.#isSealed && !session.isWaitingThrough(progress.starving)) break;
+      if (!this.#isSealed && (this.#isHolding || !session.isWaitingThrough(progress.starving))) break;
       await this.#changed();
     }
     if (this.#isStopped || this.#rejection !== undefined || !this.#isCurrent) return;
@@ -321,9 +356,10 @@ export class Rounds {
     this.#needsCheck = false;
     this.#isSealed = false;
     const [written, lastOrder] = [progress.written, session.lastOrder];
+    const hadChanges = this.#hasChanges;
     let isCommit = true;
     try {
-      const commit = committer.commit(loaded);
+      const commit = committer.commit(loaded, this.#isHolding);
       isCommit = commit !== undefined;
       const check = commit ?? (needsCheck ? this.#check(loaded) : undefined);
       if (check === undefined) return round?.resolve();
@@ -336,6 +372,7 @@ export class Rounds {
       this.#confirmedThrough = arrived;
       this.#failedAt = Number.NEGATIVE_INFINITY;
       if (isConfirmed && isCommit) this.#saved();
+      if (isConfirmed && isCommit && hadChanges && !this.#isStopped) this.upkeep.noteWrite();
       // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
       const checkpoint =
         isConfirmed && isCommit && !isWorkerd && !this.#isStopped ? committer.awaitedCheckpoint(loaded) : undefined;
@@ -351,6 +388,22 @@ export class Rounds {
     }
     // The interrupted tasks return to the queue.
     await undefined;
+  }
+
+  /** Updates the engine's limits, and lets the writes that wait for them execute or fail. */
+  #resumeWrites(): void {
+    const [{ upkeep }, { space }, loaded] = [this, this.store, this.#loaded];
+    const rejects = !upkeep.isRecovering && upkeep.rejects();
+    if (this.#rejection === undefined) space.limit(loaded, upkeep.isRecovering, rejects);
+    else loaded.engine.limitWrites(UNLIMITED_BYTES, 0, 0, false, false);
+    if (this.#isHolding) {
+      this.#isHolding = false;
+      this.#persistence.onResume?.();
+    }
+    if (this.#isStopped) return;
+    // A later write waits for its own round, because there may be space by then.
+    if (rejects) space.limit(loaded);
+    else if (this.#isHolding && loaded.isFull && !this.#hasChanges) upkeep.recover(true);
   }
 
   #check(loaded: LoadedEngine): Promise<boolean> {
@@ -444,8 +497,8 @@ export class Rounds {
     this.#failure = { error };
   }
 
-  #checkpointEnded(outcome: CheckpointOutcome): void {
-    if ('error' in outcome && !this.#isStopped) {
+  #checkpointEnded(outcome: StepOutcome): void {
+    if (typeof outcome === 'object' && 'error' in outcome && !this.#isStopped) {
       if (isTrap(outcome.error)) this.#persistence.onTrap(outcome.error);
       else if (isTaken(outcome.error)) this.#fail(outcome.error, true);
       else {
@@ -458,11 +511,12 @@ export class Rounds {
     this.wake();
   }
 
-  /** Starts a checkpoint, also after a failure. */
-  checkpoint(mode: CheckpointMode): Promise<CheckpointOutcome> {
+  /** Starts a step of a compaction, also after a failure. */
+  run(step: Step): Promise<StepOutcome> {
+    if (this.#isStopped) return Promise.resolve({ error: new DatabaseClosedError() });
     if (this.#rejection !== undefined) return Promise.resolve(this.#rejection);
     this.#failedAt = Number.NEGATIVE_INFINITY;
-    const outcome = this.committer.request(mode);
+    const outcome = this.committer.request(step);
     this.wake();
     return outcome;
   }
@@ -474,7 +528,7 @@ export class Rounds {
       if (!this.#isInherited) this.tasks.session.loadBlocks();
       const { hasWaitingRequests, loader, unfinished } = this.tasks.session;
       // Checkpoints, exports and imports take long, so other tasks do not wait for them.
-      const hasJob = this.committer.running !== undefined || (unfinished > 0 && !hasWaitingRequests);
+      const hasJob = (this.committer.running ?? this.upkeep.running) !== undefined || (unfinished > 0 && !hasWaitingRequests);
       const step = this.#step(mayStartTasks() || hasJob || isSlow(loader?.oldestRound));
       // Also the read of a merge that has ended: it would be cancelled with this request, and later reads would share it forever.
       const isReading = (loader?.oldestRound !== undefined && !this.#isInherited) || this.store.log.isBusy;
@@ -517,13 +571,14 @@ export class Rounds {
   async stop(reason: Error): Promise<void> {
     this.#isStopped = true;
     this.store.health.close();
+    this.upkeep.stop();
     clearHostTimeout(this.#retry);
     this.#rejectNext(reason);
     this.committer.failRequests(reason);
     this.#onChange?.();
     await this.#working;
     // On workerd, it may be that of a cancelled request.
-    if (!isWorkerd) await this.committer.running;
+    if (!isWorkerd) await Promise.all([this.committer.running, this.upkeep.running]);
   }
 
   /** Frees the engine, after {@link stop}. */

@@ -1,6 +1,6 @@
 // The commit protocol of a shared store: batches and roots compete for the next slot of the log. Any instance may write a checkpoint.
 import type { ActionOf, Batches, Location } from '../engine/stored-format.js';
-import type { CommitLog } from '../persistence/driver.js';
+import { type CommitLog, reasonOf } from '../persistence/driver.js';
 import { type ListedSegment, Segments } from '../persistence/segments.js';
 import { hex, segmentPrefix } from '../storage/keys.js';
 import { deleteKeys, storedKeys } from '../storage/values.js';
@@ -15,6 +15,9 @@ const CONVERTING_GENERATIONS = 2;
 
 /** The failure of an action that certainly has no effect, because another instance has come first. */
 export const CONFLICT = 'conflict';
+
+const attemptPrefix = (database: string, [checkpoint, epoch]: readonly number[]): string =>
+  `${segmentPrefix(database, checkpoint!)}${hex(epoch!, 8)}-`;
 
 /** One attempt at a checkpoint. */
 interface Attempt {
@@ -38,6 +41,8 @@ interface Attempt {
 export class SlotLog implements CommitLog {
   /** Whether the next checkpoint also looks for remains of the single-writer layout. */
   isThorough = false;
+  /** Whether the next batch returns what the reserve has in excess. */
+  trimsReserve = false;
   readonly #segments: Segments;
   #batchSlot = 0;
   #attempt!: Attempt;
@@ -56,6 +61,11 @@ export class SlotLog implements CommitLog {
     return this.#attempt.slot !== undefined;
   }
 
+  /** Whether the latest checkpoint has left its garbage to a later one. */
+  get isPinned(): boolean {
+    return this.#attempt.obsolete === undefined;
+  }
+
   /** There is always one new batch: an engine whose commit fails is replaced. */
   async commit(batches: Batches | undefined): Promise<'done'> {
     const { loaded, store } = this;
@@ -63,7 +73,11 @@ export class SlotLog implements CommitLog {
       loaded.group = batches!.last;
       this.#batchSlot = slot;
     };
-    if (await store.log.append({ payload: batches!.value!, fits: () => loaded.isAtEndOf(store.log), onCommit })) return 'done';
+    const payload = batches!.value!;
+    const { trimsReserve } = this;
+    this.trimsReserve = false;
+    if (!loaded.isFull && !(await store.space.cover(loaded, payload.length, trimsReserve))) await store.log.sync();
+    else if (await store.log.append({ payload, fits: () => loaded.isAtEndOf(store.log), onCommit })) return 'done';
     throw CONFLICT;
   }
 
@@ -101,7 +115,7 @@ export class SlotLog implements CommitLog {
     const drafts = listed.filter(({ numbers }) => numbers[0]! <= committed);
     const found: ListedSegment[][] = [];
     for (const { numbers } of drafts.filter(({ numbers }) => numbers.length === 2 && numbers[1] !== winner)) {
-      found.push(await this.#segments.list(`${segmentPrefix(database, numbers[0]!)}${hex(numbers[1]!, 8)}-`));
+      found.push(await this.#segments.list(attemptPrefix(database, numbers)));
     }
     this.#attempt.obsolete = drafts.map(({ key }) => key);
     return found.flat();
@@ -117,7 +131,19 @@ export class SlotLog implements CommitLog {
   async writeSegment(location: Location, value: Uint8Array): Promise<void> {
     if (!this.#attempt.fits()) return this.#withdraw();
     this.#attempt.written = { location, value };
-    await this.#segments.write(location, value);
+    try {
+      await this.#segments.write(location, value);
+    } catch (error) {
+      // Others delete its segments only after a root, which needs their space.
+      if (reasonOf(error) === 'full') await this.#discard(location);
+      throw error;
+    }
+  }
+
+  async #discard(location: Location): Promise<void> {
+    const { database, storage } = this.store;
+    this.#attempt.fits = () => false;
+    await deleteKeys(storage, await storedKeys(storage, database, attemptPrefix(database, location)));
   }
 
   async commitRoot({ generation, batch: group, commits, value: payload }: ActionOf<'commitRoot'>): Promise<void> {

@@ -46,6 +46,8 @@ async function call<Result>(work: () => Promise<Result>): Promise<Result> {
     try {
       return await work();
     } catch (error) {
+      if (String(error).includes('database or disk is full'))
+        throw new StorageError('full', `${STORE} is full`, { cause: error });
       if (attempt === LOCKED_ATTEMPTS_MAX || !String(error).includes('database is locked')) throw storageError(STORE, error);
       await delay(Math.random() * Math.min(attempt, 20));
     }

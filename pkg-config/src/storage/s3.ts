@@ -29,6 +29,9 @@ const NOT_IMPLEMENTED = 501;
 const BULK_KEYS = { min: 16, max: 1_000 };
 /** Interrupted uploads, which have the status 400. */
 const TRANSIENT_CODES = ['RequestTimeout', 'IncompleteBody', 'ClientDisconnect'];
+/** AWS has no quota. Compatible stores report theirs by the status 507, or by a code such as Ceph's and MinIO's. */
+const INSUFFICIENT_STORAGE = 507;
+const QUOTA_CODE = /QuotaExceeded|StorageFull/;
 /** S3 reserves these suffixes for directory buckets and their access points. */
 const DIRECTORY_BUCKET = /--xa?-s3(?:[./]|$)/;
 const ENTITIES: Record<string, string> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
@@ -44,10 +47,11 @@ function elements(body: Uint8Array, name: string): string[] {
 function failure({ status, body }: Reply): StorageError {
   const codes = elements(body, 'Code');
   const message = `${STORE} responded with HTTP ${status} ${[...codes, ...elements(body, 'Message')].join(': ')}`.trim();
-  const reason = status === 401 || status === 403 ? 'denied' : 'failed';
+  const isFull = status === INSUFFICIENT_STORAGE || QUOTA_CODE.test(codes.join());
+  const reason = isFull ? 'full' : status === 401 || status === 403 ? 'denied' : 'failed';
   const retryable =
     (status >= 500 && status !== NOT_IMPLEMENTED) || TRANSIENT_STATUSES.includes(status) || TRANSIENT_CODES.includes(codes[0]!);
-  return Object.assign(new StorageError(reason, message), { status, retryable });
+  return Object.assign(new StorageError(reason, message), { status, retryable: retryable && !isFull });
 }
 
 /** Errors that no response has caused are network errors. */

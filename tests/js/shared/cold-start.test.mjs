@@ -1,6 +1,7 @@
 // The storage calls of cold Workers on the free plan, and the opening that their concurrent requests share.
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
@@ -69,6 +70,48 @@ for (const [name, { instances, encryptionKey, callsPerPut, isCold }] of Object.e
     for (const db of writers) await send(() => db.close());
   });
 }
+
+simulate('a cleanup spares a cold read, and takes one step in each later request', async (store, count) => {
+  const open = () =>
+    Snowglobe.open({ storage: new S3Storage({ url: S3_URL, fetch: s3Fetch(store.connect()) }), template: ID_TABLE });
+  const fill = (db) => put(db, 1).then(() => db.documentClient().delete({ TableName, Key: { id: 1 } }));
+  await new Isolate().invoke(() => using(open(), fill));
+  const slots = store.keys('snowglobe/slot/');
+  host.moveClock(24 * 3_600_000);
+  await send(() => using(open(), (db) => get(db, 1)));
+  assert.deepEqual(store.keys('snowglobe/slot/'), slots);
+  const db = await send(open);
+  for (let step = 0; step < 4; step += 1) {
+    await host.sleep(11_000);
+    assert.ok((await count(() => send(() => get(db, 1)))) <= COLD_CALLS_MAX / 2);
+  }
+  assert.ok(store.keys('snowglobe/slot/').every((key) => !slots.includes(key)));
+  await send(() => db.close());
+});
+
+simulate('Workers fill a store, delete from it, and write again', async (store) => {
+  const unlimited = s3Fetch(store.connect());
+  const fetch = async (url, init) => {
+    const fits =
+      init.method !== 'PUT' || [...store.values.values(), init.body].reduce((sum, { length }) => sum + length, 0) <= 2 ** 20;
+    return fits ? unlimited(url, init) : new Response('', { status: 507 });
+  };
+  const request = (use) =>
+    new Isolate().invoke(() =>
+      using(Snowglobe.open({ storage: new S3Storage({ url: S3_URL, fetch }), template: ID_TABLE }), use),
+    );
+  const write = (id) =>
+    request((db) => {
+      db.on('storage', () => {});
+      return db.documentClient().put({ TableName, Item: { id, data: randomBytes(50_000) } });
+    });
+  await assert.rejects(async () => {
+    for (let id = 0; ; id += 1) await write(id);
+  }, /The storage is full/);
+  await request((db) => Promise.all([0, 1, 2, 3, 4].map((id) => db.documentClient().delete({ TableName, Key: { id } }))));
+  await write(0);
+  assert.equal(await request((db) => get(db, 0)), 0);
+});
 
 /** Returns a function that opens a database with one item, with new objects as options. */
 async function opener(store) {

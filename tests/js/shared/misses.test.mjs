@@ -61,7 +61,8 @@ for (const readMs of [50, 150, 250, 5_000]) {
   simulate(`a read of ${readMs} ms does not see a later write, although another instance writes next`, async () => {
     const { db, doc, hooks, get, store } = await openCold('shared');
     const other = await openOn(store, 'shared');
-    await get(2);
+    // It loads the item's block, and creates the reserve.
+    await doc.put({ Item: { id: 2 } });
     delayOneBlock(hooks, () => host.sleep(readMs));
     const RequestItems = { [TableName]: { Keys: [{ id: 1 }, { id: 2 }], ...CONSISTENT } };
     const read = db.documentClient().batchGet({ RequestItems }).promise();

@@ -5,6 +5,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { COPIED_IDS, COPIES } from '../../released/copies.mjs';
+import { NOTICES } from '../../released/notices.mjs';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
 import { RECREATED } from '../../released/recreated.mjs';
 import { FIXTURE, ITEMS } from '../../released/shared.mjs';
@@ -28,6 +29,13 @@ test('a slot has copies of earlier slots, which are not read', async (t) => {
   const entries = (await json(COPIES)).filter(({ key }) => !/slot\/\w+-0+[2-9a-f]$/.test(key));
   const { doc } = await storeOf(entries).open(t, { template: undefined });
   assert.deepEqual((await doc.scan({})).Items.map(({ id }) => id).sort(), COPIED_IDS);
+});
+
+test('a notice records the last slot', async (t) => {
+  const store = storeOf(await json(NOTICES));
+  assert.deepEqual(await (await store.open(t)).get('last'), { id: 'last' });
+  store.values.delete(store.keys('slot').at(-1));
+  await assert.rejects(store.open(t), { reason: 'damaged' });
 });
 
 test('a flipped bit in the header of a slot is damage, and the next format is newer', async (t) => {

@@ -1,6 +1,6 @@
 // A store in memory with conditional writes. Each instance has an adapter of its own, which records its calls.
 
-import { Snowglobe } from 'snowglobe';
+import { Snowglobe, StorageError } from 'snowglobe';
 
 export const TableName = 'Things';
 export const TABLE = {
@@ -12,8 +12,15 @@ export const TABLE = {
 };
 
 export class Store {
+  /** The limit of {@link bytes}, if set. */
+  quota;
+
   constructor(values = new Map()) {
     this.values = values;
+  }
+
+  get bytes() {
+    return [...this.values.values()].reduce((sum, { length }) => sum + length, 0);
   }
 
   /** The keys of a kind, such as `'slot'`. */
@@ -24,7 +31,13 @@ export class Store {
   /** The hooks `before` and `after` get the method and the key of each call, and may wait or throw. */
   adapter() {
     const { values } = this;
-    const set = ({ key, value }) => (value === undefined ? values.delete(key) : values.set(key, value.slice()));
+    const set = ({ key, value }) => {
+      if (value === undefined) return values.delete(key);
+      if (this.quota !== undefined && this.bytes + value.length - (values.get(key)?.length ?? 0) > this.quota) {
+        throw new StorageError('full', 'the store is full');
+      }
+      return values.set(key, value.slice());
+    };
     const methods = {
       get: (key) => values.get(key),
       list: (prefix) => [...values.keys()].filter((key) => key.startsWith(prefix)).sort(),
