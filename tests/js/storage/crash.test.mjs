@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { pretendPage } from '../../support/pretend-page.mjs';
-import { AppendingStorage, CrashingStorage, isCloseMarker, until } from '../../support/storage.mjs';
+import { AppendingStorage, CrashingStorage, isCloseMarker, isRoot, until } from '../../support/storage.mjs';
 
 const TableName = 'Things';
 const TABLE = {
