@@ -563,7 +563,8 @@ export class Rounds {
     const ended = deferred();
     const end = (): void => ended.resolve();
     const cancel = deadlineTimer(end, MARKING_MS);
-    this.store.log.copy().markEnd().then(end, end);
+    const { log } = this.store;
+    log.copy().markEnd().then(end, end);
     await ended.promise.finally(cancel);
   }
 
