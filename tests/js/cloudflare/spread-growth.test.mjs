@@ -7,7 +7,7 @@ import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
 const compact = (shop) => shop.inside(shop.root, (host) => host.instance.db.compact());
 
-test('flushed tokens move with their keys in the first split and in later ones', async () => {
+test('recent and flushed tokens move with their keys in splits', async () => {
   const shop = new Shop({ splitBytes: 1e9 });
   await shop.put(range(0, 40));
   const ids = (await shop.wait(shop.doc.scan({ TableName }))).Items.slice(-15).map(({ id }) => id);
@@ -18,9 +18,12 @@ test('flushed tokens move with their keys in the first split and in later ones',
     }
   };
   let [count, shards] = [0, 1];
-  for (const splitBytes of [7_000, 3_000]) {
-    await pay(range(count, count + MANY));
-    count += MANY;
+  for (const [splitBytes, added] of [
+    [7_000, 75],
+    [3_000, MANY],
+  ]) {
+    await pay(range(count, count + added));
+    count += added;
     await compact(shop);
     await shop.deploy({ splitBytes });
     await shop.items();
