@@ -20,7 +20,7 @@ use crate::ordered::OrderedMap;
 use directory::Directory;
 use format::{Change, Unflushed};
 use recovery::Log;
-use space::{BLOCK_BYTES, Blob, Space, bytes_of};
+use space::{BLOCK_BYTES, Blob, Fit, Space, bytes_of};
 
 /// A commit with at most this much data needs one flush. A larger one flushes its data first, which bounds what `open` verifies.
 const SINGLE_FLUSH_BYTES: usize = 64 << 10;
@@ -62,6 +62,8 @@ pub struct Store<F> {
     log: Log,
     directory: Directory,
     space: Space,
+    /// Whether the file has failed to grow for the current write.
+    is_full: bool,
 }
 
 /// A change and the bytes that it adds to the end of the value.
@@ -88,6 +90,7 @@ impl<F: File> Store<F> {
             log,
             directory,
             space,
+            is_full: false,
         };
         // Reading must work on a full disk. The next write retries the repair and reports its error.
         let _ = store.seal().and_then(|()| store.trim());
@@ -108,11 +111,27 @@ impl<F: File> Store<F> {
 
     /// Applies all operations or none. A batch of deletes needs no new space.
     pub fn batch(&mut self, operations: &[Operation<'_>]) -> Result<(), Error<F::Error>> {
+        self.fitting(|store, fit| store.try_batch(operations, fit))
+    }
+
+    /// Runs a write, and repeats it with a tight fit if the file cannot grow.
+    fn fitting(
+        &mut self,
+        write: impl Fn(&mut Self, Fit) -> Result<(), Error<F::Error>>,
+    ) -> Result<(), Error<F::Error>> {
+        self.is_full = false;
+        match write(self, Fit::Roomy) {
+            Err(_) if self.is_full => write(self, Fit::Tight),
+            result => result,
+        }
+    }
+
+    fn try_batch(&mut self, operations: &[Operation<'_>], fit: Fit) -> Result<(), Error<F::Error>> {
         let last_per_key: OrderedMap<_, _> = operations.iter().copied().collect();
         let (mut space, mut writes) = (self.space.clone(), Vec::new());
         for (key, value) in last_per_key {
             if value.is_some() || self.directory.get(key).is_some() {
-                let blob = value.map(|bytes| grown(&mut space, Blob::default(), bytes.len() as u64));
+                let blob = value.map(|bytes| grown(&mut space, Blob::default(), bytes.len() as u64, fit));
                 writes.push(Write {
                     key,
                     value: blob.transpose()?,
@@ -129,11 +148,15 @@ impl<F: File> Store<F> {
 
     /// Appends to a value, creating it if necessary.
     pub fn append(&mut self, key: &str, bytes: &[u8]) -> Result<(), Error<F::Error>> {
+        self.fitting(|store, fit| store.try_append(key, bytes, fit))
+    }
+
+    fn try_append(&mut self, key: &str, bytes: &[u8], fit: Fit) -> Result<(), Error<F::Error>> {
         let mut space = self.space.clone();
         let blob = self.directory.get(key).cloned().unwrap_or_default();
         let write = Write {
             key,
-            value: Some(grown(&mut space, blob, bytes.len() as u64)?),
+            value: Some(grown(&mut space, blob, bytes.len() as u64, fit)?),
             bytes,
             is_append: true,
         };
@@ -148,7 +171,7 @@ impl<F: File> Store<F> {
         let log_bytes = log_capacity(self.directory.bytes(), self.directory.bytes());
         let fits = |bytes: u64| {
             let mut space = self.space.clone();
-            grown::<()>(&mut space, Blob::default(), bytes).is_ok() && space.end() == end
+            grown::<()>(&mut space, Blob::default(), bytes, Fit::Roomy).is_ok() && space.end() == end
         };
         if self.log.blob.capacity() > 2 * log_bytes || (is_sparse && self.log.blob.end() == end && fits(log_bytes)) {
             self.commit(self.space.clone(), &[])?;
@@ -233,7 +256,7 @@ impl<F: File> Store<F> {
             bytes.extend_from_slice(&format::encode_record(bytes.len(), body));
         }
         let capacity = log_capacity(reserve.max(bytes.len() as u64), reserve);
-        let mut log = grown(space, Blob::default(), capacity)?;
+        let mut log = grown(space, Blob::default(), capacity, Fit::Roomy)?;
         log.len = bytes.len() as u32;
         // The zeros erase earlier records, and allocate the disk space for later ones.
         bytes.resize(log.capacity() as usize, 0);
@@ -285,7 +308,9 @@ impl<F: File> Store<F> {
 
     fn grow(&mut self, space: &Space) -> Result<(), F::Error> {
         if space.end() > self.space.end() {
-            self.file.resize(bytes_of(space.end()))?;
+            let resized = self.file.resize(bytes_of(space.end()));
+            self.is_full = resized.is_err();
+            resized?;
         }
         Ok(())
     }
@@ -307,15 +332,18 @@ fn log_capacity(initial: u64, reserve: u64) -> u64 {
 }
 
 /// Lengthens a blob, and allocates the space that it lacks.
-fn grown<E>(space: &mut Space, mut blob: Blob, added: u64) -> Result<Blob, Error<E>> {
+fn grown<E>(space: &mut Space, mut blob: Blob, added: u64, fit: Fit) -> Result<Blob, Error<E>> {
     let len = u64::from(blob.len) + added;
     if len > BLOB_BYTES_MAX {
         return Err(Error::TooLarge);
     }
     let missing = len.saturating_sub(blob.capacity()) as u32;
     if missing > 0 {
-        let step = blob.len.min(APPEND_STEP_BYTES);
-        space.extend(&mut blob, missing.max(step)).ok_or(Error::TooLarge)?;
+        let step = match fit {
+            Fit::Roomy => blob.len.min(APPEND_STEP_BYTES),
+            Fit::Tight => 0,
+        };
+        space.extend(&mut blob, missing.max(step), fit).ok_or(Error::TooLarge)?;
     }
     blob.len = len as u32;
     Ok(blob)

@@ -7,7 +7,7 @@ use std::ops::Range;
 pub const BLOCK_BYTES: u32 = 4096;
 /// The blocks before it hold the two copies of the header.
 pub const FIRST_BLOCK: u32 = 2;
-/// The maximum number of extents in one allocation.
+/// The maximum number of extents in one allocation with [`Fit::Roomy`].
 pub const EXTENTS_MAX: u32 = 8;
 
 /// The size of a number of blocks, which is also the offset of the block with that number.
@@ -68,6 +68,15 @@ impl Blob {
     }
 }
 
+/// How space is allocated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fit {
+    /// In few extents, and with room for appends.
+    Roomy,
+    /// In holes of any size, for a file that cannot grow.
+    Tight,
+}
+
 /// The free space of a file. It is derived from the directory and never stored, so a crash cannot leak blocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Space {
@@ -100,11 +109,14 @@ impl Space {
         self.holes.iter().map(|hole| hole.end - hole.start).sum()
     }
 
-    /// Adds at least `bytes` to the capacity of a blob, from the lowest holes that are large enough to keep within
-    /// `EXTENTS_MAX`, and then from the end of the file. `None` if the block numbers are exhausted.
-    pub fn extend(&mut self, blob: &mut Blob, bytes: u32) -> Option<()> {
+    /// Adds at least `bytes` to the capacity of a blob, from the lowest holes that are large enough for `fit`,
+    /// and then from the end of the file. `None` if the block numbers are exhausted.
+    pub fn extend(&mut self, blob: &mut Blob, bytes: u32, fit: Fit) -> Option<()> {
         let mut missing = bytes.div_ceil(BLOCK_BYTES);
-        let smallest = missing.div_ceil(EXTENTS_MAX);
+        let smallest = match fit {
+            Fit::Roomy => missing.div_ceil(EXTENTS_MAX),
+            Fit::Tight => 1,
+        };
         let mut add = |extent: Extent| match blob.extents.last_mut() {
             Some(last) if last.end == extent.start => last.end = extent.end,
             _ => blob.extents.push(extent),

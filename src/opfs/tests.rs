@@ -272,6 +272,25 @@ fn a_full_disk_rejects_writes_and_allows_every_delete() {
     }
 }
 
+#[test]
+fn a_file_that_cannot_grow_reuses_every_freed_block() {
+    let (disk, block) = (Disk::new(0, Vec::new()), BLOCK_BYTES as usize);
+    let mut store = Store::open(&disk).unwrap();
+    for at in 0..80 {
+        put(&mut store, &at.to_string(), b"x");
+    }
+    disk.borrow_mut().quota = 0;
+    for at in (0..80).step_by(2) {
+        store.batch(&[(&at.to_string(), None)]).unwrap();
+    }
+    let value = bytes(40 * block, 1);
+    put(&mut store, "value", &value[..30 * block]);
+    store.append("value", &value[30 * block..]).unwrap();
+    assert_eq!(store.append("value", b"x"), Err(Error::File(Fault::Quota)));
+    assert_no_leak(&store);
+    assert!(contents(&Store::open(&disk).unwrap())["value"] == value);
+}
+
 /// A store with several records, and the file offset of the last one.
 fn sample() -> (Store<Vec<u8>>, usize) {
     let mut store = Store::open(Vec::new()).unwrap();
