@@ -607,7 +607,7 @@ impl Maintenance {
                 }
                 self.merger.room = running.ending.reclaims.then_some(Room {
                     bytes: self.space.merge_room,
-                    first_checkpoint: self.space.first_checkpoint,
+                    first_checkpoint: u64::from(!self.space.skips_cuts) * self.space.first_checkpoint,
                 });
                 (self.merger).add_flush(
                     trees,

@@ -52,7 +52,7 @@ impl Goal {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Room {
     pub bytes: u64,
-    /// The segments from this checkpoint on are as small as they can be.
+    /// The segments from this checkpoint on are not cut.
     pub first_checkpoint: u64,
 }
 

@@ -97,8 +97,6 @@ pub enum Job {
     Close,
     /// Takes a checkpoint that merges runs and retains no earlier one. Writes continue during it, and also if it fails.
     Compact,
-    /// The same, but continues a compaction that a replaced database may have begun.
-    ResumeCompaction,
     /// Like a compaction, but merges only what is due: see [`Database::cleanup_due`](super::Database::cleanup_due).
     Cleanup,
     /// Checks whether a full storage has space again. Nothing can wait for it.

@@ -66,8 +66,12 @@ pub(super) struct Space {
     patience: Patience,
     /// False without a reserve.
     is_enabled: bool,
-    /// Set until the next root if the reserve has failed for another reason than space, or the data has an earlier layout.
+    /// Set until the first root if the data has an earlier layout.
     is_suspended: bool,
+    /// Set if the reserve has failed for another reason than space: the credit until the next batch or demand retries it.
+    grace: Option<i64>,
+    /// Set after a merge has found less room than it needs to cut its inputs. Without cuts, it writes only the live rows.
+    pub skips_cuts: bool,
     /// A process that only reads leaves the reserve alone.
     has_written: bool,
     is_full: bool,
@@ -131,7 +135,7 @@ impl Space {
     pub fn note_batch(&mut self, bytes: u64, tally: Tally) {
         (self.rows, self.journal) = (self.rows.saturating_add_signed(tally.flushed), self.journal + bytes);
         self.freed += tally.obsolete + u64::from(tally.has_dropped) * self.headroom();
-        (self.has_written, self.may_reclaim) = (true, true);
+        (self.has_written, self.may_reclaim, self.grace) = (true, true, None);
         if self.freed >= self.headroom() / 4 {
             self.refuses_until = Time::default();
         }
@@ -142,9 +146,14 @@ impl Space {
         (self.is_probe_due, self.refuses_until) = (self.is_full, Time::default());
     }
 
-    /// Lets the next probe repeat a reclamation that has failed for another reason than space.
-    pub fn note_interruption(&mut self) {
-        self.reclaims_at = Time::default();
+    /// Takes a failed checkpoint, and decides whether a full database reclaims space again without further deletions.
+    pub fn note_failure(&mut self, is_full: bool) {
+        if !is_full {
+            self.reclaims_at = Time::default();
+        } else if self.phase == Phase::Merging {
+            self.skips_cuts ^= true;
+            self.freed += u64::from(self.skips_cuts) * self.merge_room.max(self.headroom());
+        }
     }
 
     /// Lets new work release the reserve, even if that was of no use before.
@@ -268,6 +277,7 @@ impl Space {
         let gate = &region.executor.gate;
         if let Some(demand) = gate.demand.take() {
             (self.demand, self.has_written, self.is_probe_due) = (demand, true, self.is_full);
+            self.grace = None;
         } else if !gate.is_holding {
             self.demand = 0;
         }
@@ -288,7 +298,7 @@ impl Space {
             }
         }
         let bytes = match self.phase {
-            Phase::Idle if !is_active || self.is_full => return Ok(()),
+            Phase::Idle if !is_active || self.is_full || self.grace.is_some() => return Ok(()),
             Phase::Idle => {
                 let is_long = self.ceiling.take().is_some_and(|ceiling| self.held > ceiling);
                 if !(is_long && self.held > self.target(region) || self.is_short(region)) {
@@ -318,7 +328,13 @@ impl Space {
         let Some((_, asked)) = self.resizing.take() else { return };
         let (region, before) = (&*contents.region, self.held);
         self.held = held.unwrap_or(before.min(asked));
-        self.is_suspended |= held.is_none() && !self.is_full;
+        self.grace = held.is_none().then_some(i64::MIN);
+        // A fault of the reserve stops writes only in a storage that has been full.
+        if held.is_none() && self.phase == Phase::Idle && self.first_checkpoint == 0 {
+            self.grace = Some((region.executor.gate.admitted.space + self.demand).cast_signed());
+        } else if held.is_none() {
+            self.refuses_until = region.now() + REFUSAL;
+        }
         self.phase = match self.phase {
             Phase::Releasing if asked == 0 => {
                 (self.merged, self.freed, self.may_reclaim) = (0, 0, false);
@@ -394,7 +410,7 @@ impl Space {
             credit: if self.is_suspended {
                 UNLIMITED
             } else {
-                self.credit(region)
+                self.credit(region).max(self.grace.unwrap_or(i64::MIN))
             },
             margin: 2 * self.headroom().cast_signed(),
             is_full: self.is_full,

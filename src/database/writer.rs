@@ -229,8 +229,7 @@ impl Writer {
                 self.rewrite = Some(mode);
                 return Ok(Some(self.next_commit()));
             }
-            Job::Compact | Job::ResumeCompaction => {
-                self.maintenance.merger.is_compaction_unfinished |= matches!(job, Job::ResumeCompaction);
+            Job::Compact => {
                 return Ok(Some(self.maintenance.request_compaction(Goal::Compact, &mut self.out)));
             }
             Job::Cleanup => {
@@ -569,6 +568,9 @@ impl Writer {
     fn retries_with_space(&mut self) -> bool {
         let has_batch = self.has_unstored_batch();
         let space = &mut self.maintenance.space;
+        if has_batch {
+            space.allow_reclaiming();
+        }
         let retries = space.note_exhaustion() || has_batch && space.is_reclaiming();
         if retries && has_batch {
             self.rewrite.get_or_insert_default();
@@ -596,9 +598,7 @@ impl Writer {
 
     fn fail_maintenance(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
         let retries = failure == Failure::Full && self.maintenance.space.note_exhaustion();
-        if failure != Failure::Full {
-            self.maintenance.space.note_interruption();
-        }
+        self.maintenance.space.note_failure(failure == Failure::Full);
         let was_discarding = self.maintenance.fail(&mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {

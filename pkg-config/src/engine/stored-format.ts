@@ -38,7 +38,6 @@ export type Job =
   | 'trim'
   | 'close'
   | 'compact'
-  | 'resumeCompaction'
   | 'cleanup'
   | 'probe'
   | 'unload';

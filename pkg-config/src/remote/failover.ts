@@ -45,6 +45,10 @@ class FencedPersistence implements SessionPersistence {
     this.local.persistence.wake?.();
   }
 
+  whenReserved(): Promise<unknown> | undefined {
+    return this.local.persistence.whenReserved?.();
+  }
+
   async cleanUp(): Promise<void> {
     await this.local.persistence.cleanUp?.();
   }
