@@ -80,7 +80,8 @@ export class Space {
     loaded.isFull = this.isFull && (loaded.isFull || engine.isSaved());
     this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
     const target = loaded.isFull ? this.#target(loaded) : 0;
-    const margin = Math.max((this.#room ?? target) - target / 2, 0) / 4;
+    // Without any margin, the index for TTL would not be built.
+    const margin = Math.max(((this.#room ?? target) - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
     engine.limitWrites(batchBytes, this.#firstCheckpoint, margin, isPaused, rejects);
   }

@@ -24,7 +24,6 @@ async function filled(t, options, expires) {
   const events = [];
   a.db.on('storage', ({ state, reason }) => state !== 'growing' && events.push(reason ?? state));
   b.db.on('storage', () => {});
-  if (expires) await a.db.updateTimeToLive({ TableName, TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true } });
   let items = 0;
   await assert.rejects(async () => {
     for (; ; items += 1) await put(a, items, 20 * KB, expires && { expires });
@@ -66,8 +65,9 @@ test('a store that is too small for the first reserve reclaims its log, and then
   }, isFull);
 });
 
-test('TTL frees a full store', async (t) => {
+test('TTL can be enabled in a full store, and frees it', async (t) => {
   const { a } = await filled(t, { clock: { virtual: Date.now() } }, Math.floor(Date.now() / 1000) + 1_000);
+  await a.db.updateTimeToLive({ TableName, TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true } });
   a.db.cluster.advance(HOUR);
   assert.equal(await count(a), 0);
   await put(a, 'new');
