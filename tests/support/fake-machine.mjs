@@ -233,7 +233,14 @@ class Process {
       realpath: (path) => path,
       readlink: (path) => this.#inProc(path).path,
       utimes: (path) => machine.refresh(path, Object.assign(volume.get(path), { mtimeMs: Date.now() })),
-      mkdir: (path) => volume.mkdir(path),
+      mkdir(path, options) {
+        try {
+          volume.mkdir(path);
+        } catch (error) {
+          // As Node 20 does on a tmpfs without free inodes.
+          throw options?.recursive && error.code === 'ENOSPC' ? systemError('ENOENT', path) : error;
+        }
+      },
       link: (from, to) => volume.link(to, volume.get(from)),
       unlink,
       rm: (path) => volume.find(path) && unlink(path),

@@ -104,3 +104,15 @@ export function ignoreAbsent(error: unknown): undefined {
   if (isAbsent(error)) return undefined;
   throw error;
 }
+
+/** Creates a folder and its parents. Node's recursive `mkdir` reports a full disk as ENOENT, so plain calls find the real error. */
+export async function makeFolder(host: FolderHost, path: string): Promise<void> {
+  const { files, paths } = host;
+  try {
+    await files.mkdir(path, { recursive: true });
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' || paths.dirname(path) === path) throw error;
+    await makeFolder(host, paths.dirname(path));
+    await files.mkdir(path).catch((cause) => (codeOf(cause) === 'EEXIST' ? undefined : Promise.reject(cause)));
+  }
+}

@@ -3,7 +3,7 @@
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
 import { ignoreFull } from '../base/storage-error.js';
 import { writeTo } from './append-file.js';
-import { codeOf, type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
+import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder } from './folder-host.js';
 import type { DirectoryLock } from './folder-lock.js';
 
 /** The parent of the staging folders. */
@@ -45,7 +45,7 @@ export class Staging {
   async #create(): Promise<void> {
     const folder = this.host.paths.join(this.#parent, `${this.lock.token}-${this.#names++}`);
     await this.lock.confirm();
-    await this.host.files.mkdir(folder, { recursive: true });
+    await makeFolder(this.host, folder);
     await this.lock.confirm();
     this.#folder = folder;
   }
@@ -138,11 +138,10 @@ export class Staging {
 
   /** Runs `work`, which creates the file at `path`, and creates its folder if necessary. */
   async #inFolderOf(path: string, work: () => Promise<void>): Promise<void> {
-    const { files, paths } = this.host;
     for (let attempt = 1; ; attempt += 1) {
       try {
         await this.lock.confirm();
-        if (attempt > 1) await files.mkdir(paths.dirname(path), { recursive: true });
+        if (attempt > 1) await makeFolder(this.host, this.host.paths.dirname(path));
         return await work();
       } catch (error) {
         // A deletion may have found the folder empty just then.

@@ -6,7 +6,7 @@ import { AppendFile } from './append-file.js';
 import { readInto } from './direct-read.js';
 import { ENTRIES, nameOf, textOf } from './file-names.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
-import { codeOf, type FolderHost, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
+import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
 import { type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
@@ -64,9 +64,9 @@ export class Folder implements StorageAdapter {
       throw new TypeError('DirectoryStorage.open() expects a directory path');
     }
     const host = simulated ?? (await realHost());
-    const { files, paths } = host;
+    const { paths } = host;
     const root = paths.resolve(directory);
-    await files.mkdir(paths.join(root, ENTRIES), { recursive: true }).catch((cause: Error) => {
+    await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
       const { reason } = storageError(root, cause);
       throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
     });

@@ -277,3 +277,24 @@ test('a group that is under way when the engine fails is stored, and the engine 
   assert.deepEqual((await again.listTables()).TableNames, [TableName]);
   await again.close();
 });
+
+test("an adapter's own out-of-space errors count as full, and reach the caller unchanged", async (t) => {
+  const coded = (code, errcode) => Object.assign(new Error('no'), { code, errcode });
+  const full = [
+    coded('ENOSPC'),
+    coded('EDQUOT'),
+    coded('SQLITE_FULL'),
+    coded('ERR_SQLITE_ERROR', 13),
+    new DOMException('', 'QuotaExceededError'),
+  ];
+  for (const error of [...full, coded('EACCES'), coded('ERR_SQLITE_ERROR', 5)]) {
+    const storage = new MemoryStorage();
+    const db = await Snowglobe.open({ storage });
+    const event = new Promise((resolve) => db.on('storage', resolve));
+    const put = t.mock.method(storage, 'put', () => Promise.reject(error));
+    await assert.rejects(db.createTable(movieTable), ({ cause }) => cause === error);
+    assert.deepEqual(await event, { state: 'failing', reason: full.includes(error) ? 'full' : 'failed', error });
+    put.mock.restore();
+    await db.close();
+  }
+});

@@ -1,0 +1,79 @@
+// The life of a database that fills its storage. It has no imports, so that it runs in Node, in a page and in a worker.
+
+const ITEM_BYTES = 20_000;
+const EXPIRY = 2_000_000_000;
+/** The items of the tables `Dropped` and `Expiring`. */
+const FEW = 20;
+const CONCURRENT = 4;
+
+const range = (count) => Array.from({ length: count }, (_, id) => id);
+
+/** `settings` are those of `Snowglobe.open()`. */
+export async function openFilling(Snowglobe, settings) {
+  let offsetMs = (EXPIRY - 3_600) * 1000 - Date.now();
+  const db = await Snowglobe.open({ ...settings, clock: () => Date.now() + offsetMs });
+  const client = db.documentClient();
+  const events = [];
+  db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+  const put = (TableName, id) =>
+    client.put({ TableName, Item: { id, expires: EXPIRY, data: crypto.getRandomValues(new Uint8Array(ITEM_BYTES)) } });
+  const fits = (id) =>
+    put('Kept', id).then(
+      () => true,
+      (error) => (error.cause?.reason === 'full' ? false : Promise.reject(error)),
+    );
+  const count = async (TableName, from = client) => {
+    let [sum, page] = [0, {}];
+    do {
+      page = await from.scan({ TableName, Select: 'COUNT', ExclusiveStartKey: page.LastEvaluatedKey });
+      sum += page.Count;
+    } while (page.LastEvaluatedKey !== undefined);
+    return sum;
+  };
+  const until = async (condition) => {
+    while (!(await condition())) {
+      offsetMs += 5_000;
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+  };
+  return {
+    db,
+    fits,
+    events: () => events,
+    close: () => db.close(),
+    /** Returns the number of acknowledged items in `Kept`. */
+    async fill() {
+      for (const TableName of ['Kept', 'Dropped', 'Expiring']) {
+        await db.createTable({
+          TableName,
+          BillingMode: 'PAY_PER_REQUEST',
+          AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'N' }],
+          KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+        });
+      }
+      await db.updateTimeToLive({
+        TableName: 'Expiring',
+        TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true },
+      });
+      for (const table of ['Dropped', 'Expiring']) await Promise.all(range(FEW).map((id) => put(table, id)));
+      for (let first = 0; ; first += CONCURRENT) {
+        const stored = (await Promise.all(range(CONCURRENT).map((id) => fits(first + id)))).filter(Boolean).length;
+        if (stored < CONCURRENT) return first + stored;
+      }
+    },
+    /** Counts them in the database, and in a snapshot of it. */
+    async read() {
+      const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
+      return [await count('Kept'), await count('Kept', copy.documentClient()).finally(() => copy.close())];
+    },
+    compact: () => db.compact(),
+    /** Deletes in every way, and waits until a write succeeds. That leaves `deleted - 1` items fewer in `Kept`. */
+    async free(deleted) {
+      for (const id of range(deleted)) await client.delete({ TableName: 'Kept', Key: { id } });
+      await db.deleteTable({ TableName: 'Dropped' });
+      offsetMs += 3_600_000;
+      await until(async () => (await count('Expiring')) === 0);
+      await until(() => fits(-1));
+    },
+  };
+}
