@@ -192,7 +192,7 @@ export class RemoteBackend extends SwitchingBackend {
       this.#link = link;
       this.#unavailable = undefined;
       this.detachedState.reset(status);
-      if (status.storage === undefined) this.endReadOutage();
+      if (status.storage === undefined) this.endOutage(isNewOwner);
       if (isNewOwner) this.switchSource(this.detachedState);
       if (this.isObserved || !this.hasFailover) this.detachedState.observe(this.isObserved);
       for (const task of this.#sortedTasks().values()) this.#transmit(task);
@@ -202,9 +202,10 @@ export class RemoteBackend extends SwitchingBackend {
     this.onMessage(welcome);
   }
 
-  /** A new owner has read the database, and does not know that its predecessor could not. */
-  protected endReadOutage(): void {
-    if (this.events.state === 'unreadable') this.events.tell({ state: 'saved' });
+  /** An owner does not know of its predecessor's outage, so it would never report the end. */
+  protected endOutage(isNewOwner = true): void {
+    const { state } = this.events;
+    if (state === 'unreadable' || (state === 'failing' && isNewOwner)) this.events.tell({ state: 'saved' });
   }
 
   #update(status: Status): void {

@@ -123,7 +123,7 @@ export class FailoverBackend extends RemoteBackend {
   /** Switches to a local engine, which runs the tasks that the former leader left unanswered. Returns this tab's id as the owner. */
   lead(local: FencedDatabase, deadline: ReadDeadline): number {
     const { owner, tasks } = this.takeOver();
-    this.endReadOutage();
+    this.endOutage();
     this.#persistence = new FencedPersistence(local, deadline);
     const session = this.attach(local.engine, local.module, this.#persistence);
     for (const query of this.liveQueries.values()) this.subscribeOn(session, query);

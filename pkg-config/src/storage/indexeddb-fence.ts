@@ -82,6 +82,10 @@ export class Fence implements Ownership, SiteData {
   readonly #responseLeaseMs = isPage() && hostLocks() !== undefined ? RESPONSE_LEASE_MS : SHORT_RESPONSE_LEASE_MS;
   /** The guard is the last request, so its key stays. Writes alternate between two keys, and each deletes the other. */
   #slot = 0;
+  /** The last transaction that has taken a slot. */
+  #latest: IDBTransaction | undefined;
+  /** Counts the writes that have exceeded the quota. The guard of the next one in flight finds this owner's own key. */
+  #overflows = 0;
   #confirmed: Moment | undefined;
   #confirming: Promise<void> | undefined;
   /** The connection on which the owner's key was last seen. A later one may lead to a new database of the same name. */
@@ -367,7 +371,9 @@ export class Fence implements Ownership, SiteData {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       if (this.#lost !== undefined) throw this.#lost;
       const work: Work<boolean> = (entries, transaction) => this.#attempt(write, entries, transaction);
+      const overflows = this.#overflows;
       if (await this.#transact('readwrite', work, write.durability)) return;
+      if (overflows !== this.#overflows) attempt -= 1;
     }
     throw failureOf(this.#connection.name, aborted());
   }
@@ -398,11 +404,13 @@ export class Fence implements Ownership, SiteData {
       throw error;
     }
     this.#slot = 1 - slot;
+    this.#latest = transaction;
     const isCommitted = await end;
     const [owner, guard] = [requests[0]!, requests.at(-1)!];
     const isStopped = !isCommitted && errorOf(guard)?.name === 'ConstraintError';
     if (!isStopped) write.onStored();
-    if (!isCommitted) this.#slot = isStopped ? 1 - slot : slot;
+    if (!isCommitted && !isStopped && this.#latest === transaction) this.#slot = slot;
+    if (!isStopped && isFull(transaction.error)) this.#overflows += 1;
     if (owner.readyState === 'done' && !owner.error) this.#noteOwnership(owner.result !== undefined, transaction, started);
     if (!isStopped) refuseIfFailed(transaction, isCommitted, requests);
     return !isStopped;

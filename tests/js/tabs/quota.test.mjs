@@ -1,0 +1,103 @@
+// Tabs of the fake browser at its quota. tests/runtimes/quota.test.mjs uses real browsers.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { browserOf, loadPackage } from '../../support/fake-browser.mjs';
+import { ids, NOTES, put } from '../../support/life-cycle.mjs';
+import { load } from '../support/compiled.mjs';
+
+const { Snowglobe } = await loadPackage();
+const { IndexedDbStorage } = await load('storage/indexeddb.js');
+
+const ONE = Uint8Array.of(1);
+const [FULL, TAKEN] = [{ reason: 'full' }, { reason: 'taken' }];
+
+/** Returns a function that uses, in a new tab, what `open` has opened there. */
+async function inTab(browser, open) {
+  const tab = browser.tab('tab');
+  const opened = await browser.until(tab.run(open));
+  return (use, ...args) => browser.until(tab.run(async () => use(opened, ...args)));
+}
+
+/** Without the Web Lock, so that only the fence separates the owners. */
+const openStore = (browser) => inTab(browser, () => IndexedDbStorage.open('shop', { release() {} }));
+const write = (store, key) => store.put(key, ONE);
+const remove = (store, key) => store.delete(key);
+const keys = (store) => store.list('');
+
+async function fullStore(abortRule) {
+  const browser = Object.assign(browserOf(1), { abortRule });
+  const former = await openStore(browser);
+  for (const key of 'abc') await former(write, key);
+  browser.quotaBytes = 0;
+  return { browser, former };
+}
+
+for (const rule of ['any', 'last', 'none']) {
+  test(`abort rule ${rule}: provisional owners delete, and the first that stores a value fences all others`, async () => {
+    const { browser, former } = await fullStore(rule);
+    await former(remove, 'a');
+    const [first, second] = [await openStore(browser), await openStore(browser)];
+    await assert.rejects(second(write, 'd'), FULL);
+    await second(remove, 'b');
+    browser.quotaBytes = 1e6;
+    await second(write, 'd');
+    await assert.rejects(
+      first((store) => store.ownership.whenConfirmed()),
+      TAKEN,
+    );
+    for (const other of [former, first]) await assert.rejects(other(write, 'late'), TAKEN);
+    assert.deepEqual(await second(keys), ['c', 'd']);
+  });
+
+  test(`abort rule ${rule}: a former owner deletes nothing in a full store`, async () => {
+    const { browser, former } = await fullStore(rule);
+    const next = await openStore(browser);
+    await assert.rejects(former(remove, 'a'), TAKEN);
+    assert.deepEqual(await next(keys), [...'abc']);
+  });
+
+  test(`abort rule ${rule}: a late write is not acknowledged, and ends a provisional claim`, async () => {
+    const { browser, former } = await fullStore(rule);
+    const next = await openStore(browser);
+    browser.quotaBytes = 1e6;
+    await assert.rejects(former(write, 'late'), TAKEN);
+    await assert.rejects(next(write, 'd'), TAKEN);
+  });
+}
+
+test('writes that exceed the quota do not starve concurrent ones', async () => {
+  for (let seed = 0; seed < 10; seed += 1) {
+    const use = await openStore(Object.assign(browserOf(seed), { quotaBytes: 10_000 }));
+    const series = async (store, name) => {
+      await assert.rejects(store.put(name, new Uint8Array(20_000)), FULL);
+      for (let count = 0; count < 10; count += 1) await write(store, name + count);
+    };
+    await use((store) => Promise.all([...'abc'].map((name) => series(store, name))));
+    assert.equal((await use(keys)).length, 30);
+  }
+});
+
+test('followers get the error and the events of a full database, also across a failover', async () => {
+  const browser = Object.assign(browserOf(1), { quotaBytes: 600_000 });
+  const open = () => inTab(browser, () => Snowglobe.open({ name: 'shop', template: NOTES }));
+  const [leader, next, follower] = [await open(), await open(), await open()];
+  const events = [[], [], []];
+  for (const [at, use] of [leader, next, follower].entries()) {
+    await use((db) => db.on('storage', ({ state, reason }) => events[at].push(reason ?? state)));
+  }
+  let count = 0;
+  const fill = async (db) => {
+    for (; ; count += 1) await put(db, String(count), { data: randomBytes(8_000) });
+  };
+  for (const end of [() => {}, () => leader((db) => db.close())]) {
+    await assert.rejects(follower(fill), ({ name, cause }) => name === 'ServiceUnavailable' && cause.reason === 'full');
+    assert.equal((await follower(ids)).length, count);
+    browser.quotaBytes += 300_000;
+    await end();
+    await browser.pass(2_000);
+    await follower(put, '0');
+    for (const seen of events.slice(1)) assert.deepEqual(seen.splice(0), ['full', 'saved']);
+  }
+});
