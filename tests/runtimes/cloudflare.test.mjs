@@ -145,9 +145,10 @@ const untilEvents = (object, name, count = 1) =>
 const untilHandled = (object, count) => until(`${count} changes`, async () => (await changes(object)).length >= count);
 const untilLogged = (object, pattern) =>
   until(pattern, async () => (await object.messages()).some((text) => pattern.test(text)));
-/** Waits until an alarm has ended without setting another. */
+/** Waits until an alarm has ended without setting another, except the one that erases obsolete data. */
 async function untilLastAlarm(object) {
-  const isOver = async () => (await object.log()).findLast(({ event }) => event !== 'constructor')?.next === null;
+  const isLast = (next) => next === null || next > Date.now() + DAY_MS / 2;
+  const isOver = async () => isLast((await object.log()).findLast(({ event }) => event !== 'constructor')?.next);
   await until('the last alarm', isOver).catch(async (error) => {
     assert.fail(`${error.message}: ${JSON.stringify((await object.log()).slice(-20))}`);
   });

@@ -128,14 +128,15 @@ describe('static spread', { concurrency: true }, () => {
     await until(() => shop.items({ IndexName }), []);
   });
 
-  test('the alarm resumes a split after a reset, and then no alarm is left', async () => {
+  test('the alarm resumes a split after a reset, and then only a cleanup is left', async () => {
     const shop = await shopOf({ ...SPREAD, isCut: true });
     await shop.put(itemsOf());
     await until(async () => (await shop.events('rejected')).length > 0);
     const [root] = await shop.send('ids');
     await shop.send('deploy', { isCut: false });
     // No request wakes an object meanwhile.
-    await until(async () => (await shop.events('alarm')).some(({ object, next }) => object === root && next === null));
+    const isLast = ({ object, next }) => object === root && next > Date.now() + 12 * 3_600_000;
+    await until(async () => (await shop.events('alarm')).some(isLast));
     assert.ok((await shop.send('shards')).length >= 2);
     await shop.untilSplit();
     assert.deepEqual(await shop.items(), itemsOf());

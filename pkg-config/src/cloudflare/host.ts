@@ -18,6 +18,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
 import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
+import { Cleanup } from './cleanup.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
@@ -98,6 +99,8 @@ export class ObjectHost {
   readonly #storage: DurableObjectStorage;
   readonly #settings: Settings;
   readonly #maintenance: Maintenance;
+  /** Undefined with a virtual clock, which does not advance by waiting. */
+  readonly #cleanup: Cleanup | undefined;
   readonly #trigger: StreamTrigger | undefined;
   readonly #template: Application['template'];
   readonly #parseHint = hintParser();
@@ -163,6 +166,7 @@ export class ObjectHost {
       run: (until, interrupted) => this.#work(until, interrupted),
     });
     this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
+    this.#cleanup = isVirtual(this.#settings.clock) ? undefined : new Cleanup(this.alarm);
     this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
     this.spread =
       spread &&
@@ -211,6 +215,7 @@ export class ObjectHost {
       else this.spread.attach(session);
       this.#trigger?.attach(backend, session);
       const caughtUp = this.#maintenance.catchUp(session);
+      this.#cleanup?.attach(session);
       this.#state = 'loaded';
       return caughtUp;
     };
@@ -305,7 +310,7 @@ export class ObjectHost {
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
     if (!isKnown) return undefined;
-    const times = [this.#trigger?.nextTime, this.#upgrade?.nextTime, this.spread?.nextTime];
+    const times = [this.#trigger?.nextTime, this.#upgrade?.nextTime, this.spread?.nextTime, this.#cleanup?.nextTime];
     return Math.min(this.#maintenance.nextTime, ...times.map((time) => time ?? NEVER));
   }
 
@@ -318,11 +323,13 @@ export class ObjectHost {
     try {
       // An engine that was evicted from memory stays so, unless it has work.
       const hasWork =
-        this.#maintenance.isDue || [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
+        this.#maintenance.isDue ||
+        this.#cleanup?.isDue === true ||
+        [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
       if (backend.session !== undefined || !database.wasSaved || database.fault !== undefined || hasWork) {
         let slice: Promise<void> | undefined;
         await this.#whenLoaded((session) => {
-          slice = this.#maintenance.run(session);
+          slice = this.#maintenance.run(session).then(() => this.#cleanup?.run(session));
           slice.catch(() => {});
         });
         await slice;

@@ -8,6 +8,7 @@ import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '.
 import { hasTimers, nextTurn } from '../base/next-turn.js';
 import { beforePageLeft } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
+import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
 import type { ResponseKind } from '../engine/session.js';
@@ -47,6 +48,9 @@ const ROUNDS_MAX = 10;
 const WATCH_MS = 600_000;
 /** The checkpoints of a cleanup that `close()` waits for. */
 const CLOSING_CLEANUPS = 16;
+/** Workerd limits the CPU time of an event. There, a cleanup pauses after so many checkpoints, until a later request or alarm. */
+const CLEANUP_SLICE = 4;
+const CLEANUP_PAUSE_MS = 1_000;
 
 interface PersistenceOptions {
   readonly durability: Durability;
@@ -99,6 +103,7 @@ export class Persistence<Engine extends StoredEngine> {
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
   #cleaning: Promise<void> | undefined;
+  #cleanupResumesAt = 0;
   /** Set while the storage is full: the time until it is checked for space again. */
   #probeMs: number | undefined;
   /** Runs while the storage is full, or holds obsolete data. */
@@ -300,9 +305,10 @@ export class Persistence<Engine extends StoredEngine> {
   /** Deletes obsolete data, if that was due at the engine's last call. A failure is reported as an event, and moves the deadline. */
   async cleanUp(): Promise<void> {
     const isDue = this.#driver.use((engine) => engine.cleanupDue() <= engine.now());
-    if (isDue && this.#outage === undefined && this.#closing === undefined) {
+    if (isDue && this.#outage === undefined && this.#closing === undefined && Date.now() >= this.#cleanupResumesAt) {
       const end = (): void => {
         this.#cleaning = undefined;
+        if (isWorkerd && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
       };
       this.#cleaning ??= this.#merge('cleanup', CLOSING_CLEANUPS).then(end, end);
     }
@@ -313,7 +319,8 @@ export class Persistence<Engine extends StoredEngine> {
   /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
   #merge(job: 'compact' | 'cleanup', closingRounds: number): Promise<void> {
     let roundsLeft = closingRounds;
-    const mayContinue = (): boolean => this.#closing === undefined || roundsLeft-- > 0;
+    let sliceLeft = isWorkerd && job === 'cleanup' ? CLEANUP_SLICE : Number.POSITIVE_INFINITY;
+    const mayContinue = (): boolean => (this.#closing === undefined ? sliceLeft-- : roundsLeft--) > 0;
     const compacted = this.#compacted.then(async () => {
       if (!mayContinue()) return this.#driver.whenDone() ?? failed(new DatabaseClosedError());
       do {

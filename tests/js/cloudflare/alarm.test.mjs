@@ -55,7 +55,7 @@ for (const [name, activity] of Object.entries(activities)) {
     await object.request(({ instance }) => activity(instance));
     await object.advance(40 * DAY_MS);
     assert.equal(object.disk.alarm, undefined);
-    assert.ok(object.alarmRuns <= 3, `${object.alarmRuns} alarms`);
+    assert.ok(object.alarmRuns <= 4, `${object.alarmRuns} alarms`);
     assert.deepEqual(messages, []);
   });
 }
@@ -78,7 +78,7 @@ test('items that expire every second cause an alarm every 30 seconds', async () 
   for (let id = 0; id < 300; id += 1) await put(object, { id, ttl: inSeconds(id) });
   await object.advance(335_000);
   assert.ok(object.alarmRuns <= 11, `${object.alarmRuns} alarms`);
-  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.hasNearAlarm, false);
 });
 
 test('a steady stream of writes sets the alarm once in eight seconds', async () => {
@@ -101,7 +101,7 @@ test('a database that cannot be loaded is retried with backoff, and its work is 
   assert.ok(object.alarmRuns > 20 && object.alarmRuns < 35, `${object.alarmRuns} alarms`);
   delete members.template;
   await object.advance(HOUR_MS + MINUTE_MS);
-  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.hasNearAlarm, false);
   assert.equal(object.disk.values.has('snowglobe/alarm-failures'), false);
   assert.equal(await count(object), 0);
 });
@@ -257,7 +257,7 @@ test('a full storage with expired items causes an alarm a minute at most', async
   assert.ok(object.alarmRuns <= 10, `${object.alarmRuns} alarms`);
   object.fault = () => {};
   await object.advance(2 * MINUTE_MS);
-  assert.deepEqual([object.disk.alarm, await count(object)], [undefined, 0]);
+  assert.deepEqual([object.hasNearAlarm, await count(object)], [false, 0]);
 });
 
 test('items expire and reach onStream() with simulated latency', async () => {
@@ -268,7 +268,7 @@ test('items expire and reach onStream() with simulated latency', async () => {
   });
   await put(object, { id: 1, ttl: inSeconds(100) });
   await object.advance(HOUR_MS);
-  assert.deepEqual([events, object.disk.alarm], [['INSERT', 'REMOVE'], undefined]);
+  assert.deepEqual([events, object.hasNearAlarm], [['INSERT', 'REMOVE'], false]);
 });
 
 test('a failing onFailure() loses no batch', async () => {
@@ -335,7 +335,7 @@ test('stored items expire on the alarm, and then the alarms end', async () => {
   const object = objectOf();
   await fill(object, { ttl: inSeconds(3_600) });
   await object.advance(2 * HOUR_MS);
-  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.hasNearAlarm, false);
   assert.ok(object.alarmRuns <= 6, `${object.alarmRuns} alarms`);
   assert.equal(await count(object), 0);
   assert.deepEqual(messages, []);
@@ -349,7 +349,7 @@ test('the backfill of stored items completes on the alarm, across evictions', as
   await object.request(({ instance }) => instance.db.updateTable(change));
   object.reset();
   await object.advance(HOUR_MS);
-  assert.equal(object.disk.alarm, undefined);
+  assert.equal(object.hasNearAlarm, false);
   const { Table } = await object.request(({ instance }) => instance.db.describeTable({ TableName }));
   assert.deepEqual([Table.GlobalSecondaryIndexes[0].IndexStatus, Table.GlobalSecondaryIndexes[0].ItemCount], ['ACTIVE', 6_000]);
   assert.deepEqual(messages, []);

@@ -50,6 +50,11 @@ export class SimulatedObject {
     return this.instance?.timers.filter(({ at }) => at > time.now).length ?? 0;
   }
 
+  /** Whether its alarm is set for other work than erasing obsolete data, which is due 20 hours after a change. */
+  get hasNearAlarm() {
+    return this.disk.alarm?.time < time.now + 3 * 3_600_000;
+  }
+
   get isIdle() {
     return (this.instance?.events ?? 0) === 0;
   }

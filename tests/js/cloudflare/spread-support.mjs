@@ -49,9 +49,9 @@ export class Shop extends SimulatedNamespace {
     return JSON.parse(new TextDecoder().decode(body));
   }
 
-  /** Lets alarms finish all work, without a request. Then no object may have a timer or an alarm. */
+  /** Lets alarms finish all work, without a request. Then no object may have a timer or a near alarm. */
   async untilAsleep() {
-    const isAsleep = (object) => object.instance === undefined && object.disk.alarm === undefined;
+    const isAsleep = (object) => object.instance === undefined && !object.hasNearAlarm;
     for (let minutes = 0; minutes < 120 && !this.objects.every(isAsleep); minutes += 1) await this.root.advance(60_000);
     assert.deepEqual(
       this.objects.filter((object) => !isAsleep(object)).map(({ id }) => `${id}`),

@@ -240,9 +240,10 @@ export class ObjectDeployment extends Deployment {
   async #checkHibernation() {
     const { objects } = this.namespace;
     for (const object of objects) object.alarmRuns = 0;
-    await host.sleep(26 * HOUR_MS);
+    // PITR history expires after 35 days, and obsolete data is erased within another 30.
+    await host.sleep(65 * 24 * HOUR_MS);
     const awake = objects.find(({ disk, instance, alarmRuns }) => disk.alarm || instance || alarmRuns > 20);
-    this.world.check(awake === undefined, `${awake?.id} has no work, and does not rest: ${awake?.alarmRuns} alarms in a day`);
+    this.world.check(awake === undefined, `${awake?.id} has no work, and does not rest: ${awake?.alarmRuns} alarms`);
   }
 
   async #work() {
