@@ -1,26 +1,97 @@
-// IndexedDB without room left. Only Chromium lets a test set the quota.
+// IndexedDB and OPFS at the browser's quota. WebKit does not let a test set one.
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { readFileSync } from 'node:fs';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { launchChromium } from '../support/chromium.mjs';
-import { servePages } from '../support/page-server.mjs';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 
-test('a site without room left is told so', async (t) => {
-  const server = await servePages(compiled, { '/': '<!doctype html><link rel="icon" href="data:,">' });
-  t.after(() => server.stop());
-  const browser = await launchChromium();
-  t.after(() => browser.close());
-  const page = await browser.context.newPage();
-  const session = await browser.context.newCDPSession(page);
-  await session.send('Storage.overrideQuotaForOrigin', { origin: server.address, quotaSize: 100_000 });
-  await page.goto(server.address);
-  const seen = await page.evaluate(async () => {
-    const { IndexedDbStorage } = await import('/storage/indexeddb.js');
-    const store = await IndexedDbStorage.open('test');
-    const error = await store.put('a', new Uint8Array(5_000_000)).catch((error) => error);
-    await store.put('b', new Uint8Array(1));
-    return [error instanceof Error, error.name, error.reason, await store.list('')];
+const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
+
+/** Runs in a worker, and executes the steps of full-storage.mjs. */
+function workerMain() {
+  let steps;
+  addEventListener('message', async ({ data: [step, argument], ports: [port] }) => {
+    try {
+      const [{ Snowglobe }, { openFilling }] = await Promise.all([import('/dist/entries/browser.js'), import('/steps.js')]);
+      if (step === 'open') steps = await openFilling(Snowglobe, { storage: argument }, argument === 'indexeddb');
+      if (step === 'delete') await Snowglobe.delete({ storage: argument });
+      port.postMessage({ value: await steps[step]?.(argument) });
+    } catch ({ message, cause }) {
+      port.postMessage({ error: `${step}: ${message} (${cause?.reason})` });
+    }
   });
-  assert.deepEqual(seen, [true, 'StorageError', 'full', ['b']]);
-});
+}
+
+async function callWorker(...message) {
+  globalThis.worker ??= new Worker('/worker.js', { type: 'module' });
+  const { port1, port2 } = new MessageChannel();
+  worker.postMessage(message, [port2]);
+  const { data } = await new Promise((resolve) => {
+    port1.onmessage = resolve;
+  });
+  if (data.error !== undefined) throw new Error(data.error);
+  return data.value;
+}
+
+const PAGES = {
+  '/worker.js': script(`(${workerMain})()`),
+  '/steps.js': script(readFileSync(new URL('../support/full-storage.mjs', import.meta.url))),
+};
+
+/** Runs in a page. Without a reserve, as an earlier release leaves it, not even the fence's keys fit. */
+async function exhaustAdapter() {
+  const { IndexedDbStorage } = await import('/storage/indexeddb.js');
+  const random = (length) => new Uint8Array(length).map(() => Math.random() * 256);
+  const lock = { release() {} };
+  const former = await IndexedDbStorage.open('test', lock);
+  const [keys, reasons] = [[], new Set()];
+  for (const value of [500_000, 30_000, 2_000, 100].map(random)) {
+    for (let error; error === undefined; ) {
+      const key = String(1_000 + keys.length);
+      error = await former.put(key, value).catch((error) => error);
+      if (error === undefined) keys.push(key);
+      else reasons.add(error.reason);
+    }
+  }
+  const store = await IndexedDbStorage.open('test', lock);
+  const isComplete = String(await store.list('')) === String(keys);
+  const fenced = await former.delete(keys[9]).catch(({ reason }) => reason);
+  await store.delete(keys[0]);
+  await store.batch(keys.slice(1, 4).map((key) => ({ key })));
+  await store.put('again', random(500_000));
+  const removed = keys.length - (await store.list('1')).length;
+  await Promise.all([former.close(), store.close()]);
+  return { reasons: [...reasons], isComplete, fenced, removed };
+}
+
+function defineTests(browser) {
+  if (browser.name === 'WebKit') return;
+
+  for (const storage of ['indexeddb', 'opfs']) {
+    browser.test(`${storage}: a full database reopens, exports and deletes, and then accepts writes`, async (t) => {
+      const tab = await browser.open((await serveSite(t, PAGES)).address);
+      const run = (...message) => tab.evaluate(callWorker, ...message);
+      await run('open', storage);
+      const acknowledged = await run('fill');
+      assert.ok(acknowledged > 50, `${acknowledged} items`);
+      await tab.reload();
+      await run('open', storage);
+      // A put whose commit has failed may be stored too.
+      const [count, exported] = await run('read');
+      assert.ok(count >= acknowledged, `${count} of ${acknowledged} items`);
+      assert.equal(exported, count);
+      await run('free', 11);
+      await run('compact');
+      assert.deepEqual(await run('read'), [count - 10, count - 10]);
+      // In Firefox, all sites share the quota.
+      await run('delete', storage);
+    });
+  }
+
+  browser.test('IndexedDB without a free byte opens, fences its former owner, and deletes', async (t) => {
+    const tab = await browser.open((await serveSite(t, {}, compiled)).address);
+    assert.deepEqual(await tab.evaluate(exhaustAdapter), { reasons: ['full'], isComplete: true, fenced: 'taken', removed: 4 });
+  });
+}
+
+inEachBrowser('A quota of 10 MiB', defineTests, { quotaBytes: 10 * 1024 * 1024 });

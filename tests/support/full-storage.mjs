@@ -7,21 +7,17 @@ const FEW = 20;
 const CONCURRENT = 4;
 
 const range = (count) => Array.from({ length: count }, (_, id) => id);
+const falseIfFull = (error) => ((error.reason ?? error.cause?.reason) === 'full' ? false : Promise.reject(error));
 
-/** `settings` are those of `Snowglobe.open()`. */
-export async function openFilling(Snowglobe, settings) {
+/** `settings` are those of `Snowglobe.open()`. If the host `freesLate`, deletions and compactions that get `full` are retried. */
+export async function openFilling(Snowglobe, settings, freesLate = false) {
   let offsetMs = (EXPIRY - 3_600) * 1000 - Date.now();
   const db = await Snowglobe.open({ ...settings, clock: () => Date.now() + offsetMs });
   const client = db.documentClient();
-  const events = [];
-  db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+  db.on('storage', () => {});
   const put = (TableName, id) =>
     client.put({ TableName, Item: { id, expires: EXPIRY, data: crypto.getRandomValues(new Uint8Array(ITEM_BYTES)) } });
-  const fits = (id) =>
-    put('Kept', id).then(
-      () => true,
-      (error) => (error.cause?.reason === 'full' ? false : Promise.reject(error)),
-    );
+  const fits = (id) => put('Kept', id).then(() => true, falseIfFull);
   const count = async (TableName, from = client) => {
     let [sum, page] = [0, {}];
     do {
@@ -36,10 +32,10 @@ export async function openFilling(Snowglobe, settings) {
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   };
+  // A failed request may have been executed.
+  const retry = (error) => error.name === 'ResourceNotFoundException' || falseIfFull(error);
+  const attempt = (work) => (freesLate ? until(() => work().then(() => true, retry)) : work());
   return {
-    db,
-    fits,
-    events: () => events,
     close: () => db.close(),
     /** Returns the number of acknowledged items in `Kept`. */
     async fill() {
@@ -66,11 +62,11 @@ export async function openFilling(Snowglobe, settings) {
       const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
       return [await count('Kept'), await count('Kept', copy.documentClient()).finally(() => copy.close())];
     },
-    compact: () => db.compact(),
+    compact: () => attempt(() => db.compact()),
     /** Deletes in every way, and waits until a write succeeds. That leaves `deleted - 1` items fewer in `Kept`. */
     async free(deleted) {
-      for (const id of range(deleted)) await client.delete({ TableName: 'Kept', Key: { id } });
-      await db.deleteTable({ TableName: 'Dropped' });
+      for (const id of range(deleted)) await attempt(() => client.delete({ TableName: 'Kept', Key: { id } }));
+      await attempt(() => db.deleteTable({ TableName: 'Dropped' }));
       offsetMs += 3_600_000;
       await until(async () => (await count('Expiring')) === 0);
       await until(() => fits(-1));

@@ -1,16 +1,11 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
-import { delay } from '../base/host-timers.js';
-import { isFull, StorageError, storageError } from '../base/storage-error.js';
+import { StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
 const SCHEMA_VERSION = 1;
 /** The first attempt may only find out that the connection was lost long ago. */
 const ATTEMPTS_MAX = 3;
-const SCRATCH = 'snowglobe-scratch';
-/** After deletions, a write that exceeds Chromium's quota waits for so many compactions. */
-const COMPACTIONS_MAX = 5;
-const COMPACTION_MS = 100;
 /** Sorts after every character of the keys that this project writes. */
 const LAST_CHARACTER = '\uffff';
 
@@ -21,8 +16,6 @@ export class IndexedDbConnection {
   readonly name: string;
   /** Counts lost connections. A transaction that was in progress then may have been committed. */
   losses = 0;
-  /** Whether values were deleted since a write last waited for their space. */
-  hasGarbage = true;
   /** Called when the connection has ended without {@link close}. The data may be gone, and the next transaction finds that out. */
   onInterrupted: () => void = () => {};
   /** Whether `indexedDB.deleteDatabase()` has closed this connection. */
@@ -35,21 +28,6 @@ export class IndexedDbConnection {
   constructor(name: string, mustExist = false) {
     this.name = name;
     this.#wasOpen = mustExist;
-  }
-
-  /** Runs `write`, and retries it if it exceeds the quota: browsers count deleted values until they have reclaimed their space. */
-  async reclaiming(write: () => Promise<void>): Promise<void> {
-    const isChromium = /Chrome\//.test(globalThis.navigator?.userAgent);
-    for (let retries = isChromium && this.hasGarbage ? COMPACTIONS_MAX : 1; ; retries -= 1) {
-      try {
-        return await write();
-      } catch (error) {
-        if (!isFull(error)) throw error;
-        this.hasGarbage &&= retries > 0;
-        if (retries === 0) throw error;
-      }
-      if (isChromium) await compactLevelDb();
-    }
   }
 
   /** Runs `work` in a transaction, and again on a new connection if the old one is lost. @throws StorageError */
@@ -122,14 +100,6 @@ export class IndexedDbConnection {
   }
 }
 
-/** Chromium compacts a site's LevelDB only after writes, which a full one rejects, or when a database is deleted. No event reports the end. */
-function compactLevelDb(): Promise<void> {
-  const request = indexedDB.open(SCRATCH);
-  request.onsuccess = () => request.result.close();
-  indexedDB.deleteDatabase(SCRATCH);
-  return delay(COMPACTION_MS);
-}
-
 /** @throws StorageError when the page may not store, or when the data of a database that was open are not there any more */
 async function openDatabase(name: string, wasOpen: boolean): Promise<IDBDatabase> {
   let isMissing = false;
@@ -163,6 +133,8 @@ export function dropDatabase(name: string): Promise<boolean> {
     request.onerror = request.onblocked = () => resolve(false);
   });
 }
+
+export const aborted = (): DOMException => new DOMException('The transaction was aborted', 'AbortError');
 
 /** The result of a request. */
 export function settled<T>(request: IDBRequest<T>): Promise<T> {

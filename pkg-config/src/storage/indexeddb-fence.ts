@@ -9,7 +9,17 @@ import { elapsedMs } from '../base/host-timers.js';
 import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { isFull, StorageError } from '../base/storage-error.js';
 import type { StorageOperation } from './adapter.js';
-import { ended, failureOf, type IndexedDbConnection, isEmptied, keysOf, settled, type Work } from './indexeddb-connection.js';
+import {
+  aborted,
+  ended,
+  failureOf,
+  type IndexedDbConnection,
+  isEmptied,
+  keysOf,
+  settled,
+  type Work,
+} from './indexeddb-connection.js';
+import { Reclaimer } from './indexeddb-reclaimer.js';
 import { ownBytes } from './own-bytes.js';
 import type { Ownership } from './ownership.js';
 import type { SiteData } from './site-data.js';
@@ -73,6 +83,7 @@ export class Fence implements Ownership, SiteData {
   readonly emptied = this.#emptied.promise;
   writes = 0;
   readonly #connection: IndexedDbConnection;
+  readonly #reclaimer: Reclaimer;
   readonly #id: string;
   readonly #generation: number;
   #rule: AbortRule = 'none';
@@ -103,6 +114,7 @@ export class Fence implements Ownership, SiteData {
   private constructor(connection: IndexedDbConnection, keys: readonly string[]) {
     this.#generation = 1 + keys.reduce((latest, key) => Math.max(latest, generationOf(key) ?? 0), 0);
     this.#connection = connection;
+    this.#reclaimer = new Reclaimer(connection);
     this.#id = `${this.#generation}-${Math.floor(Math.random() * Number.MAX_SAFE_INTEGER)}`;
   }
 
@@ -221,7 +233,7 @@ export class Fence implements Ownership, SiteData {
       refuseIfFailed(transaction, await end, requests);
     };
     const update = () => this.#transact('readwrite', work, 'strict', onlyDeletes);
-    return onlyDeletes ? this.#connection.reclaiming(update) : update();
+    return onlyDeletes ? this.#reclaimer.run(update) : update();
   }
 
   /** Whether a write of several values is committed explicitly, and so can complete after the page has unloaded. Assumed until it can be tested. */
@@ -348,10 +360,10 @@ export class Fence implements Ownership, SiteData {
           onStored,
         });
       };
-      if (hasValue) return await this.#connection.reclaiming(apply);
+      if (hasValue) return await this.#reclaimer.run(apply);
       // The guard needs space.
       await apply().catch((error) => (isFull(error) ? this.#updateIfOwner(true, () => operations) : Promise.reject(error)));
-      this.#connection.hasGarbage = true;
+      this.#reclaimer.hasGarbage = true;
     } finally {
       this.#inProgress.delete(write);
     }
@@ -430,8 +442,6 @@ export class Fence implements Ownership, SiteData {
     for (const remove of this.#listeners) remove();
   }
 }
-
-const aborted = (): DOMException => new DOMException('The transaction was aborted', 'AbortError');
 
 const errorOf = (request: IDBRequest): DOMException | null => (request.readyState === 'done' ? request.error : null);
 
