@@ -87,6 +87,9 @@ pub fn set_space(cluster: &mut Cluster, segment_bytes: usize, deletable_bytes: u
                 (catalog.after(None)).filter(|table| table.has_stream() || catalog.recovery(table.id).is_some());
             paging.logged = (logged.map(|table| table.id).collect(), catalog.version());
         }
+        if deletable_bytes > 1 && paging.stall.is_none() && std::mem::take(&mut paging.has_paused_sweep) {
+            super::sweep_now(cluster);
+        }
     }
 }
 

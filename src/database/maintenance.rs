@@ -745,7 +745,11 @@ impl Maintenance {
         // In a shared store, later checkpoints delete the garbage.
         let is_compacted = job.is_some() && !is_unfinished && !self.is_shared();
         if ending.reclaims {
-            self.space.note_round(ending.merged, is_unfinished);
+            // While a fork or a snapshot keeps the inputs, further merges would only use up the reserve.
+            let inventory = &contents.journal.inventory;
+            let is_pinned =
+                ending.merged > 0 && inventory.bytes() > inventory.listed_bytes() + self.space.merge_room / 2;
+            self.space.note_round(ending.merged, is_unfinished && !is_pinned);
         }
         if job.is_some() {
             self.debt.note_progress();

@@ -31,8 +31,8 @@ const BATCH_MEMORY_SHARE: u64 = 32;
 const BATCH_BYTES_MIN: u64 = 32 * 1024;
 /// How long writes are rejected before the reserve is tried again.
 const REFUSAL: Span = Span::from_ms(1_000);
-/// Stream records and PITR history expire, so reclaiming is worthwhile again after this time even without deletions.
-const RECLAIM_INTERVAL: Span = Span::from_ms(3_600_000);
+/// Tokens, stream records and PITR history expire, so reclaiming is worthwhile again after this time even without deletions.
+const RECLAIM_INTERVAL: Span = Span::from_ms(600_000);
 const UNLIMITED: i64 = i64::MAX / 2;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -290,7 +290,9 @@ impl Space {
             let is_exhausted = self.journal > 0 && self.credit(region) + 2 * self.headroom().cast_signed() <= 0;
             let is_worthwhile = self.freed >= self.headroom()
                 || self.may_reclaim && is_exhausted
-                || self.is_probe_due && (region.now() >= self.reclaims_at || self.freed >= self.headroom() / 4);
+                || self.is_probe_due && (region.now() >= self.reclaims_at || self.freed >= self.headroom() / 4)
+ // A fork or a snapshot has ended.
+ || self.is_probe_due && contents.journal.inventory.garbage().next().is_some();
             if is_worthwhile {
                 self.phase = Phase::Releasing;
             } else if self.is_probe_due {

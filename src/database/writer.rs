@@ -289,8 +289,9 @@ impl Writer {
     }
 
     fn step_budgets(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
-        if self.taken.revision == contents.revision && contents.region.executor.gate.forget_completed() {
-            self.unblock(contents.region);
+        let gate = &mut contents.region.executor.gate;
+        if self.taken.revision == contents.revision && gate.forget_completed() && gate.is_holding {
+            self.out.emit(Event::Unblocked);
         }
         (self.maintenance).step_space(contents, self.health == Health::Working, &mut self.out)?;
         self.publish_limits(contents.region);
@@ -298,13 +299,10 @@ impl Writer {
     }
 
     pub fn publish_limits(&mut self, region: &mut Region) {
-        if self.maintenance.publish_limits(region, self.health == Health::Working) {
-            self.unblock(region);
-        }
-    }
-
-    fn unblock(&mut self, region: &Region) {
-        if region.executor.gate.is_holding {
+        // TTL may have waited too.
+        let gate = &region.executor.gate;
+        let is_awaited = gate.is_holding || gate.limits.is_some_and(|limits| limits.is_paused);
+        if self.maintenance.publish_limits(region, self.health == Health::Working) && is_awaited {
             self.out.emit(Event::Unblocked);
         }
     }
@@ -426,7 +424,10 @@ impl Writer {
         let has_changed = journal.write_batch(region, &mut records).map_err(unencodable)?;
         // A few expired records that repeat live items are not worth an alarm.
         records.tally.expires &= !self.maintenance.space.is_exempt(region, records.len() as u64);
-        let (has_changed, tally) = (has_changed || !self.maintenance.debt.is_recorded(), records.tally);
+        let (is_required, tally) = (is_required || !self.maintenance.debt.is_recorded(), records.tally);
+        if is_required && !has_changed {
+            journal.end_batch(region, &mut records);
+        }
         self.maintenance.debt.record(tally, region.now(), journal, &mut records);
         self.mark_taken(contents);
         if !has_changed && !is_required {

@@ -4,9 +4,10 @@
 use super::{HostMemory, MemoryEstimate};
 use crate::cluster::{Cluster, backup, paging};
 use crate::error::{Error, Unavailable};
-use crate::request::plan::{Action, Control, RecoveryChange, TableAsk, Work, Write};
-use crate::rows::flushed_bytes;
-use crate::table::{IndexChange, Table};
+use crate::features::Feature;
+use crate::request::plan::{Action, Control, RecoveryChange, RestoreSource, Source, TableAsk, Work, Write};
+use crate::rows::{flushed_bytes, flushed_overlay_bytes};
+use crate::table::{IndexChange, Projection, Table};
 use crate::time::Time;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -15,6 +16,8 @@ use std::rc::Rc;
 const CHANGE_BYTES: u64 = 1024;
 /// The stored size of a table's definition.
 const DEFINITION_BYTES: u64 = 512;
+/// The output of a backfill that may wait for a checkpoint.
+const BACKFILL_BYTES: u64 = 4 << 20;
 
 /// When a write may wait at the gate. Otherwise it starts, unless the storage is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -103,7 +106,9 @@ impl Gate {
         if !cost.grows && excess > limits.margin {
             work.for_each_write(&mut |write| retaining = retaining.take().or_else(|| retaining_table(write, cluster)));
         }
-        let lacks_space = cost.grows && (limits.is_full || excess > 0) || retaining.is_some();
+        // An empty table may use the margin, so that a full database opens with a newer template.
+        let is_exempt = matches!(work, Work::Control(Control::Create(_))) && limits.is_full && excess <= limits.margin;
+        let lacks_space = cost.grows && !is_exempt && (limits.is_full || excess > 0) || retaining.is_some();
         let (is_first, may_ask) = (self.admitted.memory == 0, now >= limits.refuses_until);
         // Earlier writes may free space, and their batch corrects the estimates.
         let is_final = limits.patience == Patience::Never || is_first && !may_ask && !limits.is_paused;
@@ -112,7 +117,11 @@ impl Gate {
         }
         self.is_holding = match limits.patience {
             Patience::Never => false,
-            Patience::WhenFull => limits.is_paused || lacks_space && (limits.is_full || !may_ask),
+            Patience::WhenFull => {
+                // Without latency, the clock stands still while a write waits, so the results are the same.
+                let is_burst = excess > limits.margin.saturating_mul(4) && cluster.network().is_instant();
+                limits.is_paused || lacks_space && (limits.is_full || !may_ask || is_burst)
+            }
             Patience::Always => {
                 let lacks_memory = || {
                     let (growth, buffer) = (cost.memory as usize, total.memory as usize);
@@ -223,6 +232,8 @@ fn retaining_table(write: &Write, cluster: &Cluster) -> Option<(Rc<Table>, &'sta
         "Backups keep deleted items: delete the backups"
     } else if cluster.latest_catalog().recovery(table.id).is_some() {
         "PITR history keeps deleted items: disable point-in-time recovery"
+    } else if table.global.is_some() {
+        "Stream records keep deleted items for 24 hours: remove the replicas and the stream"
     } else if table.has_stream() {
         "Stream records keep deleted items for 24 hours: disable the stream"
     } else {
@@ -260,9 +271,45 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
         cost.grows |= new > 0;
     });
     if let Work::Control(control) = work {
-        (cost.memory, cost.space, cost.grows) = (CHANGE_BYTES, DEFINITION_BYTES, adds_data(control));
+        (cost.memory, cost.space, cost.grows) = (
+            CHANGE_BYTES,
+            DEFINITION_BYTES + copied_bytes(control, cluster),
+            adds_data(control),
+        );
     }
     cost
+}
+
+/// What a backup, a restore or a new index adds before a backfill can pause.
+fn copied_bytes(control: &Control, cluster: &Cluster) -> u64 {
+    let size = |table: &Table| cluster.snapshot(table, Source::Table).counts().bytes;
+    let (bytes, copies) = match control {
+        Control::Restore(restore) if Feature::Backups.is_built() => {
+            let bytes = match &restore.source {
+                RestoreSource::Backup(own) => (backup::list(cluster).find(|(known, _)| known.rows == own.rows))
+                    .map_or(0, |(_, rows)| rows.counts().bytes),
+                RestoreSource::Table(table, _) => size(table),
+                RestoreSource::Copy(_, items) => items.iter().map(|item| item.bytes().len() as u64).sum(),
+            };
+            (
+                bytes,
+                1 + restore.spec.local_indexes.len() + restore.spec.global_indexes.len(),
+            )
+        }
+        Control::Of(table, TableAsk::BackUp(_)) => {
+            return flushed_overlay_bytes(table, &cluster.snapshot(table, Source::Table));
+        }
+        Control::Of(table, TableAsk::Update(change)) => {
+            let copies = |index: &&IndexChange| match index {
+                IndexChange::Create(index) => index.projection != Projection::KeysOnly,
+                IndexChange::CreateVector(_) => true,
+                IndexChange::Update { .. } | IndexChange::Delete(_) => false,
+            };
+            (size(table), change.indexes.iter().filter(copies).count())
+        }
+        _ => return 0,
+    };
+    bytes.min(BACKFILL_BYTES) * copies as u64
 }
 
 /// Settings can be changed in a full storage, because that may be the way to free it.

@@ -27,6 +27,8 @@ pub use snapshot_query::{QueryProgress, SnapshotQuery};
 use crate::cluster::backup::jobs;
 use crate::cluster::{Cluster, Committed, Completion, ImageVersion, Ticket, fix_record_times, paging};
 use crate::error::{AccessFault, Error, Unavailable};
+use crate::features::Feature;
+use crate::request::Operation;
 use crate::request::plan::{Control, Plan, TableAsk, Work};
 use crate::request::respond::respond;
 use crate::table::{Catalog, IndexName, Origin, TableName};
@@ -165,7 +167,18 @@ impl Executor {
     pub fn plan(&mut self, request: Request<'_>) -> Result<Plan, Error> {
         let origin = request.caller.map_or(&self.origin, |caller| &caller.origin);
         let catalog = self.shared_catalog.as_ref().unwrap_or(self.cluster.catalog());
+        if Feature::Backups.is_built() && request.operation == Operation::DeleteBackup {
+            return self.plan_backup_deletion(request, catalog);
+        }
         self.planner.plan(request, catalog, origin)
+    }
+
+    /// The backup of a deleted table would keep a storage full for 35 days.
+    #[cold]
+    fn plan_backup_deletion(&self, request: Request<'_>, catalog: &Catalog) -> Result<Plan, Error> {
+        let mut catalog = catalog.clone();
+        catalog.may_delete_system_backups = self.gate.limits.is_some_and(|limits| limits.is_full);
+        self.plan_against(request, &Rc::new(catalog))
     }
 
     /// As [`Executor::plan`], against another catalog and without the caches.

@@ -346,6 +346,7 @@ impl Engine {
             outcome,
         };
         let ticket = self.pending_ticket();
+        self.database.journal.dedup.now = self.database.region.now();
         self.database.journal.dedup.insert(answer, ticket);
     }
 

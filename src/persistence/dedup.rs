@@ -7,14 +7,19 @@ use crate::cluster::Ticket;
 use crate::ordered::OrderedMap;
 use crate::store::answer::{KeptAnswer, Outcome, Sender};
 use crate::store::records::RecordWriter;
+use crate::time::Time;
 use std::collections::VecDeque;
 
 /// The number of clients in the cache. A client draws a new id whenever it is opened, so most ids are obsolete.
 const SENDERS_MAX: usize = 100;
+/// A response of this length has no item.
+const EMPTY_BYTES: usize = 16;
 
 /// Responses that their clients have not acknowledged.
 #[derive(Debug, Default)]
 pub struct DedupCache {
+    /// The time of the next insert.
+    pub now: Time,
     senders: OrderedMap<Sender, ClientEntries>,
     inserts: u64,
     /// Entries that are in no commit batch yet, each with the ticket of its request if that is pending.
@@ -26,6 +31,7 @@ struct ClientEntries {
     entries: VecDeque<KeptAnswer>,
     /// The value of [`DedupCache::inserts`] at its last insert.
     last: u64,
+    time: Time,
 }
 
 impl DedupCache {
@@ -41,7 +47,7 @@ impl DedupCache {
     pub(super) fn load(&mut self, answer: KeptAnswer) {
         self.inserts += 1;
         let client = self.senders.get_or_insert_with(answer.sender, ClientEntries::default);
-        client.last = self.inserts;
+        (client.last, client.time) = (self.inserts, self.now);
         client.entries.retain(|other| answer.leaves(other));
         client.entries.push_back(answer);
         if self.senders.len() > SENDERS_MAX {
@@ -69,17 +75,33 @@ impl DedupCache {
         }
     }
 
-    /// The same for all entries and a checkpoint, least recently active client first.
-    pub(super) fn write_all(&self, is_queued: &dyn Fn(Ticket) -> bool, out: &mut RecordWriter) {
+    /// The same for all entries and a checkpoint, least recently active client first. A response may contain deleted items. So it is
+    /// stored as unknown if it exceeds `bytes_max`, or its client has been idle since `idle_since`.
+    pub(super) fn write_all(
+        &self,
+        is_queued: &dyn Fn(Ticket) -> bool,
+        bytes_max: usize,
+        idle_since: Time,
+        out: &mut RecordWriter,
+    ) {
         let mut senders: Vec<&ClientEntries> = self.senders.values().collect();
         crate::sort::by(&mut senders, |a, b| a.last.cmp(&b.last));
-        for answer in senders.iter().flat_map(|sender| &sender.entries) {
+        for (time, answer) in senders
+            .iter()
+            .flat_map(|sender| sender.entries.iter().map(|answer| (sender.time, answer)))
+        {
             let own = self
                 .unpersisted
                 .iter()
                 .find(|(other, _)| (other.sender, other.number) == (answer.sender, answer.number));
-            if !own.and_then(|(_, ticket)| *ticket).is_some_and(is_queued) {
-                out.answer(answer);
+            let bytes_max = if time < idle_since { EMPTY_BYTES } else { bytes_max };
+            match &answer.outcome {
+                _ if own.and_then(|(_, ticket)| *ticket).is_some_and(is_queued) => {}
+                Outcome::Done(bytes) | Outcome::Failed(bytes) if bytes.len() > bytes_max => out.answer(&KeptAnswer {
+                    outcome: Outcome::Begun,
+                    ..*answer
+                }),
+                Outcome::Done(_) | Outcome::Failed(_) | Outcome::Begun => out.answer(answer),
             }
         }
     }

@@ -195,16 +195,18 @@ impl Journal {
         }
         let has_changed = out.len() > before;
         if has_changed {
-            self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
-            out.time(region.now());
-            for stored in self.compared_streams.iter().filter_map(|id| self.streams.get(id)) {
-                stored
-                    .provisional
-                    .iter()
-                    .for_each(|record| out.coming(stored.stream.id, record));
-            }
+            self.end_batch(region, out);
         }
         Ok(has_changed)
+    }
+
+    /// Writes what every batch ends with. The caller does that for one that it stores although nothing has changed.
+    pub fn end_batch(&mut self, region: &Region, out: &mut RecordWriter) {
+        self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
+        out.time(region.now());
+        for stored in self.compared_streams.iter().filter_map(|id| self.streams.get(id)) {
+            (stored.provisional.iter()).for_each(|record| out.coming(stored.stream.id, record));
+        }
     }
 
     /// The committed state of the tables that may have changed since the last call.

@@ -148,7 +148,7 @@ impl Region {
     fn check_queue(&self, request: Request<'_>) -> Result<(), Error> {
         let (memory, queued) = (self.executor.memory(), self.scheduler.bytes.get());
         let (limit_bytes, is_read) = (memory.limit_bytes(), request.operation.is_read());
-        let share = limit_bytes / QUEUE_SHARE;
+        let share = (limit_bytes / QUEUE_SHARE).max(EXECUTION_BYTES);
         if queued > 0 && queued + request.tree.len() as u64 > share + u64::from(is_read) * share / 4 {
             return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
         }

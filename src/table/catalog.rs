@@ -12,6 +12,8 @@ use std::rc::Rc;
 /// The tables of a region, in the order of their names, and the streams of their changes.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
+    /// Set only in a copy for planning, if the storage is full.
+    pub may_delete_system_backups: bool,
     tables: OrderedMap<TableName, Rc<Table>>,
     /// Those that concern other regions.
     replicated: OrderedMap<TableName, Rc<Table>>,

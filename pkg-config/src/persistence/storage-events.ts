@@ -64,6 +64,8 @@ export class StorageEvents {
 function tellLog({ state, reason, error }: StorageEvent): void {
   if (state === 'failing' && (reason === 'taken' || reason === 'emptied')) {
     console.error('snowglobe: the database could not be persisted, because it was taken over or its data was removed', error);
+  } else if (state === 'failing' && reason === 'full') {
+    console.error(`snowglobe: writes are rejected until there is space: ${error?.message}`);
   } else if (state === 'failing') {
     console.error('snowglobe: the database could not be persisted; writes are rejected until the storage recovers', error);
   } else if (state === 'growing') {

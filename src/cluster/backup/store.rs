@@ -105,7 +105,8 @@ impl BackupStore {
         }
         let now_ms = cluster.now().whole_ms();
         let (mut changed, open) = (self.cursor.advance(cluster), self.open_second());
-        if open <= self.last_enabled || open / IDLE_EXPIRY_SECONDS < now_ms / 1000 / IDLE_EXPIRY_SECONDS {
+        // A new history dates the rest of its first second to the next one, and records it when that ends.
+        if open <= self.last_enabled + 1 || open / IDLE_EXPIRY_SECONDS < now_ms / 1000 / IDLE_EXPIRY_SECONDS {
             changed = ChangedTables::All;
         }
         for (id, history) in self.histories.iter_mut() {

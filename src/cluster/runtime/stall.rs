@@ -28,6 +28,8 @@ pub struct Paging {
     pub loading_bytes_max: usize,
     /// The space for the stream records and PITR history of TTL deletions, until the next commit batch.
     pub deletable_bytes: u64,
+    /// Whether a sweep has found none.
+    pub has_paused_sweep: bool,
     /// Whether backfills wait for space.
     pub lacks_space: bool,
     /// The tables with a stream or PITR, as of this version of the catalog.
@@ -58,6 +60,7 @@ impl Runtime {
             is_serial: false,
             loading_bytes_max,
             deletable_bytes: u64::MAX,
+            has_paused_sweep: false,
             lacks_space: false,
             logged: Default::default(),
             rounds: RefCell::default(),

@@ -21,6 +21,7 @@ use crate::store::records::{RecordWriter, RunsOf};
 use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, value};
 use crate::table::{ChangeStream, History, StreamRecord};
+use crate::time::Time;
 use crate::value::Item;
 use log::LogJob;
 use std::collections::VecDeque;
@@ -31,6 +32,10 @@ use tree::TreeJob;
 
 /// The segments that one checkpoint encrypts, before their plaintext is deleted.
 const ENCRYPTED_SEGMENTS_MAX: usize = 32;
+/// The longest response of the deduplication cache that a full storage has room for.
+const SCARCE_RESPONSE_BYTES: usize = 1024;
+/// A compaction drops the responses to clients that have been idle for so long.
+const IDLE_CLIENT_MS: u64 = 60_000;
 
 /// How a checkpoint is written.
 #[derive(Clone, Copy, Debug, Default)]
@@ -183,7 +188,18 @@ impl Journal {
         for transfer in &self.transfers {
             records.transfer(transfer)?;
         }
-        self.dedup.write_all(&|ticket| region.is_queued(ticket), &mut records);
+        let is_scarce = (region.executor.gate.limits).is_some_and(|limits| limits.is_full || limits.is_paused);
+        let (bytes_max, idle_ms) = match options.mode {
+            _ if is_scarce => (SCARCE_RESPONSE_BYTES, 0),
+            Mode::Compact => (usize::MAX, now.whole_ms().saturating_sub(IDLE_CLIENT_MS)),
+            Mode::Routine | Mode::Salvage => (usize::MAX, 0),
+        };
+        self.dedup.write_all(
+            &|ticket| region.is_queued(ticket),
+            bytes_max,
+            Time::from_whole_ms(idle_ms),
+            &mut records,
+        );
         self.subscriptions.write_all(&mut records)?;
         if let Some(shard) = region.shard.get() {
             shard.state().write_all(&mut records);

@@ -78,7 +78,7 @@ pub(in crate::request) fn describe(
 /// DeleteBackup.
 pub(in crate::request) fn delete(input: &DeleteBackup<'_>, catalog: &Catalog, origin: &Origin) -> Result<Plan, Error> {
     let backup = named(input.backup_arn, catalog, origin)?;
-    if let Some(expires_ms) = backup.expires_ms() {
+    if let Some(expires_ms) = backup.expires_ms().filter(|_| !catalog.may_delete_system_backups) {
         return Err(Error::invalid(BackupFault::SystemBackup {
             arn: input.backup_arn.to_owned(),
             expires: Second(expires_ms / 1000).to_string(),

@@ -64,17 +64,20 @@ test('a storage that something else has filled can drop a table, delete large it
   }
 });
 
-test('a burst that exceeds the storage stores a part, and the rejected writes have no effect', async (t) => {
-  const { create, put, ids, db } = await openOn(t, new QuotaStorage(8 * MB));
-  await create('Things', { AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] });
-  const results = await Promise.allSettled(range(100).map((id) => put('Things', id, 200_000, { group: 'a' })));
-  for (const { reason } of results) assert.ok(reason === undefined || isFull(reason), reason);
-  const stored = range(100).filter((id) => results[id].status === 'fulfilled');
-  assert.ok(stored.length >= 10, `${stored.length} items`);
-  assert.deepEqual(await ids('Things'), stored);
-  await db.deleteTable({ TableName: 'Things' });
-  await create('Others');
-});
+for (const clock of ['real', 'virtual']) {
+  test(`${clock} clock: a burst that exceeds the storage stores a part, and the rejected writes have no effect`, async (t) => {
+    const { create, put, ids, db } = await openOn(t, new QuotaStorage(8 * MB), { clock });
+    await create('Things', { AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] });
+    const results = await Promise.allSettled(range(100).map((id) => put('Things', id, 200_000, { group: 'a' })));
+    for (const { reason } of results) assert.ok(reason === undefined || isFull(reason), reason);
+    const stored = range(100).filter((id) => results[id].status === 'fulfilled');
+    assert.ok(stored.length >= 10, `${stored.length} items`);
+    assert.deepEqual(await ids('Things'), stored);
+    await db.deleteTable({ TableName: 'Things' });
+    await create('Others');
+    await put('Others', 0);
+  });
+}
 
 test('overwrites continue in a storage that is two thirds full', async (t) => {
   const { create, put, events } = await openOn(t, new QuotaStorage(6 * MB));
@@ -126,6 +129,58 @@ for (const [name, more] of [
     await put('Things', 0);
   });
 }
+
+test('a backlog of expired items does not overrun a full storage with stream records', async (t) => {
+  let now = START;
+  const { db, create, fill, ids, events } = await openOn(t, new QuotaStorage(4 * MB), { clock: () => now });
+  await create('Things', { ...STREAM, AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] });
+  await fill('Things', 0, 12_000, { group: 'a', expires: START / 1000 + 60 });
+  await db.updateTimeToLive(TTL);
+  now += 7_200_000;
+  await until(async () => {
+    now += 1_000;
+    return (await ids('Things')).length === 0;
+  });
+  await db.close();
+  assert.equal(events.at(-1), 'saved');
+});
+
+test('a full database opens with a new table, and can delete the backup of a deleted one', async (t) => {
+  const storage = new QuotaStorage(2 * MB);
+  const first = await openOn(t, storage);
+  await first.create('Things');
+  const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true };
+  await first.db.updateContinuousBackups({ TableName: 'Things', PointInTimeRecoverySpecification });
+  await first.fill('Things');
+  await first.db.close();
+  const { db, put, fill } = await openOn(t, storage, { template: { ...ID_TABLE, TableName: 'Others' } });
+  await db.deleteTable({ TableName: 'Things' });
+  const count = await fill('Others');
+  const [{ BackupArn }] = (await db.listBackups({ BackupType: 'SYSTEM' })).BackupSummaries;
+  await db.deleteBackup({ BackupArn });
+  await put('Others', count);
+});
+
+test('writes resume when a fork releases the deleted items', async (t) => {
+  const { db, create, put, fill, remove } = await openOn(t, new QuotaStorage(2 * MB));
+  await create('Things');
+  const count = await fill('Things');
+  const fork = await db.fork();
+  for (const id of range(count >> 1)) await remove('Things', id);
+  await fill('Things', count);
+  await fork.close();
+  await db.flush();
+  await put('Things', 0);
+});
+
+test('a restore that does not fit is rejected early', async (t) => {
+  const { db, create, put } = await openOn(t, new QuotaStorage(3 * MB));
+  await create('Things', { AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] });
+  for (const id of range(40)) await put('Things', id, 20_000, { group: 'a' });
+  const { BackupArn } = (await db.createBackup({ TableName: 'Things', BackupName: 'all' })).BackupDetails;
+  await assert.rejects(db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Others' }), isFull);
+  await put('Things', 40, 100);
+});
 
 test('a deletion that history retains names what to remove', async (t) => {
   let now = START;

@@ -38,10 +38,10 @@ class HoldingStorage extends AppendingStorage {
   }
 }
 
-async function openPage(t, durability = 'relaxed', clock = 'real') {
+async function openPage(t, durability = 'relaxed') {
   const dispatch = pretendPage(t);
   const storage = new HoldingStorage();
-  const db = await Snowglobe.open({ storage, durability, clock });
+  const db = await Snowglobe.open({ storage, durability });
   await db.createTable(ID_TABLE);
   await db.flush();
   const put = (id, bytes = 1) => db.documentClient().put({ TableName, Item: { id, filler: 'x'.repeat(bytes) } });
@@ -107,8 +107,10 @@ for (const failing of [0, 1]) {
 
 for (const event of ['beforeunload', 'visibilitychange']) {
   test(`the flush at ${event} does not wait for the end of a checkpoint`, async (t) => {
-    // On a virtual clock, the writes do not wait for the reserve, so they overrun the write buffer in one batch.
-    const { dispatch, storage, db, put } = await openPage(t, 'relaxed', 'virtual');
+    const { dispatch, storage, db, put } = await openPage(t);
+    // It grows the reserve, so that the writes below overrun the write buffer in one batch.
+    const Put = (id) => ({ TableName, Item: { id, filler: 'x'.repeat(205_000) }, ConditionExpression: 'attribute_exists(id)' });
+    await assert.rejects(db.documentClient().transactWrite({ TransactItems: range(20).map((id) => ({ Put: Put(id) })) }));
     /** Releases writes until one has a key of these kinds, and returns that key. */
     const advanceTo = async (kinds) => {
       for (;;) {

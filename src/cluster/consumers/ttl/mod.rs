@@ -149,11 +149,15 @@ impl Sweeper {
             }
             Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 => {
                 self.deadline = None;
+                out.paging.iter_mut().for_each(|paging| paging.has_paused_sweep = true);
                 // Otherwise a long sleep would replay every tick.
                 let until = out.paging.as_ref().map_or(out.now(), |paging| paging.until);
                 self.arm_timer_after(until.max(out.now()), out);
             }
-            Message::Control(ControlMessage::Tick) if out.budget().is_bounded() && !out.budget().may_sweep() => {
+            Message::Control(ControlMessage::Tick)
+                if !out.budget().may_sweep()
+                    && (out.budget().is_bounded() || self.bytes_max(out) < SWEPT_BYTES_MAX) =>
+            {
                 out.budget().postpone_sweep(own)
             }
             Message::Control(ControlMessage::Tick) => {
