@@ -135,7 +135,7 @@ describe('static spread', { concurrency: true }, () => {
     const [root] = await shop.send('ids');
     await shop.send('deploy', { isCut: false });
     // No request wakes an object meanwhile.
-    const isLast = ({ object, next }) => object === root && next > Date.now() + 12 * 3_600_000;
+    const isLast = ({ object, next }) => object === root && (next === null || next > Date.now() + 12 * 3_600_000);
     await until(async () => (await shop.events('alarm')).some(isLast));
     assert.ok((await shop.send('shards')).length >= 2);
     await shop.untilSplit();

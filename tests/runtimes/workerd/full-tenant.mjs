@@ -49,12 +49,6 @@ const limited = (Base) =>
       return sql.databaseSize / 4096;
     }
 
-    vacate() {
-      const { sql } = this.ctx.storage;
-      const tables = sql.exec("SELECT name FROM sqlite_master WHERE name LIKE 'own%'").toArray();
-      for (const { name } of tables) sql.exec(`DROP TABLE ${name}`);
-    }
-
     abort() {
       this.ctx.abort('reset by the test');
     }
