@@ -51,10 +51,7 @@ export function openMigrated(settings: Settings, open: () => Promise<DatabaseHan
           throw newerVersionError(settings.name, { version: event.newVersion, target: event.newVersion }, version);
         }
         if (mayRetry && (wasTakenOver || event !== undefined)) continue;
-        // The error of a template wraps that of its request.
-        const cause = (error as { cause?: { cause?: unknown } } | undefined)?.cause?.cause;
-        const isFull = cause instanceof StorageError && cause.reason === 'full';
-        throw isFull ? new StorageError('full', (error as Error).message, { cause: error }) : error;
+        throw error;
       }
       location?.add(handle);
       handle.serve();

@@ -1,6 +1,7 @@
 // Applies the options `template`, `version` and `upgrade` to a database that has just been opened.
 import { isRecord } from '../base/checks.js';
 import { isPageBuild } from '../base/edition.js';
+import { StorageError } from '../base/storage-error.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
@@ -37,17 +38,30 @@ export async function readTemplate({ template, region, account = '000000000000' 
  * @throws what `upgrade` throws; StorageError `newer`; Error if the template cannot be applied
  */
 export async function migrate(
-  { db, opened: { backend, shared } }: DatabaseHandle,
+  { db, opened: { backend, shared, events } }: DatabaseHandle,
   { name, version, upgrade }: Settings,
   tables: readonly TableDefinition[],
 ): Promise<void> {
+  const addMissing = () => {
+    let full: Error | undefined;
+    const stop = events.listen(({ state, reason, error }) => {
+      if (state === 'failing' || state === 'saved') full = reason === 'full' ? error : undefined;
+    });
+    const { call, wait } = targetOf(backend);
+    // A backfill makes no progress in a full storage.
+    return upgradeTables({ call, wait: () => (full === undefined ? wait() : Promise.reject(full)) }, tables)
+      .catch((cause: Error) => {
+        throw isFull(cause) ? new StorageError('full', `the template cannot be applied: ${cause.message}`, { cause }) : cause;
+      })
+      .finally(stop);
+  };
   const applyTemplate = async (): Promise<void> => {
-    const { rejections, conflicts } = await upgradeTables(targetOf(backend), tables);
+    const { rejections, conflicts } = await addMissing();
     if (rejections.length > 0) throw new Error(`The template cannot be applied: ${rejections.join('; ')}`);
     for (const conflict of conflicts) console.warn(`snowglobe: a table differs from the template: ${conflict}`);
   };
   const whileOpening = <Result>(work: () => Promise<Result>) => shared?.whileOpening(work) ?? work();
-  if (version === undefined) return whileOpening(applyTemplate);
+  if (version === undefined) return whileOpening(applyTemplate).catch(warnIfFull);
   // A follower only gets the version. Its tab has checked the target.
   const readVersion = async () =>
     backend.control('database.version', [], (session) => {
@@ -56,12 +70,12 @@ export async function migrate(
       return stored.version;
     });
   const storedVersion = await whileOpening(readVersion);
-  if (storedVersion === version) return whileOpening(applyTemplate);
+  if (storedVersion === version) return whileOpening(applyTemplate).catch(warnIfFull);
   const upgradeFrom = async (fromVersion: number, lease?: Lease): Promise<void> => {
     if (fromVersion === version) return applyTemplate();
     if (upgrade !== undefined) {
       // The upgrade may resolve what is rejected here, for example by deleting an index that the template redefines.
-      await upgradeTables(targetOf(backend), tables);
+      await addMissing();
       const stopMarking = markOnChange(backend, version, lease);
       // If it throws, marking continues: its other requests may still execute until the database is closed.
       await upgrade(db, fromVersion);
@@ -73,6 +87,15 @@ export async function migrate(
   if (isPageBuild || shared === undefined) return upgradeFrom(storedVersion);
   const isDone = async () => (await readVersion()) === version;
   if (!(await upgradeAlone(shared, isDone, async (lease) => upgradeFrom(await readVersion(), lease)))) await applyTemplate();
+}
+
+const isFull = (error: unknown): boolean =>
+  error instanceof StorageError ? error.reason === 'full' : error instanceof Error && isFull(error.cause);
+
+/** Only an open database can be emptied. The next opening applies the template again. */
+function warnIfFull(error: Error): void {
+  if (!isFull(error)) throw error;
+  console.warn(`snowglobe: ${error.message}`);
 }
 
 /** An upgrading tab is the leader or is disconnected, so this never runs elsewhere. */

@@ -89,16 +89,18 @@ test('overwrites continue in a storage that is two thirds full', async (t) => {
 test('a write that is too large stops no other, and succeeds after a deletion, on a slow storage', async (t) => {
   let now = START;
   const storage = new QuotaStorage(MB);
-  const { create, put, remove, events } = await openOn(t, storage, { clock: () => now });
+  const { client, create, put, remove, events } = await openOn(t, storage, { clock: () => now });
+  const Things = [100, 101].map((id) => ({ PutRequest: { Item: { id, data: new Uint8Array(350_000) } } }));
+  const putLarge = () => client.batchWrite({ RequestItems: { Things } });
   await create('Things');
   for (const id of range(15)) await put('Things', id);
   storage.onChange = () => (now += 2_000);
-  await assert.rejects(put('Things', 100, 400_000), isFull);
+  await assert.rejects(putLarge, isFull);
   storage.onChange = () => {};
   await put('Things', 15, 100);
   for (const id of range(15)) await remove('Things', id);
   assert.deepEqual(events, []);
-  await put('Things', 100, 400_000);
+  await putLarge();
 });
 
 test('writes resume when the quota is raised', async (t) => {
@@ -159,6 +161,20 @@ test('a full database opens with a new table, and can delete the backup of a del
   const [{ BackupArn }] = (await db.listBackups({ BackupType: 'SYSTEM' })).BackupSummaries;
   await db.deleteBackup({ BackupArn });
   await put('Others', count);
+});
+
+test('a full database opens without the new index of its template, unless its version changes', async (t) => {
+  const storage = new QuotaStorage(2 * MB);
+  const first = await openOn(t, storage);
+  await first.create('Things');
+  const count = await first.fill('Things', 0, 20_000, { group: 'a' });
+  await first.db.close();
+  const template = { ...ID_TABLE, AttributeDefinitions, GlobalSecondaryIndexes: [INDEX] };
+  await assert.rejects(openOn(t, storage, { template, version: 1 }), { reason: 'full' });
+  const warn = t.mock.method(console, 'warn', () => {});
+  const { ids } = await openOn(t, storage, { template });
+  assert.deepEqual(await ids('Things'), range(count));
+  assert.match(warn.mock.calls[0].arguments[0], /template cannot be applied: The storage is full/);
 });
 
 test('writes resume when a fork releases the deleted items', async (t) => {
