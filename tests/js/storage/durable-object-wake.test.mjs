@@ -24,6 +24,7 @@ function hostStorage(data) {
     delete: async (key) => data.delete(key),
     transaction: (work) => work(host),
     getAlarm: async () => null,
+    setAlarm: async () => {},
     async list({ prefix, startAfter = '', limit }) {
       const keys = [...data.keys()].filter((key) => key.startsWith(prefix) && key > startAfter).sort();
       return new Map(keys.slice(0, limit).map((key) => [key, read(key)]));
