@@ -194,7 +194,7 @@ impl Database {
 
     /// The next response to a request that was pending.
     pub fn next_completion(&mut self) -> Option<Completed> {
-        let own = self.region.executor.pending.completed.pop_front();
+        let own = self.region.executor.pending.next_completed();
         let is_stored = own.is_none() && self.fallback.is_active();
         let completed = own.or_else(|| self.fallback.next_completion())?;
         self.response = completed.freshness;

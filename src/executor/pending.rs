@@ -42,6 +42,8 @@ pub struct Pending {
     pub(super) in_flight: OrderedQueue<Ticket, Box<InFlight>>,
     /// Responses that an [`Override`] delays, by release time.
     delayed: OrderedMap<(Time, Ticket), Completed>,
+    /// The callers' tickets of the requests that a feature completes itself.
+    aliases: OrderedMap<Ticket, Ticket>,
     /// Responses for the host to take. A feature that issues its own tickets adds their responses here.
     pub completed: VecDeque<Completed>,
     /// Work without a caller whose outcome a shard is waiting for, and that outcome once it is known.
@@ -75,7 +77,18 @@ impl Pending {
             request.ticket = to;
         } else if let Some((_, response)) = self.delayed.iter_mut().find(|((_, ticket), _)| *ticket == from) {
             response.ticket = to;
+        } else if from != to {
+            self.aliases.insert(from, to);
         }
+    }
+
+    /// Takes the next response for the host.
+    pub fn next_completed(&mut self) -> Option<Completed> {
+        let mut completed = self.completed.pop_front()?;
+        while let Some(ticket) = self.aliases.remove(&completed.ticket) {
+            completed.ticket = ticket;
+        }
+        Some(completed)
     }
 
     /// When the next delayed response is due.

@@ -158,9 +158,27 @@ mod tests {
         let empty = RecordWriter::default().len();
         for is_queued in [true, false] {
             let (mut batch, mut catalog) = (RecordWriter::default(), RecordWriter::default());
-            cache.write_all(&|_| is_queued, &mut catalog);
+            cache.write_all(&|_| is_queued, usize::MAX, Time::default(), &mut catalog);
             cache.write_changes(&|_| is_queued, &mut batch);
             assert_eq!([batch.len() == empty, catalog.len() == empty], [is_queued; 2]);
+        }
+    }
+
+    #[test]
+    fn a_catalog_omits_long_and_old_responses() {
+        let mut cache = DedupCache::default();
+        let outcome = Outcome::Done(vec![0; 100]);
+        cache.insert(
+            KeptAnswer {
+                outcome,
+                ..answer(7, 1, 0)
+            },
+            None,
+        );
+        for (bytes_max, idle_ms, is_stored) in [(100, 0, true), (99, 0, false), (100, 1, false)] {
+            let mut catalog = RecordWriter::default();
+            cache.write_all(&|_| false, bytes_max, Time::from_whole_ms(idle_ms), &mut catalog);
+            assert_eq!(catalog.len() > 100, is_stored);
         }
     }
 

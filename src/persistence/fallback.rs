@@ -175,7 +175,7 @@ impl Fallback {
     /// The next response to a read that was pending.
     pub fn next_completion(&mut self) -> Option<Completed> {
         let take = |view: &mut View| {
-            let completed = view.region.executor.pending.completed.pop_front()?;
+            let completed = view.region.executor.pending.next_completed()?;
             let ticket = view.tickets.remove(&completed.ticket)?;
             Some(Completed { ticket, ..completed })
         };

@@ -271,7 +271,7 @@ impl Region {
 
     /// The next response to a request that was pending.
     pub fn next_completion(&mut self) -> Option<(Ticket, Result<Vec<u8>, Error>)> {
-        let completed = self.executor.pending.completed.pop_front()?;
+        let completed = self.executor.pending.next_completed()?;
         Some((completed.ticket, completed.result))
     }
 

@@ -375,6 +375,7 @@ export class ObjectHost {
     const { database, sockets } = this.instance;
     sockets.closeAll(DELETED);
     await database.discard(async () => {
+      const wasEmpty = this.#state === 'destroyed';
       this.#state = 'destroyed';
       this.#queue.rejectAll(DELETED);
       this.#trigger?.stop();
@@ -382,6 +383,8 @@ export class ObjectHost {
       try {
         await remove();
       } catch (error) {
+        // A load would create a database in a shard that was erased before.
+        if (wasEmpty) throw error;
         // The data may still be there, and have work.
         this.#state = 'loading';
         this.alarm.require(Date.now());

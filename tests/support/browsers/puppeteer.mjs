@@ -31,10 +31,13 @@ async function overrideQuota(browser, url, quotaSize) {
 
 /** Chromium bypasses the proxy for loopback addresses. */
 export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes }) =>
-  launch({
-    executablePath: CHROMIUM,
-    args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
-  }, quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)));
+  launch(
+    {
+      executablePath: CHROMIUM,
+      args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
+    },
+    quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)),
+  );
 
 export const launchFirefox = ({ FIREFOX }, sinkPort, { quotaBytes }) =>
   launch({
