@@ -19,6 +19,8 @@ use std::rc::Rc;
 
 /// A stall also loads the blocks of so many later messages: those of a whole batch.
 const PROBED_MESSAGES_MAX: usize = crate::limits::BATCH_GET_KEYS_MAX;
+/// Only a large item makes a block this long.
+const LONG_BLOCK_BYTES: usize = 128 * 1024;
 
 /// The pager of a stored database.
 pub fn pager(cluster: &Cluster) -> Option<&Rc<Pager>> {
@@ -93,13 +95,15 @@ pub fn set_space(cluster: &mut Cluster, segment_bytes: usize, deletable_bytes: u
     }
 }
 
-/// The size of the item that a write replaces, if it `looks_up` and the item is in memory. Otherwise the average of its partition.
+/// The size of the item that a write replaces, if it `looks_up` and the item is in memory or large. Otherwise the average of its partition.
 pub fn row_bytes(cluster: &Cluster, write: &Write, looks_up: bool) -> u64 {
     let Some((leader, _)) = leader(cluster, TableOrIndex::table(write.table.id), write.key.hash) else {
         return 0;
     };
+    let missed_bytes = || pager(cluster).map_or(0, |pager| pager.last_request_bytes());
     match looks_up.then(|| leader.rows().item_bytes(write.key.bytes.as_bytes())) {
         Some(Ok(bytes)) => bytes as u64,
+        Some(Err(Unread::Miss)) if missed_bytes() > LONG_BLOCK_BYTES => missed_bytes() as u64,
         Some(Err(_)) | None => {
             let counts = leader.rows().counts();
             counts.bytes / counts.items.max(1)

@@ -183,6 +183,15 @@ impl Pager {
         !self.attempt.borrow().requested.is_empty()
     }
 
+    /// The length of the last one.
+    pub fn last_request_bytes(&self) -> usize {
+        self.attempt
+            .borrow()
+            .requested
+            .last()
+            .map_or(0, |read| read.range.len())
+    }
+
     /// Drops them, because nothing waits for them or their reader will repeat them.
     pub fn discard_requests(&self) {
         let mut attempt = self.attempt.borrow_mut();

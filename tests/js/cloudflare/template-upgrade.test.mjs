@@ -106,7 +106,7 @@ test('the constructor does not wait for a backfill', async () => {
   const shop = await filledShop(30_000, (id) => itemOf(id, { text: 'x'.repeat(380) }));
   await shop.deploy({ template: INDEXED });
   // The whole backfill takes several times as long.
-  shop.limits.blockedMs = 300;
+  shop.limits.blockedMs = 500;
   await shop.put([-1]);
   await shop.deploy();
   assert.deepEqual(await statuses(shop), ['CREATING']);
