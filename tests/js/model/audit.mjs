@@ -4,7 +4,7 @@ import { difference, readStreams, sameItems, scan } from './contents.mjs';
 import { host } from './host.mjs';
 import { auditHandled, observe } from './observers.mjs';
 import { tick } from './register.mjs';
-import { Client, INDEX } from './requests.mjs';
+import { Client, INDEX, PLAINTEXT } from './requests.mjs';
 
 /** Long enough for an election, a backfill, a split and a TTL sweep. */
 const CATCH_UP_MS = 15_000;
@@ -42,6 +42,7 @@ export async function audit(world) {
     const problems = await instance.must(`${region} verify`, () => world.deployment.verify(db, instance));
     world.check(problems.length === 0, `verify() in ${region} finds ${JSON.stringify(problems)}`);
   }
+  if (world.isAlwaysEncrypted) world.check(!world.deployment.contains(PLAINTEXT), 'an encrypted database has stored plaintext');
   await world.deployment.audit(instance);
   return instance;
 }
@@ -165,7 +166,7 @@ async function readContents(world, instance, table, region, description) {
 
 function auditItems(world, table, region, { items, start }, startMs) {
   const found = new Map(items.map((item) => [item.id, item]));
-  for (const id of new Set([...table.items.keys(), ...found.keys()])) table.read('a scan', region, id, found.get(id), start);
+  table.readAll(region, items, start);
   const overdue = items.find(({ expires }) => table.isExpiring && expires * 1000 < startMs);
   world.check(overdue === undefined, `${table.name} ${overdue?.id} has expired, and is not deleted`);
   for (const versions of table.transactions) {

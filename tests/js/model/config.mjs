@@ -53,6 +53,24 @@ const FEATURES_BY_CAPABILITY = {
  */
 const CALL_ORDER = { latency: false, regions: false, observers: false };
 
+/**
+ * The scenarios of unattended/. Of every 16 seeds, those in `seeds` have one. They are not drawn, so that the canaries can run without them.
+ */
+export const SCENARIOS = {
+  // History retains deleted items. The others write at an opening, or in a handler that retries until it succeeds.
+  quotas: { seeds: [3, 6, 11, 14], excludes: ['history', 'upgrades', 'singleOwner', 'writingHandler', 'regions'] },
+  // The secrets must be visible in the storage.
+  longSleeps: { seeds: [7, 12], excludes: ['history', 'encryption', 'encryptionKey'] },
+  bursts: { seeds: [5], excludes: ['history'] },
+};
+/** A scenario brings its own load. */
+const LOADS = ['checkpoints', 'manyItems', 'steadyWrites', 'shortOpenings'];
+
+function scenarioOf(seed, forced) {
+  const names = forced.callOrder ? [] : Object.keys(SCENARIOS).filter((name) => forced[name] !== false);
+  return names.find((name) => forced[name]) ?? names.find((name) => SCENARIOS[name].seeds.includes(seed % 16));
+}
+
 const CAPABILITIES = Object.keys(FEATURES_BY_CAPABILITY);
 
 /** What the package's table allows a deployment, without what its simulation leaves `untested`. `onStream` and `freshReads` are opt-in. */
@@ -69,20 +87,27 @@ function rejectUnknown(kind, names, known) {
 }
 
 /** `forced` switches features on or off, by name. The others stay as the seed draws them. */
-export function configOf({ next, pick }, { capabilities, features, optInFeatures }, { callOrder, readFaults, ...selected }) {
-  const forced = { ...selected, ...(callOrder && CALL_ORDER) };
+export function configOf(
+  seed,
+  { next, pick },
+  { capabilities, features, optInFeatures },
+  { callOrder, readFaults, ...selected },
+) {
+  const scenario = scenarioOf(seed, { callOrder, ...selected });
+  const excluded = scenario ? [...LOADS, ...SCENARIOS[scenario].excludes] : [];
+  const forced = { ...Object.fromEntries(excluded.map((name) => [name, false])), ...selected, ...(callOrder && CALL_ORDER) };
   rejectUnknown('capability', capabilities, CAPABILITIES);
   const shares = Object.assign({}, FEATURES, ...capabilities.map((name) => FEATURES_BY_CAPABILITY[name]), features);
-  rejectUnknown('feature', Object.keys(selected), [...Object.keys(shares), ...optInFeatures]);
+  rejectUnknown('feature', Object.keys(selected), [...Object.keys(shares), ...optInFeatures, ...Object.keys(SCENARIOS)]);
   const enabled = Object.keys(shares).filter((name) => next() < Number(forced[name] ?? shares[name]));
   enabled.push(...optInFeatures.filter((name) => forced[name]));
   const has = Object.fromEntries(enabled.map((name) => [name, true]));
-  Object.assign(has, { callOrder, readFaults });
+  Object.assign(has, { callOrder, readFaults }, scenario && { [scenario]: true });
   const count = pick([2, 3, 3]);
   const divisor = pick([16, 64, 200]);
   const regions = REGIONS.slice(0, has.regions ? count : 1);
   has.upgrades &&= regions.length === 1;
   has.cuts &&= regions.length > 1;
   has.strong &&= regions.length === 3;
-  return { has, regions, hasWitness: next() < 0.4, journalDivisor: has.shortJournal ? divisor : 1 };
+  return { has, scenario, regions, hasWitness: next() < 0.4, journalDivisor: has.shortJournal ? divisor : 1 };
 }

@@ -1,6 +1,7 @@
 // Reads whole tables and streams while no fault is active, and compares them.
 
 import { isDeepStrictEqual } from 'node:util';
+import { tick } from './register.mjs';
 
 export async function scan(instance, doc, input) {
   const items = [];
@@ -10,6 +11,14 @@ export async function scan(instance, doc, input) {
     items.push(...page.Items);
     ExclusiveStartKey = page.LastEvaluatedKey;
   } while (ExclusiveStartKey !== undefined);
+  return items;
+}
+
+/** Scans a table in its home region, and compares it with the model. */
+export async function readTable(instance, table) {
+  const start = tick();
+  const items = await scan(instance, instance.doc(table.home), { TableName: table.name, ConsistentRead: true });
+  table.readAll(table.home, items, start);
   return items;
 }
 
@@ -37,7 +46,9 @@ export async function readStreams(instance, table, region) {
     const { Shards, StreamStatus } = (await call('describeStream', { StreamArn })).StreamDescription;
     const depth = (shard) => (shard ? 1 + depth(Shards.find(({ ShardId }) => ShardId === shard.ParentShardId)) : 0);
     const changes = [];
-    for (const { ShardId } of Shards.toSorted((one, other) => depth(one) - depth(other))) {
+    for (const { ShardId, SequenceNumberRange } of Shards.toSorted((one, other) => depth(one) - depth(other))) {
+      // A closed shard that has expired is listed until its first read.
+      if (table.hasExpiredHistory && SequenceNumberRange.EndingSequenceNumber !== undefined) continue;
       let { ShardIterator } = await call('getShardIterator', { StreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' });
       while (ShardIterator !== undefined) {
         const { Records, NextShardIterator } = await call('getRecords', { ShardIterator });

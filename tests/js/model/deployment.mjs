@@ -4,6 +4,7 @@
 // An instance (instance.mjs) is whatever holds a `db`: a process, a tab, an isolate, or a client of a Durable Object.
 
 import { load } from '../support/compiled.mjs';
+import { host } from './host.mjs';
 
 /** Errors that injected faults may cause, by what they say about a write. */
 const OUTCOMES = {
@@ -14,6 +15,8 @@ const OUTCOMES = {
   ServiceUnavailable: 'rejected',
 };
 
+export const bytesOf = (values) => [...values].reduce((sum, value) => sum + (value?.byteLength ?? 0), 0);
+
 export class Deployment {
   /** The number of seeds that CI runs. */
   static seeds = 20;
@@ -21,6 +24,8 @@ export class Deployment {
   static callOrderSeeds = 2;
   /** The situations that those seeds must reach, by the names given to `world.count()`. */
   static coverage = ['overtaking requests'];
+  /** The same for the seeds of the main workload. */
+  static scenarioCoverage = ['rejections for space', 'erasures'];
   /** What it supports beyond tables, items, transactions, GSIs, TTL and the Streams API. config.mjs lists the names. */
   static capabilities = [];
   /** The share of seeds that have a feature, as `world.has.NAME`. Adds to the features in config.mjs, or overrides them. */
@@ -43,6 +48,11 @@ export class Deployment {
    */
   isConcurrent = false;
   hasPartiql = true;
+  worksOnlyInRequests = false;
+  /** Whether closing all instances closes the database. */
+  canClose = true;
+  /** False if the engines of crashed instances stay in the memory, which all instances share here. */
+  canLimitMemory = true;
   /** The calls that may see later writes, so that a burst has to await them. */
   awaitedCalls = [];
   /** Adds to the steps in steps.mjs, or replaces them. A step that can make requests fail calls `world.disturb()`. */
@@ -106,6 +116,38 @@ export class Deployment {
   /** Makes the storage `'full'`, `'down'`, `'flaky'` or `'slow'`, and returns a function that ends that. Needs the capability `outages`. */
   inject(_kind) {
     throw new TypeError(`${this.constructor.name} must implement inject()`);
+  }
+
+  /** Called before the data for a quota is written. */
+  prepareQuota() {}
+
+  /** Sets the quota to the bytes in use plus `freeBytes`. */
+  limitSpace(_freeBytes) {
+    throw new TypeError(`${this.constructor.name} must implement limitSpace()`);
+  }
+
+  /** What a custom adapter throws at its quota. */
+  quotaError() {
+    return new this.constructor.entry.StorageError('full', 'the quota is exceeded');
+  }
+
+  /** The bytes of all values or files in the storage. */
+  storedValues() {
+    throw new TypeError(`${this.constructor.name} must implement storedValues()`);
+  }
+
+  contains(text) {
+    const views = [...this.storedValues()].filter(ArrayBuffer.isView);
+    return views.some(({ buffer, byteOffset, byteLength }) => Buffer.from(buffer, byteOffset, byteLength).includes(text));
+  }
+
+  /**
+   * Lets hours or months pass, and resolves with whether the database could work meanwhile, without a request. By default the machine sleeps,
+   * because heartbeats and polls would make that time expensive.
+   */
+  async passTime(ms) {
+    host.moveClock(ms);
+    return false;
   }
 
   /** Ends its own faults before an audit, and resumes paused instances. No fault may be injected while `world.isCalm`. */

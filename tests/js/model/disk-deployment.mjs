@@ -6,9 +6,10 @@ import { Disk } from './disk.mjs';
 import { GROWTH_STEPS } from './growth.mjs';
 import { host } from './host.mjs';
 import { interruptionSteps } from './interruptions.mjs';
-import { PLAINTEXT } from './requests.mjs';
 
 const STRONG_TIMEOUT_MS = 2_000;
+/** An open database looks at the clock every ten minutes. */
+const WAKE_MS = 11 * 60_000;
 
 export class DiskDeployment extends Deployment {
   static capabilities = capabilitiesOf('directory');
@@ -19,7 +20,8 @@ export class DiskDeployment extends Deployment {
   constructor(world, { hasLock }) {
     super(world);
     const { has, config, random } = world;
-    const isLarge = has.checkpoints || has.manyItems || has.steadyWrites || has.shortOpenings || has.callOrder;
+    const isLarge =
+      has.checkpoints || has.manyItems || has.steadyWrites || has.shortOpenings || has.callOrder || has.quotas || has.bursts;
     Object.assign(config, {
       hasLock,
       hasAppend: world.chance(0.6),
@@ -27,6 +29,7 @@ export class DiskDeployment extends Deployment {
       storageMs: random.pick([0, 0, 1, 8]),
       supportsGetRange: has.callOrder && world.chance(0.7),
     });
+    has.readers = has.salvage = !has.regions;
     // History keeps every replaced item, so storage grows with what is written.
     has.history &&= !has.steadyWrites && !has.shortOpenings;
     // With relaxed durability a former owner acknowledges writes that it cannot store. Two processes would each have a witness of their own.
@@ -70,8 +73,22 @@ export class DiskDeployment extends Deployment {
     return isOverdue && error.name === 'InternalServerError' ? 'unknown' : super.outcomeOf(error, instance);
   }
 
-  async audit() {
-    const { world, disk } = this;
-    if (world.isAlwaysEncrypted) world.check(!disk.contains(PLAINTEXT), 'an encrypted database has stored plaintext');
+  limitSpace(freeBytes) {
+    this.disk.quotaBytes = this.disk.bytes + freeBytes;
+  }
+
+  storedValues() {
+    return this.disk.chunks;
+  }
+
+  async passTime(ms) {
+    await super.passTime(ms);
+    await host.sleep(WAKE_MS);
+    return this.world.instances.length > 0;
+  }
+
+  /** For the features `readers` and `salvage`. */
+  newAdapter() {
+    return this.adapterOf(this.disk.connect('a reader'));
   }
 }

@@ -12,6 +12,8 @@ export class Disk {
   #values = new Map();
   #world;
   bytes = 0;
+  /** A new value has to fit beside the one that it replaces. */
+  quotaBytes = Number.POSITIVE_INFINITY;
   /** The highest `bytes` since this was last reset. */
   peakBytes = 0;
   /** Current faults: `{ prefix, kind }`, where `kind` is `'full'`, `'down'`, `'flaky'` or `'slow'`. */
@@ -22,9 +24,8 @@ export class Disk {
     this.#world = world;
   }
 
-  /** Whether a stored value contains this string. */
-  contains(text) {
-    return [...this.#values.values()].some((chunks) => chunks.some((chunk) => chunk.includes(text)));
+  get chunks() {
+    return [...this.#values.values()].flat();
   }
 
   /** The stored bytes, by kind of value. */
@@ -71,7 +72,8 @@ export class Disk {
         this.#world.check(!overlaps, `${name} of ${key} overlaps another change of that key`);
       }
       const keys = operations.map(({ key }) => key);
-      return this.#call(connection, { name, key: keys[0] ?? '', keys, apply, tear });
+      const bytes = lengthOf(operations.flatMap(({ value }) => value ?? []));
+      return this.#call(connection, { name, key: keys[0] ?? '', keys, bytes, apply, tear });
     };
     const batch = (name, operations) =>
       change(name, operations, () => {
@@ -116,15 +118,19 @@ export class Disk {
       const kinds = [...this.outages].filter(({ prefix }) => call.key.startsWith(prefix)).map(({ kind }) => kind);
       await pause(kinds.includes('slow') ? 400 : config.storageMs);
       refuseIfDead();
-      const isRejected = kinds.includes('down') || (kinds.includes('full') && call.keys !== undefined);
+      const isFull = this.#exceedsQuota(call);
+      const isRejected = isFull || kinds.includes('down') || (kinds.includes('full') && call.keys !== undefined);
       const isInterrupted = !isRejected && (fails || (kinds.includes('flaky') && random.below(4) === 0));
       let result;
       if (isInterrupted) this.#interrupt(call);
       else if (!isRejected) result = call.apply();
       call.isApplied = true;
-      this.#world.detail(`${connection.owner} storage ${what}${isRejected || isInterrupted ? ' fails' : ''}`);
+      this.#world.detail(
+        `${connection.owner} storage ${what}${isRejected || isInterrupted ? ' fails' : ''}${call.bytes ? ` (${call.bytes} bytes, ${this.bytes} in use)` : ''}`,
+      );
       await pause(config.storageMs);
       refuseIfDead();
+      if (isFull) throw this.#world.deployment.quotaError();
       if (isRejected || isInterrupted) throw new DiskError(`${call.name} failed`);
       return result;
     } finally {
@@ -132,10 +138,14 @@ export class Disk {
     }
   }
 
+  #exceedsQuota({ bytes }) {
+    return bytes > 0 && this.bytes + bytes > this.quotaBytes;
+  }
+
   /** Only an append can tear: the contract makes `put` and `batch` atomic. */
   #interrupt(call) {
     const [name, effect] = this.#world.random.pick([['is lost'], ['takes effect', call.apply], ['tears', call.tear]]);
-    if (call.keys === undefined) return;
+    if (call.keys === undefined || this.#exceedsQuota(call)) return;
     this.#world.detail(`storage ${call.name} ${call.key} ${effect ? name : 'is lost'}`);
     effect?.();
   }

@@ -4,6 +4,8 @@ import { setImmediate } from 'node:timers';
 import { generator } from '../support/random.mjs';
 
 const START_MS = Date.UTC(2030, 0, 1);
+/** The rest of a longer array stays as it is. A space reserve asks for megabytes, and no simulated storage compresses them. */
+const RANDOM_BYTES_MAX = 256;
 
 /** Resolves when no microtask is left. */
 const idle = () => new Promise((resolve) => setImmediate(resolve));
@@ -32,7 +34,8 @@ class Host {
     Math.random = () => this.#random.next();
     crypto.getRandomValues = (array) => {
       const bytes = new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
-      for (let at = 0; at < bytes.length; at += 1) bytes[at] = this.#random.below(256);
+      const drawn = Math.min(bytes.length, RANDOM_BYTES_MAX);
+      for (let at = 0; at < drawn; at += 1) bytes[at] = this.#random.below(256);
       return array;
     };
   }

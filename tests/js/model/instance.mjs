@@ -91,8 +91,8 @@ export class Instance {
         world.detail(
           `${this.name} ${what}: ${error ? `${error.name} ${error.message}` : outcome.isDone ? 'done' : 'abandoned'}`,
         );
-        const meaning =
-          error && (rejections.includes(error.name) ? 'rejected' : world.deployment.outcomeOf(error, this, request));
+        const isExpected = error && (rejections.includes(error.name) || world.isOverBudget(error));
+        const meaning = error && (isExpected ? 'rejected' : world.deployment.outcomeOf(error, this, request));
         const isDamaged = [error?.reason, error?.cause?.reason].includes('damaged');
         if (isDamaged || (error && !meaning)) world.report(`${what} failed with ${error.name}: ${error.message}`, error);
         else resolve({ ...outcome, isRejected: meaning === 'rejected' });

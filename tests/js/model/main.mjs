@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
+import { SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { countOvertaking, runSeed } from './run.mjs';
@@ -24,7 +25,7 @@ const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
 for (const canary of Object.values(canaries)) {
   for (const list of ['with', 'without']) canary[list] = [...(common?.[list] ?? []), ...(canary[list] ?? [])];
-  canary.without.push('readFaults');
+  canary.without.push('readFaults', ...Object.keys(SCENARIOS));
 }
 const patchErrors = installPatches(canaries, MODEL_BUILD);
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
@@ -94,13 +95,18 @@ async function checkSeeds(all, features, title) {
 async function checkWorkloads() {
   if (!selection.with?.includes('callOrder')) {
     const regressions = (MODEL_SEEDS === undefined && Deployment.regressionSeeds) || [];
-    await checkSeeds([...seeds(Deployment.seeds), ...regressions], selection, 'seeds');
+    const coverage = await checkSeeds([...seeds(Deployment.seeds), ...regressions], selection, 'seeds');
+    checkCoverage('seeds', coverage, Deployment.scenarioCoverage);
   }
   if (selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');
-  const missed = Deployment.coverage.filter((situation) => !(situation in coverage));
-  if (isDefaultRun && missed.length > 0) fail(`the call order seeds have no ${missed.join(', no ')}`);
+  checkCoverage('call order seeds', coverage, Deployment.coverage);
+}
+
+function checkCoverage(title, coverage, expected) {
+  const missed = expected.filter((situation) => !(situation in coverage));
+  if (isDefaultRun && missed.length > 0) fail(`the ${title} have no ${missed.join(', no ')}`);
 }
 
 const controls = new Map();

@@ -128,11 +128,13 @@ class NamedSubscriber {
     try {
       this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
     } catch (error) {
-      if (!instance.needsReopening) throw error;
+      this.hasEnded = table.hasExpiredHistory && /has no stream/.test(error.message);
+      if (!this.hasEnded && !instance.needsReopening) throw error;
     }
   }
 
   async audit({ streams }) {
+    if (this.hasEnded) return;
     await this.#instance.must('drained', () => this.#subscription.drained());
     await this.#world.flush(this.#instance);
     auditHandled(this.#world, this.table, streams);

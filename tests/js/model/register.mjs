@@ -74,12 +74,17 @@ export class Register {
     this.#witness([version], view, version.start);
   }
 
+  /** The versions that a read which began at `start` may return. */
+  current(view, start) {
+    return this.versions.filter((version) => !version.isRejected && version.superseded[view] > start);
+  }
+
   /**
    * Takes in a consistent read that began at `start`. `mayExpire(version)` says whether TTL may have deleted a version. Returns what is
    * wrong with it, or undefined.
    */
   read(label, view, start, mayExpire = () => false) {
-    const current = this.versions.filter((version) => !version.isRejected && version.superseded[view] > start);
+    const current = this.current(view, start);
     const matches = current.filter((version) =>
       version.label === label ? version.expired > start : label === undefined && mayExpire(version),
     );

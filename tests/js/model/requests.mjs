@@ -39,9 +39,9 @@ export class Client {
     return item;
   }
 
-  async put() {
-    const Item = this.item(this.key());
-    await this.#write('put', Item.id, Item, { put: { Item, ReturnValues: 'ALL_OLD' } });
+  put(id = this.key(), bytes = undefined) {
+    const Item = this.item(id, bytes);
+    return this.#write('put', Item.id, Item, { put: { Item, ReturnValues: 'ALL_OLD' } });
   }
 
   async putIfAbsent() {
@@ -67,9 +67,8 @@ export class Client {
     await this.#write('update', id, { id, label }, { update });
   }
 
-  async delete() {
-    const id = this.key();
-    await this.#write('delete', id, undefined, { delete: { Key: { id }, ReturnValues: 'ALL_OLD' } });
+  delete(id = this.key()) {
+    return this.#write('delete', id, undefined, { delete: { Key: { id }, ReturnValues: 'ALL_OLD' } });
   }
 
   /** Puts items of `bytes` each. Without a size, some of the keys are deleted. Returns whether it was acknowledged. */

@@ -10,10 +10,14 @@ import { tick } from './register.mjs';
 import { Restores } from './restores.mjs';
 import { createTables } from './schema.mjs';
 import { reopen, STEPS } from './steps.mjs';
+import { checkErasure } from './unattended/erasure.mjs';
+import { Quota } from './unattended/quota.mjs';
+import { burst, UNATTENDED_STEPS } from './unattended/steps.mjs';
 import { Upgrades } from './upgrades.mjs';
 import { World } from './world.mjs';
 
 const STEP_COUNT = 40;
+const SCENARIO_STEP_COUNT = 15;
 /** A request that takes longer than this hangs. */
 const TIMEOUT_MS = 10 * 60_000;
 
@@ -67,10 +71,33 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
 async function play(world) {
   const { has, random } = world;
   await begin(world);
-  let steps = Object.entries({ ...STEPS, ...world.deployment.steps }).filter(
+  if (has.quotas) {
+    const quota = new Quota(world);
+    await takeSteps(world, random.below(6));
+    await quota.impose();
+    await takeSteps(world, SCENARIO_STEP_COUNT, { ...UNATTENDED_STEPS, ...quota.steps });
+    await quota.lift();
+  } else if (world.config.scenario) await takeSteps(world, SCENARIO_STEP_COUNT, UNATTENDED_STEPS);
+  else await takeSteps(world, STEP_COUNT);
+  if (has.bursts) await burst(world);
+  // What the last audit has seen must also be there after a crash.
+  world.log('audit');
+  const audited = await audit(world);
+  if (has.longSleeps) await checkErasure(world, audited);
+  world.crashAll();
+  world.log('audit');
+  const instance = await audit(world);
+  // The deployment may destroy the database, and audit its successor.
+  world.restores = undefined;
+  await world.deployment.finish(instance);
+}
+
+async function takeSteps(world, stepCount, moreSteps) {
+  const { has, random } = world;
+  let steps = Object.entries({ ...STEPS, ...world.deployment.steps, ...moreSteps }).filter(
     ([, { needs }]) => needs === undefined || has[needs],
   );
-  for (let count = 0; count < STEP_COUNT; count += 1) {
+  for (let count = 0; count < stepCount; count += 1) {
     world.isCalm = false;
     while (!world.instances.some(({ isReady }) => isReady)) await replaceInstance(world);
     const [name, step] = random.pick(steps.flatMap((entry) => Array(entry[1].weight).fill(entry)));
@@ -79,15 +106,6 @@ async function play(world) {
     await step.run(world, world.pickInstance());
     await host.sleep(random.next() * random.pick([0, 10, 60, 400]));
   }
-  // What the last audit has seen must also be there after a crash.
-  world.log('audit');
-  await audit(world);
-  world.crashAll();
-  world.log('audit');
-  const instance = await audit(world);
-  // The deployment may destroy the database, and audit its successor.
-  world.restores = undefined;
-  await world.deployment.finish(instance);
 }
 
 /** Opens another instance if there is room for one. Otherwise waits for one to resume, and at last crashes one. */
@@ -130,7 +148,8 @@ async function begin(world) {
 
 async function watch(world) {
   while (!world.isStopped) {
-    await host.sleep(60_000);
+    // A run may last for a year.
+    await host.sleep(Math.max(60_000, host.elapsed / 100));
     for (const instance of world.instances) {
       const what = instance.overdue(TIMEOUT_MS);
       if (what !== undefined) world.report(`${what} has had no response for ten minutes`);

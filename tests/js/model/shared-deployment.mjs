@@ -6,9 +6,8 @@ import { CANCELLED } from '../shared/hosts/compute.mjs';
 import { FATES, ObjectStore } from '../shared/hosts/object-store.mjs';
 import { customAdapter, denoKv, r2Binding, S3_URL, s3Fetch } from '../shared/hosts/services.mjs';
 import { load } from '../support/compiled.mjs';
-import { Deployment } from './deployment.mjs';
+import { bytesOf, Deployment } from './deployment.mjs';
 import { host } from './host.mjs';
-import { PLAINTEXT } from './requests.mjs';
 import { SHARED_STEPS } from './shared-steps.mjs';
 
 /** Longer than the pin of a crashed instance lasts. */
@@ -51,6 +50,7 @@ export class SharedDeployment extends Deployment {
   hasSingleOwner;
   /** The host and the connection of each instance. */
   #machines = new Map();
+  #quotaBytes = Number.POSITIVE_INFINITY;
   #outages = new Set();
   #creation;
   #isCreating = false;
@@ -59,7 +59,7 @@ export class SharedDeployment extends Deployment {
   constructor(world, { services, stallMs }) {
     super(world);
     const { config, has, random } = world;
-    const service = random.pick(services);
+    const service = has.quotas ? 'custom' : random.pick(services);
     Object.assign(config, {
       service,
       stallMs,
@@ -147,12 +147,13 @@ export class SharedDeployment extends Deployment {
     connection.fateOf = undefined;
   }
 
-  /** Returns a connection, and a function that opens a database over it. */
+  /** Returns a connection, its adapter, and a function that opens a database over it. */
   connect(name, isShared = true) {
     const { config } = this.world;
     const connection = Object.assign(this.store.connect(), { name, isShared, failed: new Set() });
     const storage = ADAPTERS[isShared ? config.service : 'custom'](connection, { ...config, isShared });
-    return { connection, open: (options) => snowglobe.Snowglobe.open({ ...options, storage }) };
+    if (this.world.has.quotas) this.#enforceQuota(storage);
+    return { connection, storage, open: (options) => snowglobe.Snowglobe.open({ ...options, storage }) };
   }
 
   async open(instance, given) {
@@ -242,10 +243,30 @@ export class SharedDeployment extends Deployment {
     return super.outcomeOf(error, instance);
   }
 
-  async audit() {
-    const { world, store } = this;
-    const hasPlaintext = () => [...store.values.values()].some((value) => Buffer.from(value).includes(PLAINTEXT));
-    world.check(!(world.isAlwaysEncrypted && hasPlaintext()), 'an encrypted database has stored plaintext');
+  limitSpace(freeBytes) {
+    this.#quotaBytes = bytesOf(this.storedValues()) + freeBytes;
+  }
+
+  /** Like a bucket's, the quota does not count the writes in flight. */
+  #enforceQuota(adapter) {
+    for (const method of ['put', 'create', 'batch']) {
+      const write = adapter[method];
+      adapter[method] = async (...args) => {
+        const bytes = bytesOf(method === 'batch' ? args[0].map(({ value }) => value) : args);
+        if (bytes === 0 || bytesOf(this.storedValues()) + bytes <= this.#quotaBytes) return write(...args);
+        this.world.detail(`${method} ${args[0][0].key ?? args[0]} exceeds the quota with ${bytes} bytes`);
+        throw this.quotaError();
+      };
+    }
+  }
+
+  storedValues() {
+    return this.store.values.values();
+  }
+
+  /** For the features `readers` and `salvage`. */
+  newAdapter() {
+    return this.connect('a reader', !this.hasSingleOwner).storage;
   }
 
   async finish(instance) {

@@ -84,7 +84,8 @@ export async function reopen(world) {
   const { has, random, config } = world;
   if (has.clockChanges && world.chance(0.4)) moveClock(world);
   if (has.history && world.chance(0.4)) world.history = 35;
-  if (has.encryption && world.keys[0] === undefined && world.chance(0.4)) world.keys = [world.newKey()];
+  // Encrypting a database rewrites it, which needs space.
+  if (has.encryption && !world.quota && world.keys[0] === undefined && world.chance(0.4)) world.keys = [world.newKey()];
   const isPartial = has.partialOpenings && config.regions.length === 3 && world.chance(0.4);
   const absent = isPartial ? random.pick(config.regions) : undefined;
   if (await world.open(config.regions.filter((region) => region !== absent))) return;

@@ -14,6 +14,7 @@ export class TableModel {
   expiresUntilMs = 0;
   /** Whether a request to change its definition may still arrive. */
   hasRequestInDoubt = false;
+  hasExpiredHistory = false;
   /** Times in which a stream is known to have been enabled: `{ region, arn, from, until }`. */
   streamWindows = [];
   /** Stream records that were read, by ARN and sequence number: `{ summary, at }`. */
@@ -75,9 +76,28 @@ export class TableModel {
   /** Takes in a consistent read that began at `start`. */
   read(source, region, id, item, start) {
     if (item !== undefined) this.#versionOf(source, item);
-    const mayExpire = (version) => version.item?.expires * 1000 <= Math.min(host.latest, this.expiresUntilMs);
-    const wrong = this.register(id).read(item?.label, this.view(region), start, mayExpire);
+    const wrong = this.register(id).read(item?.label, this.view(region), start, (version) => this.#mayExpire(version));
     this.#world.check(wrong === undefined, `${source} of ${this.name} ${id} in ${region}: ${wrong}`);
+  }
+
+  /** The same for a scan. */
+  readAll(region, items, start) {
+    const found = new Map(items.map((item) => [item.id, item]));
+    for (const id of new Set([...this.items.keys(), ...found.keys()])) this.read('a scan', region, id, found.get(id), start);
+  }
+
+  /** Checks a copy of a local table that was taken after `start`. The model learns nothing: the copy may have a write that is then lost. */
+  checkSnapshot(source, items, start) {
+    const found = new Map(items.map((item) => [item.id, this.#versionOf(source, item).label]));
+    for (const [id, register] of this.items) {
+      const [label, current] = [found.get(id), register.current(0, start)];
+      const isCurrent = current.some((version) => version.label === label || (label === undefined && this.#mayExpire(version)));
+      this.#world.check(isCurrent, `${source} has ${this.name} ${id} ${label ?? 'absent'}, expected ${current.join(' or ')}`);
+    }
+  }
+
+  #mayExpire({ item }) {
+    return item?.expires * 1000 <= Math.min(host.latest, this.expiresUntilMs);
   }
 
   /** Takes in an item from a source that may be stale. */
@@ -139,6 +159,13 @@ export class TableModel {
   noteStream(region, arn) {
     const isKnown = this.streamWindows.some((window) => window.arn === arn && window.until === Number.POSITIVE_INFINITY);
     if (!isKnown) this.streamWindows.push({ region, arn, from: tick(), until: Number.POSITIVE_INFINITY });
+  }
+
+  /** So much time has passed that its stream records and points in time may be gone. */
+  noteHistoryExpired() {
+    this.hasExpiredHistory = true;
+    this.streamWindows = [];
+    this.points = [];
   }
 
   /** Forgets what became known after a moment: see `Register.forgetAfter`. */

@@ -13,6 +13,7 @@ const REGION_LATENCIES_MS = [
   [5, 40],
   [100, 300],
 ];
+const MEMORY_LIMITS = [64, 96].map((megabytes) => megabytes * 1024 * 1024);
 
 class ModelFailure extends Error {}
 
@@ -34,6 +35,10 @@ export class World {
   administrator;
   /** Restores a backup during faults, if the run does that. */
   restores;
+  /** Set while the storage has a quota. */
+  quota;
+  /** Whether a burst may exhaust the memory. */
+  isOverloaded = false;
   /** The first thing that went wrong. */
   failure;
   /** True while the tables are created, and during audits. No fault may be injected then. */
@@ -62,7 +67,7 @@ export class World {
     this.seed = seed;
     this.random = generator(Math.imul(seed + 1, 0x9e3779b1));
     // Not drawn, so that the canaries can run without it on the same seeds.
-    this.config = configOf(this.random, Deployment, { readFaults: seed % 3 === 1, ...forced });
+    this.config = configOf(seed, this.random, Deployment, { readFaults: seed % 3 === 1, ...forced });
     this.has = this.config.has;
     this.can = Object.fromEntries(Deployment.capabilities.map((name) => [name, true]));
     this.ledger = new Ledger(this);
@@ -168,6 +173,15 @@ export class World {
     await this.deployment.heal();
   }
 
+  /** Whether a budget has rejected a request before its execution. That needs no fault. */
+  isOverBudget({ name, message }) {
+    if (name !== 'ServiceUnavailable') return false;
+    if (this.quota && message.includes('The storage is full')) this.count('rejections for space');
+    else if (this.isOverloaded && message.includes('Not enough memory')) this.count('rejections for memory');
+    else return false;
+    return true;
+  }
+
   /** To be called when a storage call begins. It may crash all instances. */
   noteStorageCall(what) {
     if (this.callsUntilCrash-- === 0) this.crashAll(`at ${what}`);
@@ -195,6 +209,7 @@ export class World {
       seed: this.seed,
       durability: has.relaxed ? 'relaxed' : 'strict',
       ...((has.smallCache || has.readFaults) && { cacheBytes: random.pick([0, 30_000]) }),
+      ...(has.bursts && this.deployment.canLimitMemory && { memoryLimitBytes: random.pick(MEMORY_LIMITS) }),
       ...(latencyMs && { cluster: { network: { latencyMs } } }),
       ...(this.history && { history: this.history }),
       ...this.upgrades?.options(),
@@ -249,6 +264,11 @@ export class World {
 
   async closeAll() {
     for (const instance of [...this.instances]) await this.close(instance);
+  }
+
+  /** Closes all instances, crashes them, or does neither. */
+  async interrupt() {
+    await this.random.pick([() => this.closeAll(), () => this.crashAll(), () => {}])();
   }
 
   crash(instance, where = '') {

@@ -25,6 +25,20 @@ export const common = {
 };
 
 export default {
+  'a full storage releases its reserve': {
+    file: 'persistence/reserve.js',
+    find: 'async resize(bytes) {',
+    replace: '$& if (CANARY && bytes === 0) return 0;',
+    with: ['quotas'],
+    seed: 0,
+  },
+  'obsolete data is deleted by its deadline': {
+    file: PERSISTENCE,
+    find: 'async cleanUp() {',
+    replace: '$& if (CANARY) return;',
+    with: ['longSleeps'],
+    seed: 0,
+  },
   'a strict write is acknowledged only when it is stored': {
     file: PERSISTENCE,
     find: 'if (wait === Wait.Nothing',

@@ -24,6 +24,7 @@ export default class Core extends DiskDeployment {
 
   constructor(world) {
     super(world, { hasLock: world.chance(0.5) });
+    world.has.salvage = false;
   }
 
   /** The bundle is not patched, so its read faults are in the adapter. */

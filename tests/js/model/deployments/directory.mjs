@@ -6,7 +6,6 @@ import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
-import { PLAINTEXT } from '../requests.mjs';
 import { clientOf, STEPS, traffic } from '../steps.mjs';
 
 const ROOT = '/data';
@@ -76,10 +75,12 @@ export default class Directory extends Deployment {
     return () => this.#outages.delete(outage);
   }
 
-  async audit() {
-    const { world } = this;
-    const hasPlaintext = () => [...this.#volume.copy(ROOT).values()].some((bytes) => bytes?.includes(PLAINTEXT));
-    world.check(!(world.isAlwaysEncrypted && hasPlaintext()), 'an encrypted database has stored plaintext');
+  limitSpace(freeBytes) {
+    this.#volume.quotaBytes = this.#volume.usedBytes + freeBytes;
+  }
+
+  storedValues() {
+    return this.#volume.copy(ROOT).values();
   }
 
   #onCall(instance, name, path) {
@@ -164,6 +165,8 @@ export default class Directory extends Deployment {
 
   /** The copy is current, so it has every acknowledged write, and also the owner's lock. */
   #replaceByCopy() {
+    // It would not fit beside the files that are open.
+    if (this.world.quota) return;
     this.#dispossess();
     const copy = this.#volume.copy(ROOT);
     this.#volume.remove(ROOT);

@@ -8,6 +8,7 @@ import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { evictBusyEngines, evictIdleEngines, freeAllEngines } from '../objects/engines.mjs';
+import { limitSpace, valuesOf } from '../objects/storage.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('index.js');
 
@@ -26,7 +27,7 @@ export default class OwnClass extends Deployment {
   ];
   static features = { relaxed: 0.5, observers: 0.9, crashes: 0.3, restarts: 0.3, checkpoints: 0.2, manyItems: 0.03 };
 
-  #object = new SimulatedObject(() => ({}), { build, hasSqlite: this.world.chance(0.5) });
+  #object = new SimulatedObject(() => ({}), { build, hasSqlite: this.world.chance(0.5) || this.world.has.quotas === true });
   /** So many of the next storage calls are followed by an eviction, at random. */
   #evictions = 0;
 
@@ -52,6 +53,23 @@ export default class OwnClass extends Deployment {
   /** The model sees responses before the output gate, so a crash must keep the writes that it would have waited for. */
   crash() {
     this.#object.reset('late crash');
+  }
+
+  /** An eviction can interrupt the last commit. */
+  outcomeOf(error, instance, { what }) {
+    return what === 'close' && instance.isDisturbed && /evicted/.test(error.message)
+      ? 'unknown'
+      : super.outcomeOf(error, instance);
+  }
+
+  /** An object does not expect its limit to change while it runs. */
+  limitSpace(freeBytes) {
+    limitSpace([this.#object], freeBytes);
+    this.world.crashAll();
+  }
+
+  storedValues() {
+    return valuesOf([this.#object]);
   }
 
   stop() {

@@ -25,7 +25,9 @@ export default class Shared extends SharedDeployment {
     const { has } = world;
     has.singleOwner &&= !has.lambda;
     has.observers &&= !has.lambda;
+    has.readers = has.salvage = true;
     super(world, { services: has.lambda ? ['s3'] : ['s3', 'r2', 'kv', 'custom'], stallMs: 20_000 });
+    this.worksOnlyInRequests = has.lambda;
   }
 
   newHost() {

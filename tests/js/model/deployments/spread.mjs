@@ -42,7 +42,8 @@ export default class Spread extends ObjectDeployment {
   constructor(world) {
     super(world);
     const { has, random, config } = world;
-    config.splitBytes = has.checkpoints || has.manyItems ? 900_000 : random.pick([3_000, 6_000]);
+    config.splitBytes = has.checkpoints || has.manyItems || has.bursts ? 900_000 : random.pick([3_000, 6_000]);
+    if (has.quotas) config.splitBytes = 100_000;
     this.namespace.members.splitBytes = config.splitBytes;
   }
 
@@ -55,6 +56,12 @@ export default class Spread extends ObjectDeployment {
       await db.documentClient().put({ TableName: CHANGE_LOG, Item: { id: `p${id}`, padding } });
     }
     return db;
+  }
+
+  /** Shards must not split any more, or they would never be full. */
+  prepareQuota() {
+    this.namespace.members.splitBytes = 1e9;
+    this.limitSpace(Number.POSITIVE_INFINITY);
   }
 
   /** Adds enough for about one more split. */

@@ -36,6 +36,7 @@ export default class Tabs extends Deployment {
   static optInFeatures = ['staleLeaders', 'idleClearing'];
 
   isConcurrent = true;
+  canLimitMemory = false;
   steps = {
     // Each new version closes the other tabs, so such openings do not overlap.
     anotherInstance: {
@@ -139,12 +140,32 @@ export default class Tabs extends Deployment {
     return () => update(this.#outages.delete(outage));
   }
 
+  limitSpace(freeBytes) {
+    this.#browser.quotaBytes = this.#browser.databases.usedBytes + freeBytes;
+  }
+
+  storedValues() {
+    return this.#browser.databases.get('snowglobe:db').values();
+  }
+
+  async passTime(ms) {
+    this.#browser.now += ms;
+    await host.sleep(SETTLE_MS);
+    return false;
+  }
+
   /** A failover alone fails no request, except as docs/tabs.md says under "Failover guarantees". */
   outcomeOf(error, instance) {
     const { has } = this.world;
     const { version, hasLostConnection, wasPaused } = this.#pages.get(instance);
     const mayCheckpoint =
-      has.shortJournal || has.checkpoints || has.compactions || has.manyItems || has.indexChanges || has.restores;
+      has.shortJournal ||
+      has.checkpoints ||
+      has.compactions ||
+      has.manyItems ||
+      has.indexChanges ||
+      has.restores ||
+      this.world.config.scenario;
     const isEnding = instance.isClosing || version < this.#requested;
     const isExcused = {
       InternalServerError: isEnding || hasLostConnection || !has.webLocks || (wasPaused && mayCheckpoint),

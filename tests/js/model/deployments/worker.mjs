@@ -13,6 +13,7 @@ export default class Worker extends SharedDeployment {
 
   /** docs/scaling.md has this limit. */
   awaitedCalls = ['fork', 'snapshot'];
+  worksOnlyInRequests = true;
 
   constructor(world) {
     // Waiting requests poll, which makes long stalls expensive.

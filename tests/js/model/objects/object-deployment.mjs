@@ -10,6 +10,7 @@ import { STEPS, traffic } from '../steps.mjs';
 import { ApplicationAlarm, StreamHandler } from './application.mjs';
 import { evictIdleEngines, freeAllEngines } from './engines.mjs';
 import { Faults } from './faults.mjs';
+import { limitSpace, valuesOf } from './storage.mjs';
 import { PRODUCTS, Template } from './template.mjs';
 
 const HOUR_MS = 3_600_000;
@@ -36,6 +37,7 @@ export class ObjectDeployment extends Deployment {
 
   maxInstances = 2;
   isConcurrent = true;
+  canClose = false;
   #template = new Template(this.world);
   #handler = new StreamHandler(this.world);
   #alarm;
@@ -61,7 +63,7 @@ export class ObjectDeployment extends Deployment {
     super(world);
     const { pick, next } = world.random;
     const config = Object.assign(world.config, {
-      hasSqlite: world.chance(0.6),
+      hasSqlite: world.chance(0.6) || world.has.quotas === true,
       idleMs: pick([10_000, 140_000]),
       networkMs: pick([1, 10, 40]),
       handlerFailures: pick([0, 0.2, 0.6]),
@@ -134,7 +136,22 @@ export class ObjectDeployment extends Deployment {
   }
 
   inject(kind) {
-    return this.faults.outage(kind);
+    return this.faults.outage(kind === 'full' && this.world.quota ? 'down' : kind);
+  }
+
+  /** An object does not expect its limit to change while it runs. */
+  limitSpace(freeBytes) {
+    limitSpace(this.namespace.objects, freeBytes);
+    this.#reset(this.namespace.objects);
+  }
+
+  storedValues() {
+    return valuesOf(this.namespace.objects);
+  }
+
+  async passTime(ms) {
+    await host.sleep(ms);
+    return true;
   }
 
   #reset(objects) {
@@ -194,7 +211,8 @@ export class ObjectDeployment extends Deployment {
   async heal() {
     await this.faults.end();
     await this.world.joinTasks();
-    await this.quiesce();
+    // Background work may have to wait for space.
+    await (this.world.quota ? host.sleep(60_000) : this.quiesce());
   }
 
   /** Sends no request: alarms must finish all work, and then end. While faults last, every retry may fail. */
