@@ -66,9 +66,9 @@ export const SCENARIOS = {
 /** A scenario brings its own load. */
 const LOADS = ['checkpoints', 'manyItems', 'steadyWrites', 'shortOpenings'];
 
-function scenarioOf(seed, forced) {
+function scenarioOf(seed, forced, optIn) {
   const names = forced.callOrder ? [] : Object.keys(SCENARIOS).filter((name) => forced[name] !== false);
-  return names.find((name) => forced[name]) ?? names.find((name) => SCENARIOS[name].seeds.includes(seed % 16));
+  return names.find((name) => forced[name]) ?? names.find((name) => !optIn.includes(name) && SCENARIOS[name].seeds.includes(seed % 16));
 }
 
 const CAPABILITIES = Object.keys(FEATURES_BY_CAPABILITY);
@@ -90,10 +90,10 @@ function rejectUnknown(kind, names, known) {
 export function configOf(
   seed,
   { next, pick },
-  { capabilities, features, optInFeatures },
+  { capabilities, features, optInFeatures, optInScenarios },
   { callOrder, readFaults, ...selected },
 ) {
-  const scenario = scenarioOf(seed, { callOrder, ...selected });
+  const scenario = scenarioOf(seed, { callOrder, ...selected }, optInScenarios);
   const excluded = scenario ? [...LOADS, ...SCENARIOS[scenario].excludes] : [];
   const forced = { ...Object.fromEntries(excluded.map((name) => [name, false])), ...selected, ...(callOrder && CALL_ORDER) };
   rejectUnknown('capability', capabilities, CAPABILITIES);

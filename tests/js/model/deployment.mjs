@@ -24,7 +24,9 @@ export class Deployment {
   static callOrderSeeds = 2;
   /** The situations that those seeds must reach, by the names given to `world.count()`. */
   static coverage = ['overtaking requests'];
-  /** The same for the seeds of the main workload. */
+  /** The scenarios that only `MODEL_WITH` selects. */
+  static optInScenarios = [];
+  /** What the seeds of the main workload must reach. */
   static scenarioCoverage = ['rejections for space', 'erasures'];
   /** What it supports beyond tables, items, transactions, GSIs, TTL and the Streams API. config.mjs lists the names. */
   static capabilities = [];

@@ -10,6 +10,9 @@ export default class Worker extends SharedDeployment {
   static seeds = 10;
   static capabilities = capabilitiesOf('worker', { untested: ['regions', 'cluster', 'upgrades', 'clockChanges'] });
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
+  /** Waiting requests poll, which makes these expensive. */
+  static optInScenarios = ['quotas', 'bursts'];
+  static scenarioCoverage = ['erasures'];
 
   /** docs/scaling.md has this limit. */
   awaitedCalls = ['fork', 'snapshot'];
