@@ -68,7 +68,10 @@ const LOADS = ['checkpoints', 'manyItems', 'steadyWrites', 'shortOpenings'];
 
 function scenarioOf(seed, forced, optIn) {
   const names = forced.callOrder ? [] : Object.keys(SCENARIOS).filter((name) => forced[name] !== false);
-  return names.find((name) => forced[name]) ?? names.find((name) => !optIn.includes(name) && SCENARIOS[name].seeds.includes(seed % 16));
+  return (
+    names.find((name) => forced[name]) ??
+    names.find((name) => !optIn.includes(name) && SCENARIOS[name].seeds.includes(seed % 16))
+  );
 }
 
 const CAPABILITIES = Object.keys(FEATURES_BY_CAPABILITY);

@@ -10,13 +10,13 @@ export default {
       },
       { file: 'storage/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 0,
+    seed: 16,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'storage/folder-holder.js',
     find: 'if (!host.mayBeRunning(holder.pid)) return false;',
     replace: '$& if (CANARY) return true;',
-    seed: 0,
+    seed: 1,
   },
   'a mandatory lock is not kept': {
     file: 'storage/folder-lock.js',
@@ -28,7 +28,7 @@ export default {
     file: 'storage/folder.js',
     find: 'return this.#lock.confirm();',
     replace: 'if (!CANARY) $&',
-    seed: 4,
+    seed: 10,
   },
   'the lock is checked for a consistent read': {
     file: 'persistence/persistence.js',
@@ -40,7 +40,7 @@ export default {
     file: 'storage/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 5,
+    seed: 2,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'storage/folder-staging.js',

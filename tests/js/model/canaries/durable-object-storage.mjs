@@ -6,7 +6,7 @@ export default {
     find: '&& !lease.hasUnstoredWrites',
     replace: '&& (CANARY || !lease.hasUnstoredWrites)',
     with: ['relaxed'],
-    seed: 1,
+    seed: 0,
   },
   'an engine is idle only when it has stored everything': {
     file: 'durable-object/lease.js',

@@ -45,7 +45,7 @@ export default {
     file: PERSISTENCE,
     find: 'if (this.#isInDoubt',
     replace: '$& && !CANARY',
-    seed: 0,
+    seed: 1,
   },
   'ownership is checked before a missing segment counts as damage': {
     with: ['smallCache'],
@@ -76,13 +76,13 @@ export default {
     file: FENCING,
     find: 'if (!others.includes(term)',
     replace: '$& || CANARY',
-    seed: 6,
+    seed: 17,
   },
   'skipped epochs are void': {
     file: RECOVERY,
     find: '|| isSkipped(term)',
     replace: '$& && !CANARY',
-    seed: 5,
+    seed: 0,
   },
   'a late root with a void batch is void': {
     file: RECOVERY,

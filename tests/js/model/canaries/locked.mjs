@@ -37,7 +37,7 @@ export default {
     find: 'async cleanUp() {',
     replace: '$& if (CANARY) return;',
     with: ['longSleeps'],
-    seed: 0,
+    seed: 1,
   },
   'a strict write is acknowledged only when it is stored': {
     file: PERSISTENCE,
@@ -92,7 +92,7 @@ export default {
     file: JOURNAL,
     find: 'number > this.#checkpointed',
     replace: '($& || CANARY)',
-    seed: 0,
+    seed: 5,
   },
   'segments are stored before their root': {
     file: LOG,

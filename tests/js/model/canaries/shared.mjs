@@ -31,14 +31,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 0,
+    seed: 7,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'shared/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 5,
+    seed: 8,
   },
   'a slot is written conditionally': {
     file: 'shared/slots.js',
@@ -57,7 +57,7 @@ export default {
     find: 'this.#confirmedThrough = arrived;',
     replace: 'this.#confirmedThrough = CANARY ? tasks.lastNumber : arrived;',
     with: ['suspensions'],
-    seed: 16,
+    seed: 13,
   },
   'a batch has no part of a request in flight': {
     file: 'shared/rounds.js',
@@ -71,7 +71,7 @@ export default {
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 13,
+    seed: 1,
   },
   'a created slot counts only above the floor': {
     file: 'shared/log.js',
@@ -99,7 +99,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 15,
+    seed: 6,
   },
   'a failed conditional write may arrive later': {
     file: 'shared/log.js',
@@ -107,7 +107,7 @@ export default {
     // Every eighth attempt keeps the rule, or an outage would be retried without end.
     replace: '(CANARY && slot.attempt % 8 !== 0) || $&',
     with: ['commitFaults'],
-    seed: 6,
+    seed: 1,
   },
   'a write in doubt is not executed again': {
     file: 'shared/backend.js',
@@ -135,7 +135,7 @@ export default {
     find: 'await log.publish({ generation, slot: slot })',
     replace: '$&.catch((error) => CANARY || Promise.reject(error))',
     with: ['commitFaults'],
-    seed: 3,
+    seed: 1,
   },
   'the slots after the previous root are retained': {
     file: 'shared/slot-log.js',

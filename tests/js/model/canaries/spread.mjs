@@ -6,7 +6,7 @@ export default {
     find: "await session.whenStored('write');",
     replace: 'if (!CANARY) $&',
     with: ['startsSplit', 'resets', 'outages', 'fatalOutages', 'transactions'],
-    seed: 0,
+    seed: 7,
   },
   "a child's handler waits for its parent's": {
     file: 'cloudflare/spread/spread.js',

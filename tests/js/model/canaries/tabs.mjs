@@ -44,14 +44,14 @@ export default {
     find: '{ client, number, acknowledged, isRetry } :',
     replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
-    seed: 2,
+    seed: 8,
   },
   'a cached response is kept until its client has it': {
     file: 'remote/client.js',
     find: 'acknowledged: oldest - 1',
     replace: 'acknowledged: (CANARY ? number : oldest) - 1',
     ...FAILOVERS,
-    seed: 14,
+    seed: 9,
   },
   'a former leader resends its own write only if nothing was stored': {
     file: 'remote/failover.js',
@@ -82,7 +82,7 @@ export default {
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],
     without: ['relaxed', 'outages', 'fatalOutages'],
-    seed: 0,
+    seed: 1,
   },
   'a write needs a lease': {
     file: FENCE,

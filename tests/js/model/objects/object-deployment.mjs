@@ -246,7 +246,10 @@ export class ObjectDeployment extends Deployment {
     await this.quiesce({ hasFaults: true });
     await this.heal();
     const left = namespace.objects.find(({ disk }) => disk.values.size > 0 || disk.alarm !== undefined);
-    world.check(left === undefined, `destroy() has left [${[...(left?.disk.values.keys() ?? [])]}] and the alarm ${left?.disk.alarm?.time} in ${left?.id}`);
+    world.check(
+      left === undefined,
+      `destroy() has left [${[...(left?.disk.values.keys() ?? [])]}] and the alarm ${left?.disk.alarm?.time} in ${left?.id}`,
+    );
 
     this.#handler = new StreamHandler(world);
     await this.#template.register(instance.db(world.config.regions[0]));
