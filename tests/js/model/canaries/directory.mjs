@@ -46,13 +46,13 @@ export default {
     file: 'storage/folder-staging.js',
     find: 'await files.rm(former,',
     replace: 'if (!CANARY) $&',
-    seed: 61,
+    seed: 56,
   },
   'a file is flushed before it is renamed': {
     file: 'storage/folder-staging.js',
     find: 'await file.sync();',
     replace: 'if (!CANARY) $&',
-    seed: 4,
+    seed: 2,
   },
   'a new name is flushed': {
     file: 'storage/folder.js',

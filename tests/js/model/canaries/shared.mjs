@@ -149,7 +149,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 25,
+    seed: 21,
   },
   'a pin retains segments': {
     file: 'shared/slot-log.js',
@@ -157,7 +157,7 @@ export default {
     replace: '$& && !CANARY',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 6,
+    seed: 0,
   },
   'a read of a deleted segment is repeated': {
     file: 'shared/engines.js',
