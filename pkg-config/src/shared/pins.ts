@@ -1,6 +1,7 @@
 // A pin keeps all instances from deleting segments while one of them reads the whole database. It expires, because its owner may crash. A pin
 // that expires too early fails the read, and damages nothing.
 import { backgroundTimeout, clearHostTimeout } from '../base/host-timers.js';
+import { storedKeys } from '../storage/values.js';
 import type { SharedStore } from './engines.js';
 import { PLACEHOLDER, randomId } from './keys.js';
 
@@ -33,4 +34,9 @@ export async function pin({ log: { keys }, storage }: SharedStore): Promise<() =
     clearHostTimeout(timer);
     return remove(key);
   };
+}
+
+export async function hasLivePin({ storage, database, log: { keys } }: SharedStore): Promise<boolean> {
+  const drafts = keys?.parse('draft', await storedKeys(storage, database, keys.prefix('draft'))) ?? [];
+  return drafts.some(({ numbers }) => isLivePin(numbers));
 }

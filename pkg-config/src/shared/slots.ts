@@ -2,6 +2,7 @@
 import { joined } from '../base/bytes.js';
 import { crc32 } from '../base/checksum.js';
 import { StorageError } from '../base/storage-error.js';
+import { reasonOf } from '../persistence/driver.js';
 import { newerRelease, rejectIfEncrypted } from '../persistence/recovery.js';
 import type { SharedStorage } from '../storage/adapter.js';
 import { partKey, SHARED_FORMAT } from '../storage/keys.js';
@@ -89,7 +90,12 @@ export class Slots {
     const copies = copiesFor(number, earlier, bare.length, storage.maxValueBytes);
     const value = copies.length === 0 ? bare : encodeSlot({ ...slot, copies });
     const parts = partsOf(storage, keys.key('slot', number, writer, attempt), value);
-    if (parts.length === 1) return storage.create(keys.key('slot', number), parts[0]!.value);
+    if (parts.length === 1) {
+      const created = storage.create(keys.key('slot', number), parts[0]!.value);
+      // Copies are optional, and a full store needs a slot to start reclaiming space.
+      const retry = (error: unknown) => (reasonOf(error) === 'full' ? this.create(number, slot, []) : Promise.reject(error));
+      return copies.length === 0 ? created : Promise.resolve(created).catch(retry);
+    }
     await inWindows(parts, ({ key, value }) => storage.put(key, value));
     const reference = encodeSlot({ writer, attempt, parts: parts.length, payload: new Uint8Array(0) });
     return storage.create(keys.key('slot', number), reference);

@@ -83,7 +83,9 @@ export class Space {
     // Without any margin, the index for TTL would not be built.
     const margin = Math.max(((this.#room ?? target) - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
-    engine.limitWrites(batchBytes, this.#firstCheckpoint, margin, isPaused, rejects);
+    // Checkpoint 1 cuts no segment. A merge then writes only the live rows, which may fit where a cut does not.
+    const lacksRoom = (this.#room ?? target) < target / 2;
+    engine.limitWrites(batchBytes, lacksRoom ? 1 : this.#firstCheckpoint, margin, isPaused, rejects);
   }
 
   /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */
@@ -92,9 +94,9 @@ export class Space {
     const target = this.#target(loaded, bytes);
     const { generation } = loaded;
     if (!mayShrink && target <= (this.#known.generation === generation ? this.#known.bytes : 0)) return true;
-    // After any other failure, writes continue without it until the next root.
+    // After any other failure, this batch continues without it.
     const held = await this.#resize(target, mayShrink).catch(() => Number.POSITIVE_INFINITY);
-    this.#known = { generation, bytes: held };
+    this.#known = { generation, bytes: Number.isFinite(held) ? held : 0 };
     if (held < target && !this.isFull) {
       if (this.#isTight) this.#demand = { bytes: target, groupBytes: this.log!.groupBytes };
       await this.release();

@@ -6,6 +6,7 @@ import type { Step, StepOutcome } from './committer.js';
 import { Compaction } from './compaction.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { Notice } from './notices.js';
+import { hasLivePin } from './pins.js';
 
 /** How often an idle instance with obsolete data looks at the clock, and when a failed cleanup is retried. */
 const CHECK_MS = 10 * 60_000;
@@ -138,6 +139,8 @@ export class Upkeep {
     }
     if (await space.refill(this.host.loaded())) return;
     if (log.position <= (log.notices?.get(Notice.Full) ?? 0)) return;
+    // Merges would use up the reserve, and their inputs could not be deleted.
+    if (await hasLivePin(this.store)) return;
     await space.release();
     try {
       await Promise.allSettled([this.#reclaim()]);

@@ -260,6 +260,11 @@ export class SharedDeployment extends Deployment {
     }
   }
 
+  /** The pin of a reader that has crashed keeps all segments for ten minutes. */
+  async outlastPins() {
+    if ([...this.store.values.keys()].some((key) => /\/draft\/\w+-0+-/.test(key))) await host.sleep(601_000);
+  }
+
   storedValues() {
     return this.store.values.values();
   }

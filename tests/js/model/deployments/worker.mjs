@@ -10,7 +10,7 @@ export default class Worker extends SharedDeployment {
   static seeds = 10;
   static capabilities = capabilitiesOf('worker', { untested: ['regions', 'cluster', 'upgrades', 'clockChanges'] });
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
-  /** Waiting requests poll, which makes these expensive. Seed 3 of `quotas` fails: the store stays full. */
+  /** Waiting requests poll, which makes these expensive. */
   static optInScenarios = ['quotas', 'bursts'];
   static scenarioCoverage = ['erasures'];
 

@@ -61,6 +61,7 @@ export class Quota {
     await (world.chance(0.6) ? this.#deleteAll(instance) : this.#drop(instance));
     await world.flush(instance);
     await world.interrupt();
+    await world.deployment.outlastPins?.();
     await this.#expectWrites(await recover(world));
     world.log('the quota is removed');
     world.deployment.limitSpace(Number.POSITIVE_INFINITY);
