@@ -102,6 +102,8 @@ export class Persistence<Engine extends StoredEngine> {
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
+  /** A backfill keeps its input stored, so a cleanup is repeated after it. A small one would request no checkpoint. */
+  #awaitsBackfill = false;
   #cleaning: Promise<void> | undefined;
   #cleanupResumesAt = 0;
   /** Set while the storage is full: the time until it is checked for space again. */
@@ -179,6 +181,7 @@ export class Persistence<Engine extends StoredEngine> {
   /** To be called after anything that may have changed the state. */
   touch(needsCheckpoint = false): void {
     this.#unload.touch();
+    if (this.#awaitsBackfill) void this.cleanUp();
     if (needsCheckpoint) void this.#request('checkpoint');
     if (this.#outage !== undefined) {
       if (Date.now() >= this.#retryAt) this.#retry();
@@ -304,12 +307,16 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Deletes obsolete data, if that was due at the engine's last call. A failure is reported as an event, and moves the deadline. */
   async cleanUp(): Promise<void> {
-    const isDue = this.#driver.use((engine) => engine.cleanupDue() <= engine.now());
+    const isDue = this.#driver.use(
+      (engine) => engine.cleanupDue() <= engine.now() || (this.#awaitsBackfill && !engine.isBackfilling()),
+    );
     if (isDue && this.#outage === undefined && this.#closing === undefined && Date.now() >= this.#cleanupResumesAt) {
       const end = (): void => {
         this.#cleaning = undefined;
         if (isWorkerd && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
+        if (this.#awaitsBackfill && !this.#driver.use((engine) => engine.isBackfilling())) void this.cleanUp();
       };
+      if (this.#cleaning === undefined) this.#awaitsBackfill = this.#engine.isBackfilling();
       this.#cleaning ??= this.#merge('cleanup', CLOSING_CLEANUPS).then(end, end);
     }
     await this.#cleaning;

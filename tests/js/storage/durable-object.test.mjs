@@ -59,13 +59,15 @@ for (const [itemBytes, average] of [
     const doc = db.documentClient();
     const plot = 'x'.repeat(itemBytes);
     const puts = 4_000;
+    const reserveMarker = () => objects.kept.get('snowglobe/reserve/00000000');
     const before = objects.rows;
     for (let n = 0; n < puts; n += 1) {
-      const rows = objects.rows;
+      const [rows, reserve] = [objects.rows, reserveMarker()];
       await doc.put({ TableName: movieTable.TableName, Item: { year: n % 1_000, title: 'Rush', n, plot } });
+      if (n < 240) await new Promise(setImmediate);
       const written = objects.rows - rows;
-      // The first checkpoint comes after 512 KB.
-      if (n < 240) assert.ok(written === 1 || written === 2, `put ${n} wrote ${written} rows`);
+      // The first checkpoint comes after 512 KB. The average includes the growth of the reserve.
+      if (n < 240 && reserve === reserveMarker()) assert.ok(written === 1 || written === 2, `put ${n} wrote ${written} rows`);
     }
     assert.ok([...objects.kept.keys()].some((key) => key.includes('/segment/')));
     await db.close();
