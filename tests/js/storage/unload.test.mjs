@@ -121,7 +121,7 @@ for (const event of ['beforeunload', 'visibilitychange']) {
       }
     };
     storage.isHolding = true;
-    const writes = range(20).map((id) => put(id, 200_000));
+    const writes = range(20).map((id) => put(id, 100_000));
     await advanceTo(/segment/);
     writes.push(put(20));
     dispatch(event);
