@@ -141,7 +141,8 @@ export class SlotLog implements CommitLog {
   }
 
   async #discard(location: Location): Promise<void> {
-    const { database, storage } = this.store;
+    const { database, space, storage } = this.store;
+    space.skipsCuts = this.loaded.isFull === true && !space.skipsCuts;
     this.#attempt.fits = () => false;
     await deleteKeys(storage, await storedKeys(storage, database, attemptPrefix(database, location)));
   }

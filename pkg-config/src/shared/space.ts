@@ -28,6 +28,8 @@ export class Space {
   log: SharedLog | undefined;
   /** Whether this instance has released the reserve, and not tried to refill it. */
   isReleased = false;
+  /** Alternates while merges do not fit. Without cuts, one writes only the live rows. */
+  skipsCuts = false;
   /** Set from a lack of space until this instance has refilled the reserve. There may be no room for a notice. */
   #isExhausted = false;
   #tightUntil = 0;
@@ -78,14 +80,14 @@ export class Space {
     const { engine, catalogue } = loaded;
     // Changes that were admitted earlier may grow the data. Their commit fails in `cover`.
     loaded.isFull = this.isFull && (loaded.isFull || engine.isSaved());
+    this.skipsCuts &&= loaded.isFull;
     this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
     const target = loaded.isFull ? this.#target(loaded) : 0;
     // Without any margin, the index for TTL would not be built.
     const margin = Math.max(((this.#room ?? target) - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
-    // Checkpoint 1 cuts no segment. A merge then writes only the live rows, which may fit where a cut does not.
-    const lacksRoom = (this.#room ?? target) < target / 2;
-    engine.limitWrites(batchBytes, lacksRoom ? 1 : this.#firstCheckpoint, margin, isPaused, rejects);
+    // No segment precedes checkpoint 1, so none is cut.
+    engine.limitWrites(batchBytes, this.skipsCuts ? 1 : this.#firstCheckpoint, margin, isPaused, rejects);
   }
 
   /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */
