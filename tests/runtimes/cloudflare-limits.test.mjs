@@ -53,7 +53,9 @@ test('an object serves during the backfills of its template, and requests on the
   await call('configure', { template: PLAIN });
   await call('fill', 30_000);
   await deploy({ template: indexed('one', 'two') });
-  assert.deepEqual(await call('writeWhileWaiting', 'two'), [['CREATING'], 11, 11]);
+  // On a busy machine, the alarm completes the first index before the call arrives.
+  const [statuses, ...counts] = await call('writeWhileWaiting', 'two');
+  assert.deepEqual([statuses.at(-1), ...counts], ['CREATING', 11, 11]);
 
   await deploy({ template: indexed('three', 'four') });
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };

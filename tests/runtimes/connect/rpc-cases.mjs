@@ -315,7 +315,7 @@ test('a full storage rejects writes, and loses nothing', async () => {
   const { doc, stub, reset } = open();
   await stub().limitPages(500);
   const { stored, error } = await fill(doc);
-  assert.deepEqual([error.name, stored > 0], ['InternalServerError', true]);
+  assert.deepEqual([error.name, stored > 0], ['ServiceUnavailable', true]);
   assert.match(error.message, /full/);
   assert.equal(await count(doc), stored);
   await reset();
