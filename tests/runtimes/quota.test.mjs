@@ -67,9 +67,7 @@ async function exhaustAdapter() {
 function defineTests(browser) {
   if (browser.name === 'WebKit') return;
 
-  // It waits for LevelDB's compactions, which takes minutes on a busy machine.
-  const isTooSlow = browser.name === 'Chromium' && process.env.QUOTA_TESTS !== 'all';
-  for (const storage of isTooSlow ? ['opfs'] : ['indexeddb', 'opfs']) {
+  for (const storage of ['indexeddb', 'opfs']) {
     browser.test(`${storage}: a full database reopens, exports and deletes, and then accepts writes`, async (t) => {
       const tab = await browser.open((await serveSite(t, PAGES)).address);
       const run = (...message) => tab.evaluate(callWorker, ...message);
