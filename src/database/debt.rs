@@ -103,7 +103,7 @@ impl Debt {
         }
     }
 
-    /// What a cleanup has to merge. If it fails, it is retried after an hour. With `postpones`, no other instance starts one meanwhile.
+    /// The merge goal of a cleanup. If it fails, it is retried after an hour. With `postpones`, no other instance starts one meanwhile.
     pub fn plan(&mut self, now: Time, postpones: bool) -> Goal {
         let Deadlines { due, since, .. } = self.current;
         self.retry_at = seconds(now) + HOUR;

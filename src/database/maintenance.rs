@@ -59,7 +59,7 @@ struct Running {
     is_paused: bool,
 }
 
-/// What follows from a checkpoint once its garbage is deleted.
+/// The result of a checkpoint, which takes effect once its garbage is deleted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Ending {
     /// Whether it has left merges to a later checkpoint.

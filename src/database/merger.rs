@@ -26,10 +26,10 @@ const PAYOFF_CHECKPOINTS: u64 = 2;
 /// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
 const PATIENCE_MS_PER_RUN: u64 = 100;
 
-/// What the merges of a checkpoint achieve.
+/// The postcondition of a checkpoint's merges.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Goal {
-    /// Nothing, because there is no space.
+    /// None, because there is no space.
     Deferred,
     /// They work off the debt of flushes.
     #[default]

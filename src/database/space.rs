@@ -91,11 +91,11 @@ pub(super) struct Space {
     segment_bytes: u64,
     stored: u64,
     catalog: u64,
-    /// What the overlays add to the runs.
+    /// The flushed size of the overlays.
     rows: u64,
     /// The journal after the current root.
     journal: u64,
-    /// What has become obsolete since space was last reclaimed.
+    /// The bytes made obsolete since space was last reclaimed.
     freed: u64,
     /// The output of the merges that are reclaiming it.
     merged: u64,
@@ -195,7 +195,7 @@ impl Space {
         }
     }
 
-    /// What the next flush writes. Logs, tokens, outboxes and definitions take no more than their part of the journal.
+    /// The size of the next flush. Logs, tokens, outboxes and definitions take no more than their part of the journal.
     fn unflushed(&self, region: &Region) -> u64 {
         let (cluster, catalog) = (region.cluster(), region.cluster().latest_catalog());
         let has_logs = !catalog.streams().is_empty()

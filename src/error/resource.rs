@@ -19,7 +19,7 @@ pub enum Unavailable {
     },
     /// The storage has no space for a write, which has had no effect.
     Full {
-        /// What the caller can do.
+        /// The corrective action for the caller.
         remedy: String,
     },
     /// The stored state that the region has may be outdated.

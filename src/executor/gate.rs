@@ -31,7 +31,7 @@ pub enum Patience {
     Always,
 }
 
-/// What the storage can take.
+/// The admission limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
     /// When writes wait.
@@ -280,7 +280,7 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
     cost
 }
 
-/// What a backup, a restore or a new index adds before a backfill can pause.
+/// The bytes that a backup, a restore or a new index adds before a backfill can pause.
 fn copied_bytes(control: &Control, cluster: &Cluster) -> u64 {
     let size = |table: &Table| cluster.snapshot(table, Source::Table).counts().bytes;
     let (bytes, copies) = match control {

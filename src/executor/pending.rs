@@ -28,7 +28,7 @@ pub(super) struct InFlight {
     pub origin: Origin,
     pub meter: RequestMeter,
     pub is_write: bool,
-    /// What the gate has counted for it.
+    /// Its estimated cost at admission.
     pub cost: Cost,
     pub freshness: Freshness,
     pub is_watched: bool,

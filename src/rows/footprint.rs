@@ -9,7 +9,7 @@ const ENTRY_BYTES: u64 = 16;
 /// The assumed length of an index key.
 const INDEX_KEY_BYTES: u64 = 48;
 
-/// What a flush writes to the runs of a table and its indexes for an item of `item_bytes`, or for a deletion if that is 0. Without the
+/// The flushed size, with index entries, of an item of `item_bytes`, or of a tombstone if that is 0. Without the
 /// `item`, it is assumed to be in every index.
 #[inline(never)]
 pub fn flushed_bytes(table: &Table, key: &[u8], item_bytes: u64, item: Option<&Item>) -> u64 {

@@ -113,7 +113,7 @@ pub async fn apply(node: &Node, images: &[RowImage], action: fn(Option<Item>) ->
     Ok(())
 }
 
-/// What [`apply`] needs for these rows.
+/// The resource estimate of [`apply`] for these rows.
 pub fn estimate<'a>(node: &Node, images: impl Iterator<Item = &'a RowImage> + Clone) -> MemoryEstimate {
     match images
         .clone()

@@ -242,7 +242,7 @@ const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
 const SUBSCRIPTION: u8 = 155;
 
-/// What the records of a commit batch mean for the size of the storage.
+/// The space accounting of a commit batch.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tally {
     /// The bytes that they add to the runs of the next flush.

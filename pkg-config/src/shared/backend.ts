@@ -464,7 +464,7 @@ export class SharedBackend extends SwitchingBackend {
       this.#rounds.isSaved &&
       [...this.#queue, ...this.#running.keys()].every((task) => task.kind === 'control' && task.run === this.#confirm);
     if (!isIdle()) await this.#saved();
-    // What is left after a failure stays due.
+    // After a failure, the remaining work stays due.
     if (this.#rounds.isHealthy && this.#rounds.upkeep.isUnfinished)
       await this.#task(() => this.#rounds.upkeep.finish()).catch(() => {});
     await driver?.attend(this.#work, () => !driver.isDriving || isIdle());

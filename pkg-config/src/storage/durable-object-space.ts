@@ -44,7 +44,7 @@ class Space {
   /** The size to which the object is known to be able to grow. */
   #provenBytes: number;
   #lookaheadBytes = LOOKAHEAD_BYTES.first;
-  /** What may be written before the size is read again. It is a small share of the free space, because the application writes too. */
+  /** The write budget until the size is read again. It is a small share of the free space, because the application writes too. */
   #creditBytes = 0;
   /** Admitted, and perhaps not written yet. */
   #pendingBytes = 0;

@@ -46,7 +46,7 @@ export const takenError = (root: string, why: string): StorageError =>
 
 export const newToken = (): string => Array.from(crypto.getRandomValues(new Uint32Array(4)), (word) => hex(word, 8)).join('');
 
-/** What an open directory needs of its lock. */
+/** The lock interface of an open directory. */
 export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;
 
 export class FolderLock implements RevocableLock {
