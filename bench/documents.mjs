@@ -33,20 +33,6 @@ export function item(n) {
   };
 }
 
-/** The n-th item with order lines: about 840 bytes of JSON. */
-export function largeItem(n, revision = 0) {
-  const lines = [1, 2, 3, 4, 5, 6].map((line) => {
-    const code = Math.imul(n + revision + line, 0x9e3779b1) >>> 0;
-    return {
-      sku: `sku-${code.toString(36)}`,
-      quantity: line,
-      price: (code % 10_000) / 100,
-      warehouse: CITIES[code % CITIES.length],
-    };
-  });
-  return Object.assign(item(n), { lines, revision });
-}
-
 /** How many prepared requests a run cycles through: enough that no cache of ours sees the same one soon again. */
 const PREPARED = 4096;
 

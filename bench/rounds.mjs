@@ -40,7 +40,7 @@ export async function measure(subjects, operations, plan) {
   );
 }
 
-function rotated(list, by) {
+export function rotated(list, by) {
   const shift = ((by % list.length) + list.length) % list.length;
   return [...list.slice(shift), ...list.slice(0, shift)];
 }

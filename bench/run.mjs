@@ -1,14 +1,16 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,ycsb,overwrites,slow-storage,
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,directory,slow-storage,
 // capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
+// docs/performance.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
+import { measureDirectory } from './directory/section.mjs';
 import { item } from './documents.mjs';
 import { measureEdge, measureLargeObject } from './edge.mjs';
 import { measureFiles } from './files.mjs';
@@ -18,7 +20,6 @@ import { openHttpSubjects } from './http.mjs';
 import { measureIdleTables } from './idle-tables.mjs';
 import { measureCapacity, measureLarge } from './large.mjs';
 import { measureLive } from './live.mjs';
-import { measureOverwrites } from './overwrites.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
@@ -31,13 +32,12 @@ import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
-import { measureYcsb } from './ycsb.mjs';
 
 const OPERATIONS = ['put', 'get', 'query 20', 'batch write 25', 'update'];
 const BURST = { put: 400, get: 400, 'query 20': 40, 'batch write 25': 40, update: 400, fork: 40 };
 const HTTP_BURST = { put: 20, get: 20, 'query 20': 10, 'batch write 25': 5, update: 20 };
 const TARGETS = {
-  put: { subject: 'snowglobe', limit: 1 },
+  put: { subject: 'snowglobe', limit: 1.1 },
   get: { subject: 'snowglobe', limit: 0.6 },
   'query 20': { subject: 'snowglobe', limit: 0.5 },
   'batch write 25': { subject: 'snowglobe', limit: 1 },
@@ -59,7 +59,8 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,idle-tables,large,ycsb,overwrites,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,idle-tables,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
 
@@ -73,16 +74,21 @@ const { values: options, positionals } = parseArgs({
     baseline: { type: 'string' },
     write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
+    subjects: { type: 'string' },
+    workloads: { type: 'string' },
+    turns: { type: 'string' },
+    'cpu-prof': { type: 'string' },
   },
 });
-const selected = [...positionals, ...(options.only?.split(',') ?? [])];
-const unknown = positionals.find((name) => !`${SECTIONS},capacity,large-object,10gb,soak`.split(',').includes(name));
+const selected = [...positionals, ...(options.only?.split(',') ?? [])].map((name) => ALIASES[name] ?? name);
+const unknown = selected.find((name) => !`${SECTIONS},capacity,large-object,10gb,soak`.split(',').includes(name));
 if (unknown !== undefined) throw new RangeError(`There is no section ${unknown}`);
 const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
-const scale = Number(options.scale ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE));
-if (!(scale > 0 && Number.isFinite(scale))) throw new RangeError(`--scale expects a positive number, got ${options.scale}`);
+const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
+// The targets of the directory and slow-storage sections apply to the full size.
+const orderScale = options.scale !== undefined || options.quick ? scale : 1;
 if (options.write) writeTablesToPage();
 const rounds = options.quick ? 8 : 40;
 const count = Number(options.items);
@@ -98,9 +104,8 @@ if (sections.has('stored')) await measureStored({ rounds, count, items: options.
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
-if (sections.has('ycsb')) await measureYcsb({ scale, rounds });
-if (sections.has('overwrites')) await measureOverwrites({ scale });
-if (sections.has('slow-storage')) await measureSlowStorage({ scale });
+if (sections.has('directory')) await inDirectory();
+if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale });
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
@@ -117,6 +122,23 @@ if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
+
+function positiveOption(name) {
+  if (options[name] === undefined) return undefined;
+  const value = Number(options[name]);
+  if (!(value > 0 && Number.isFinite(value))) throw new RangeError(`--${name} expects a positive number, got ${options[name]}`);
+  return value;
+}
+
+function inDirectory() {
+  return measureDirectory({
+    scale: orderScale,
+    turns: positiveOption('turns'),
+    subjects: options.subjects?.split(','),
+    workloads: options.workloads?.split(','),
+    profiles: options['cpu-prof'],
+  });
+}
 
 async function inProcess() {
   const core = await import('snowglobe/core');

@@ -3,9 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { latenciesOf, percentile, runClients, seededRandom } from './clients.mjs';
-import { COLLECTION_SIZE, key, largeItem } from './documents.mjs';
+import { COLLECTION_SIZE, key } from './documents.mjs';
+import { order } from './orders.mjs';
 import { duration, printTable, printTarget } from './report.mjs';
-import { latencySizes } from './sizes.mjs';
+import { orderSizes } from './sizes.mjs';
 import { TABLE_DEFINITION, TABLE as TableName } from './snowglobe-subject.mjs';
 
 const TRIP_MS = 20;
@@ -55,7 +56,7 @@ function requestsOf(doc, count) {
   return {
     get: () => doc.get({ ...read, Key: key(any()) }),
     cachedGet: () => doc.get({ ...read, Key: key(0) }),
-    overwrite: () => doc.put({ TableName, Item: largeItem(any(), ++revision) }),
+    overwrite: () => doc.put({ TableName, Item: order(any(), ++revision) }),
     query: () =>
       doc.query({
         ...read,
@@ -145,12 +146,12 @@ async function measureCachedGets(db, storage, { cachedGet, get, overwrite, scan 
 }
 
 export async function measureSlowStorage({ scale }) {
-  const { count, cacheBytes } = latencySizes(scale);
+  const { count, cacheBytes } = orderSizes(200_000, scale);
   console.log(`\nSlow storage: ${count.toLocaleString('en')} items, ${TRIP_MS} ms per call`);
   const storage = slowStorage();
   const db = await Snowglobe.open({ storage, cacheBytes, durability: 'strict', template: TABLE_DEFINITION });
   const doc = db.documentClient();
-  await runClients(count, 500, (n) => doc.put({ TableName, Item: largeItem(n) }));
+  await runClients(count, 500, (n) => doc.put({ TableName, Item: order(n) }));
   const requests = requestsOf(doc, count);
   // Warms the compiler, and the cache with the segments' indexes.
   await runClients(count / 10, 32, requests.get);

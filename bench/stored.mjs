@@ -18,6 +18,7 @@ const OPERATIONS = ['put', '25 puts'];
 /** Short bursts and many rounds: a disk that is busy for a moment is then in a few figures only, and the median has none of them. */
 const BURST = { put: 4, '25 puts': 2 };
 const ROUNDS = 5;
+const TARGETS = { put: { subject: 'snowglobe', limit: 1.2 } };
 
 /** @param {{rounds: number, count: number, items: number}} plan `count` items are written to, `items` are in the database to be opened */
 export async function measureStored({ rounds: sets, count, items }) {
@@ -53,7 +54,7 @@ async function inFolder(folder, { rounds, count, recordBytes }) {
     })),
   ];
   const results = await measure(subjects, OPERATIONS, { rounds, burst: BURST });
-  printComparison('In a directory, in Node', results, OPERATIONS, subjects[0].name);
+  printComparison('In a directory, in Node', results, OPERATIONS, subjects[0].name, TARGETS);
   for (const subject of subjects) await subject.close();
 }
 
