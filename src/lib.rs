@@ -48,6 +48,7 @@ pub mod btree;
 pub mod bytes;
 pub mod checksum;
 pub mod cluster;
+pub mod compression;
 pub mod database;
 pub mod error;
 pub mod executor;

@@ -22,6 +22,7 @@ const LAYERS: &[&str] = &[
     "sort",
     "fields",
     "checksum",
+    "compression",
     "time",
     "job",
     "value",

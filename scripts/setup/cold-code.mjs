@@ -9,7 +9,7 @@ import { inRoot, root } from '../lib/paths.mjs';
 
 /** The crate's modules that run for each item or stored block, or for each single-item request. They are compiled as in the full module. */
 const HOT = [
-  'btree|bytes|checksum|fields|value|rows::(?:overlay|row)|runs::(?:block|cache|entry|filter|merge|scan)|table::entries',
+  'btree|bytes|checksum|compression|fields|value|rows::(?:overlay|row)|runs::(?:block|cache|entry|filter|merge|scan)|table::entries',
   'expression::(?:condition|projection|read|rewrite|update::evaluate)',
   'request::(?:plan::(?:evaluate|keys|known)|respond::(?:item|walk)|tree::(?:RawMap|write::Tree))',
   'replica::(?:core|log|walk|leader::(?:newest|write))',

@@ -1,4 +1,4 @@
-//! The write buffer: the changes since the last checkpoint began, measured by their journal.
+//! The write buffer: the changes since the last checkpoint began, measured by their journal before compression.
 
 use super::protocol::{JournalSize, Ownership, StorageOptions};
 use crate::cluster::paging;
@@ -25,6 +25,10 @@ const OVERRUN_FACTOR: u64 = 3;
 #[derive(Debug)]
 pub(super) struct Buffer {
     pub size: JournalSize,
+    /// The part of its bytes that compression has saved.
+    pub saved_bytes: u64,
+    /// The length of its last batch.
+    pub batch_bytes: u64,
     /// Its size limit in bytes, until the host requests a [trim](super::Job::Trim).
     pub capacity: u64,
     /// Whether the last batch was several times as long. Another one beside its checkpoint would double the peak of memory and space.
@@ -43,6 +47,8 @@ impl Buffer {
         let is_shared = options.ownership == Ownership::Shared;
         let mut buffer = Buffer {
             size: options.journal,
+            saved_bytes: journal.saved_bytes,
+            batch_bytes: 0,
             capacity: 0,
             is_overrun: false,
             limit: 0,
@@ -73,8 +79,10 @@ impl Buffer {
         self.capacity = self.limit.max(grown);
     }
 
-    pub fn add_batch(&mut self, bytes: u64) {
+    pub fn add_batch(&mut self, bytes: u64, saved_bytes: u64) {
         self.size.bytes += bytes;
+        self.saved_bytes += saved_bytes;
+        self.batch_bytes = bytes;
         self.size.values += 1;
         self.is_overrun = bytes > OVERRUN_FACTOR * self.capacity.max(JOURNAL_BYTES);
     }

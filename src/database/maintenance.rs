@@ -15,6 +15,7 @@ use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal,
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
 use crate::runs::{Location, SegmentName};
+use crate::store::records::Tally;
 use crate::store::{Corrupt, value};
 
 /// At this multiple of the limit, checkpoints have evidently failed to keep up, and writes wait for one.
@@ -267,9 +268,11 @@ impl Maintenance {
         }
     }
 
-    pub fn note_batch(&mut self, bytes: usize) {
-        self.buffer.add_batch(bytes as u64);
-        self.merger.note_batch(bytes as u64);
+    /// Takes a batch that had `bytes` before compression.
+    pub fn note_batch(&mut self, bytes: u64, saved_bytes: u64, tally: Tally) {
+        self.buffer.add_batch(bytes, saved_bytes);
+        self.merger.note_batch(bytes);
+        self.space.note_batch(bytes, saved_bytes, tally);
     }
 
     /// Corrects [`Maintenance::note_batch`] for a batch that got no value of its own.
@@ -284,18 +287,18 @@ impl Maintenance {
         self.cleanup = Cleanup::Delete(Vec::new(), Vec::new());
     }
 
-    /// Directly after the changes up to `batch` were taken: starts a checkpoint if one is due. `bytes` is the length of a new batch.
+    /// Directly after the changes up to `batch` were taken: starts a checkpoint if one is due.
     pub fn start_if_due(
         &mut self,
         contents: &mut Contents<'_>,
         batch: u64,
-        bytes: Option<usize>,
+        is_new: bool,
         out: &mut Outbox,
     ) -> Result<(), Violation> {
-        if bytes.is_none() && !self.is_requested() {
+        if !is_new && !self.is_requested() {
             return Ok(());
         }
-        let added = bytes.unwrap_or(0) as u64;
+        let added = if is_new { self.buffer.batch_bytes } else { 0 };
         let is_long = if self.is_shared() {
             // Only the instance that crosses a multiple of the limit starts one. If it crashes, the one that crosses the next does.
             let JournalSize { bytes, values } = self.buffer.size;
@@ -404,6 +407,7 @@ impl Maintenance {
             failures: 0,
             is_paused: false,
         });
+        self.buffer.saved_bytes = 0;
         (self.checkpointed, self.must_migrate) = (batch, false);
         (self.is_checkpoint_requested, self.is_grown) = (false, false);
         // Other instances leave new ones at any time.
@@ -716,7 +720,8 @@ impl Maintenance {
         self.losses = std::mem::take(&mut checkpoint.losses);
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
         self.buffer.resize(contents.region, contents.journal);
-        self.space.note_root(contents, self.buffer.size.bytes);
+        self.space
+            .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);
         self.spare = Some(self.current.replace(root)).filter(|_| keeps_previous);
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
         (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root(ending));

@@ -156,9 +156,12 @@ impl Merger {
         for base in bases() {
             let runs = base.parts().0;
             let mut gain = runs.sums().gross_bytes.saturating_sub(runs.sums().bytes);
-            for location in runs.segments().filter_map(|segment| segment.location()) {
+            for (location, bytes) in runs
+                .segments()
+                .filter_map(|segment| Some((segment.location()?, segment.bytes)))
+            {
                 let second = names.get(names.partition_point(|name| *name < location.name) + 1);
-                gain = gain.saturating_sub(i64::from(second == Some(&location.name)) * i64::from(location.bytes));
+                gain = gain.saturating_sub(i64::from(second == Some(&location.name)) * i64::from(bytes));
             }
             if gain < 0 {
                 base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
@@ -278,11 +281,10 @@ impl Merger {
                 }
                 (Ok(true), Some(segment)) => {
                     let Some(options) = options else { break };
-                    let loaded = segment.load().map_err(|_| Violation("a new segment is in memory"))?;
-                    let (location, value) = (
-                        options.allocate(inventory, segment.bytes, Some(segment)),
-                        loaded.to_bytes(),
-                    );
+                    let value = segment
+                        .to_bytes()
+                        .map_err(|_| Violation("a new segment is in memory"))?;
+                    let location = options.allocate(inventory, segment.stored_bytes, Some(segment));
                     (Step::Write(location), Action::WriteSegment { location, value })
                 }
                 (Ok(true), None) | (Err(Unread::Failed), _) => {
@@ -320,7 +322,7 @@ impl Merger {
         };
         let is_large = |segment: &Segment| {
             let is_old = (segment.location()).is_some_and(|location| location.name.checkpoint < room.first_checkpoint);
-            is_old && u64::from(segment.bytes) > room.bytes / UNINSTALLED_SHARE
+            is_old && u64::from(segment.stored_bytes) > room.bytes / UNINSTALLED_SHARE
         };
         let bytes = merge.cut(&is_large).unwrap_or(0);
         if self.uninstalled > 0 && self.uninstalled + bytes > room.bytes / 2 {
@@ -338,10 +340,7 @@ impl Merger {
                 return;
             }
             let is_forced = std::mem::take(&mut may_force) && {
-                let (oldest, all) = (
-                    runs.runs().next().map_or(0, Run::bytes),
-                    runs.runs().map(Run::bytes).sum::<u64>(),
-                );
+                let (oldest, all) = (runs.runs().next().map_or(0, Run::bytes), runs.bytes());
                 let is_first = runs.merge_progress() == (0, 0) && std::mem::take(&mut debt.needs_full_merge);
                 // Under steady writes there is always a new run. It justifies rewriting a large tree only once, to erase deleted data.
                 match self.goal {
@@ -374,7 +373,10 @@ impl Merger {
             return;
         };
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);
-        let bytes = Some(merge.output_bytes()).filter(|bytes| *bytes > 0).unwrap_or(least);
+        let (bytes, stored_bytes) = match merge.output_bytes() {
+            (0, _) => (least, least),
+            sizes => sizes,
+        };
         for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
             let mut debt = base.debt.get();
             base.edit_merged(&mut |runs| {
@@ -385,7 +387,7 @@ impl Merger {
                 }
                 merge.apply(runs, tier);
                 debt.bytes = debt.bytes.saturating_sub(bytes);
-                self.uninstalled += bytes;
+                self.uninstalled += stored_bytes;
                 self.is_cut_short |= debt.bytes == 0;
                 if tier <= debt.failed_tier {
                     debt.backoff = Backoff::default();

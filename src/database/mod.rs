@@ -90,7 +90,12 @@ impl Database {
     }
 
     /// Stores the changes from now on.
-    pub fn attach(&mut self, options: StorageOptions) {
+    pub fn attach(&mut self, mut options: StorageOptions) {
+        options.journal.bytes += self.journal.saved_bytes;
+        // The lengths of compressed values would reveal something about their content.
+        if let Some(pager) = paging::pager(self.region.cluster()).filter(|_| options.is_encrypted) {
+            pager.compresses.set(false);
+        }
         if options.ownership != Ownership::Locked || options.has_newer_root {
             self.journal.expect_checkpoint();
         }

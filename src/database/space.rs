@@ -93,8 +93,10 @@ pub(super) struct Space {
     catalog: u64,
     /// The flushed size of the overlays.
     rows: u64,
-    /// The journal after the current root.
+    /// The journal after the current root, before compression.
     journal: u64,
+    /// The part of it that compression has saved.
+    saved: u64,
     /// The bytes made obsolete since space was last reclaimed.
     freed: u64,
     /// The output of the merges that are reclaiming it.
@@ -109,6 +111,7 @@ impl Space {
             patience: options.patience,
             is_enabled: options.reserve.is_some(),
             is_suspended: options.layout != Layout::Segments,
+            saved: journal.saved_bytes,
             may_reclaim: true,
             held: options.reserve.unwrap_or(0),
             segment_bytes: paging::pager(region.cluster()).map_or(0, |pager| pager.cache.sizes.segment_bytes as u64),
@@ -126,13 +129,15 @@ impl Space {
     }
 
     /// Continues from a new root. `journal_bytes` follow it.
-    pub fn note_root(&mut self, contents: &Contents<'_>, journal_bytes: u64) {
+    pub fn note_root(&mut self, contents: &Contents<'_>, journal_bytes: u64, saved_bytes: u64) {
         self.ceiling = Some(3 * self.target(contents.region));
+        self.saved = saved_bytes;
         self.measure(contents.journal, journal_bytes);
         (self.is_suspended, self.has_written) = (false, true);
     }
 
-    pub fn note_batch(&mut self, bytes: u64, tally: Tally) {
+    pub fn note_batch(&mut self, bytes: u64, saved_bytes: u64, tally: Tally) {
+        self.saved += saved_bytes;
         (self.rows, self.journal) = (self.rows.saturating_add_signed(tally.flushed), self.journal + bytes);
         self.freed += tally.obsolete + u64::from(tally.has_dropped) * self.headroom();
         (self.has_written, self.may_reclaim, self.grace) = (true, true, None);
@@ -208,7 +213,7 @@ impl Space {
 
     /// The least size of the reserve. The flush frees the journal before any merge starts.
     fn need(&self, region: &Region) -> u64 {
-        self.unflushed(region) + self.merge_room.saturating_sub(self.journal) + self.overhead()
+        self.unflushed(region) + (self.merge_room + self.saved).saturating_sub(self.journal) + self.overhead()
     }
 
     /// For two catalogs, and for the storage's own rounding.

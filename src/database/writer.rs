@@ -11,11 +11,12 @@ use super::protocol::{
 };
 use super::space::Phase;
 use super::{Contents, Freshness};
+use crate::cluster::paging;
 use crate::persistence::{Journal, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
-use crate::store::group;
 use crate::store::records::{RecordWriter, Tally};
+use crate::store::{compressed, group};
 
 /// A loop of reads never yields to the event loop, and would starve a commit. So after this many have overtaken it, one yields. If the
 /// host cannot yield, it waits for the commit.
@@ -398,11 +399,10 @@ impl Writer {
             self.taken.batch -= 1;
             return self.begin_rewrite(contents);
         }
-        let bytes = value.as_ref().map(Vec::len);
         let batches = value.is_some().then(|| self.batches(value));
         if commit.may_checkpoint {
             self.maintenance
-                .start_if_due(contents, self.taken.batch, bytes, &mut self.out)?;
+                .start_if_due(contents, self.taken.batch, batches.is_some(), &mut self.out)?;
         }
         let job = Some(commit.job);
         Ok(Stage::Writing(
@@ -435,9 +435,13 @@ impl Writer {
         }
         self.has_batch = true;
         self.taken.batch += 1;
-        let value = group::seal(own_epoch.unwrap_or(SHARED_EPOCH), self.taken.batch, records).map_err(unencodable)?;
-        self.maintenance.note_batch(value.len());
-        self.maintenance.space.note_batch(value.len() as u64, tally);
+        let mut batch = records.into_bytes();
+        let bytes = batch.len() as u64;
+        if paging::pager(contents.region.cluster()).is_some_and(|pager| pager.compresses.get()) {
+            compressed::compress(&mut batch, group::ROOM_BYTES);
+        }
+        self.maintenance.note_batch(bytes, bytes - batch.len() as u64, tally);
+        let value = group::seal(own_epoch.unwrap_or(SHARED_EPOCH), self.taken.batch, batch).map_err(unencodable)?;
         Ok(Some(value))
     }
 

@@ -36,6 +36,7 @@ pub struct EngineOptions {
     memory_limit_bytes: Option<f64>,
     /// The size of the block cache, for a database that is stored.
     cache_bytes: Option<f64>,
+    compresses: Option<bool>,
     /// Set if the host can free other databases.
     budget: Option<Budget>,
     clock: ClockOptions,
@@ -180,6 +181,7 @@ impl EngineOptions {
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
             memory: Rc::clone(memory) as Rc<dyn HostMemory>,
             // The databases of an isolate share one cache.
+            compresses: self.compresses == Some(true),
             cache: (self.cache_bytes).map(|bytes| super::paging::cache(bytes as usize, self.budget.is_some())),
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),

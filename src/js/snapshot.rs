@@ -106,11 +106,11 @@ impl RestoreJob {
                 epoch: 0,
                 number: number as u64,
             },
-            bytes: segment.bytes,
+            bytes: segment.stored_bytes,
             part_bytes,
             is_encrypted,
         };
-        let bytes = segment.load().ok()?.to_bytes();
+        let bytes = segment.to_bytes().ok()?;
         self.inventory.add(location, Some(&segment), false);
         segment.mark_stored(location);
         // The cache evicts only between rounds.

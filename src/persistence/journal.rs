@@ -42,6 +42,8 @@ pub struct Journal {
     pub inventory: Inventory,
     /// The length of the last catalogue.
     pub catalogue_bytes: usize,
+    /// The bytes that compression has saved in the batches that were replayed.
+    pub saved_bytes: u64,
     pub(super) extensions: Rc<Extensions>,
     pub(super) region: Option<RegionRecord>,
     /// The catalogue version of the last batch.

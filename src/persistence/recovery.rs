@@ -15,13 +15,13 @@ use crate::region::{Region, RegionOptions, Restore};
 use crate::rows::{Base, Row, TableSnapshot};
 use crate::runs::{Cache, Location, Log, Pager, SegmentPool, Sizes};
 use crate::shard;
-use crate::store::Corrupt;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
 use crate::store::records::{self, Record, RunsOf, Was};
 use crate::store::root::CataloguePlace;
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::store::token::{Generation, StoredToken};
 use crate::store::value::Encoding;
+use crate::store::{Corrupt, compressed};
 use crate::table::{
     Backup, Catalog, ChangeStream, History, Recovery, StreamId, StreamRecord, Table, TableId, Transfer, TransferId,
 };
@@ -180,7 +180,14 @@ impl Replay {
         for (_, stream) in self.streams.iter_mut() {
             stream.provisional.clear();
         }
-        records::read(&batch.content, batch.encoding, &mut |record| self.apply(record))?;
+        let mut apply = |records: &[u8]| records::read(records, batch.encoding, &mut |record| self.apply(record));
+        match batch.encoding {
+            Encoding::Positional => apply(&batch.content)?,
+            Encoding::Tagged => {
+                let plain_bytes = compressed::expand(&batch.content, &mut apply)?;
+                self.journal.saved_bytes += plain_bytes.saturating_sub(batch.content.len()) as u64;
+            }
+        }
         let second = self.batch_time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             table.end_second(second);

@@ -70,6 +70,8 @@ pub struct RegionOptions {
     pub clock: ClockStart,
     /// The block cache of a region that is stored. Without one, it can have no checkpoints.
     pub cache: Option<Rc<Cache>>,
+    /// Whether stored rows and commit batches are compressed.
+    pub compresses: bool,
 }
 
 impl Default for RegionOptions {
@@ -89,6 +91,7 @@ impl Default for RegionOptions {
             memory: Rc::new(UnlimitedMemory),
             clock: ClockStart::default(),
             cache: None,
+            compresses: true,
         }
     }
 }
@@ -134,7 +137,9 @@ impl Region {
                 let memory = Rc::clone(&options.memory);
                 let has_room = move |bytes| memory.has_free(MemoryEstimate::Grow(bytes));
                 let loading_bytes = (options.memory.limit_bytes() / LOADING_SHARE).clamp(1, LOADING_BYTES_MAX);
-                Cluster::paged(settings, Pager::new(cache, Box::new(has_room)), loading_bytes as usize)
+                let pager = Pager::new(cache, Box::new(has_room));
+                pager.compresses.set(options.compresses);
+                Cluster::paged(settings, pager, loading_bytes as usize)
             }
         };
         cluster.set_heartbeat(options.heartbeat);

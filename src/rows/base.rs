@@ -7,7 +7,8 @@
 //! field 4 := varint                in a TTL index: no entry expires before this second
 //! ```
 
-use super::{Build, BuildProgress, Derivation, Hashes, TableSnapshot};
+use super::cache::RowCache;
+use super::{Build, BuildProgress, Derivation, Hashes, Row, TableSnapshot};
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::job::Backoff;
 use crate::ordered::OrderedMap;
@@ -28,6 +29,7 @@ pub struct Base {
     runs: RefCell<Runs>,
     /// Until it is complete, `runs` has only the changes since it began.
     build: RefCell<Option<Rc<Build>>>,
+    cached: RefCell<RowCache>,
     /// The totals of the rows from a hash on.
     cuts: RefCell<OrderedMap<u64, Sums>>,
     /// The bases of a table's indexes. Each is a function of this one, so any holder of the table's rows can find or create it.
@@ -69,6 +71,7 @@ impl Base {
             pager: Rc::clone(pager),
             runs: RefCell::new(runs),
             build: RefCell::new(build),
+            cached: RefCell::default(),
             cuts: RefCell::default(),
             derived: RefCell::default(),
             earliest: 0,
@@ -107,6 +110,29 @@ impl Base {
             end = hash.saturating_sub(1);
         }
         successor.cuts.replace(cuts);
+    }
+
+    /// Moves its cached rows to that successor, when readers move to it.
+    pub fn move_cached_rows(&self, successor: &Base, image: &TableSnapshot) {
+        let cached = self.cached.take();
+        cached.refresh(image, &self.pager);
+        successor.cached.replace(cached);
+    }
+
+    /// The row with this key.
+    pub(super) fn get(&self, key: &[u8]) -> Result<Option<Row>, Unread> {
+        if let Some(row) = self.cached.borrow().get(key, &self.pager) {
+            return Ok(Some(row));
+        }
+        let runs = self.runs()?;
+        let row = runs.get(key, |value| Row::decode(key, value))?.transpose()?;
+        if let Some(row) = &row
+            && !self.pager.is_resident()
+            && self.pager.cache.wants_row(|| runs.bytes())
+        {
+            self.cached.borrow().add(row, &self.pager);
+        }
+        Ok(row)
     }
 
     /// Visits the runs that merges work on: its own, and then the output of an incomplete backfill. Their rows must stay the same.

@@ -6,6 +6,7 @@
 
 mod base;
 mod build;
+mod cache;
 mod derivation;
 mod footprint;
 mod overlay;

@@ -236,12 +236,7 @@ impl Rows {
     /// # Errors
     /// [`Unread`]
     pub fn item_bytes(&self, key: &[u8]) -> Result<usize, Unread> {
-        match (self.added.get(key), &self.stored) {
-            (None, Some(stored)) if !stored.hidden.contains(key) => {
-                Ok(stored.base.runs()?.get(key, |value| value.bytes.len())?.unwrap_or(0))
-            }
-            (row, _) => Ok(row.map_or(0, |row| row.item().bytes().len())),
-        }
+        Ok(self.get(key)?.map_or(0, |row| row.item().bytes().len()))
     }
 
     /// Changes the row of `key` from `before` to `after`. Returns false if the overlay shows that it was not `before`.
@@ -529,7 +524,7 @@ impl Stored {
         if self.hidden.contains(key) {
             return Ok(None);
         }
-        self.base.runs()?.get(key, |value| Row::decode(key, value))?.transpose()
+        self.base.get(key)
     }
 
     #[inline(never)]

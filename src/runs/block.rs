@@ -7,16 +7,16 @@
 //!
 //! A key is the first `shared` bytes of the previous key, and the suffix. Flag 1 announces a value, and flag 2 a replaced size.
 
-use super::{Entry, Value};
+use super::{Entry, Usage, Value};
 use crate::bytes;
 use crate::fields::{Decoder, Encoder, FieldError, require};
-use std::cell::Cell;
 use std::ops::Range;
 
 const HAS_VALUE: u64 = 1;
 const REPLACES: u64 = 2;
-/// Above any index key. It bounds the memory that a malformed block can expand to.
-const KEY_BYTES_MAX: usize = 16 * 1024;
+/// Bounds the memory that a malformed block can expand to. A well-formed one ends after 8 KB, so its keys expand to about half of this.
+const KEYS_BYTES_MAX: usize = 8 << 20;
+const ENTRIES_MAX: usize = 8 * 1024;
 
 /// Appends an entry to a block whose last key is `previous`.
 pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
@@ -36,11 +36,10 @@ pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
 /// A block in memory. Its keys are expanded for binary search; its values stay in place.
 #[derive(Debug)]
 pub struct Block {
-    pub bytes: Box<[u8]>,
+    bytes: Box<[u8]>,
     keys: Vec<u8>,
     slots: Vec<Slot>,
-    /// The cache's round in which it was last read.
-    pub used: Cell<u32>,
+    pub usage: Usage,
 }
 
 #[derive(Debug)]
@@ -57,21 +56,21 @@ fn slice<'a>(bytes: &'a [u8], range: &Range<u32>) -> &'a [u8] {
 
 impl Block {
     /// Decodes a block whose last key must be `last`.
-    pub fn read(bytes: &[u8], last: &[u8]) -> Result<Block, FieldError> {
+    pub fn read(bytes: Vec<u8>, last: &[u8]) -> Result<Block, FieldError> {
         // Enough for most blocks, so that a miss does not reallocate.
         let (mut keys, mut slots) = (Vec::with_capacity(256), Vec::<Slot>::with_capacity(8));
-        let mut input = Decoder(bytes);
+        let mut input = Decoder(&bytes);
         let mut previous = 0..0;
         while !input.0.is_empty() {
             let (shared, suffix) = (input.u32()? as usize, input.bytes()?);
-            require(shared <= previous.len() && shared + suffix.len() <= KEY_BYTES_MAX)?;
+            require(shared <= previous.len() && keys.len() + shared + suffix.len() <= KEYS_BYTES_MAX)?;
             let start = keys.len() as u32;
             keys.extend_from_within(previous.start as usize..previous.start as usize + shared);
             keys.extend_from_slice(suffix);
             let key = start..keys.len() as u32;
             require(slots.is_empty() || bytes::compare(slice(&keys, &previous), slice(&keys, &key)).is_lt())?;
             let flags = input.uint()?;
-            require(flags <= HAS_VALUE | REPLACES)?;
+            require(flags <= HAS_VALUE | REPLACES && slots.len() < ENTRIES_MAX)?;
             let mut value = None;
             if flags & HAS_VALUE != 0 {
                 let (size, length) = (input.u32()?, input.bytes()?.len());
@@ -87,7 +86,7 @@ impl Block {
             bytes: bytes.into(),
             keys,
             slots,
-            used: Cell::new(0),
+            usage: Usage::default(),
         })
     }
 

@@ -1,16 +1,26 @@
-//! The block cache, with CLOCK eviction. Several databases may share one.
+//! One memory budget and eviction policy for heads, blocks and rows. Several databases may share it.
 //!
-//! Segments refer to their blocks weakly, so a block stays readable while the cache, a scan or a pin holds it. Unless memory is scarce,
-//! eviction happens only when a round of loading begins or ends, and spares what was read since the last eviction.
+//! The policy follows S3-FIFO. A block enters a short probation queue, and moves to the main queue only if range reads return to it. So
+//! neither a scan nor the neighbours of hot rows displace the working set. In the main queue, each hit earns another pass, up to a limit.
+//!
+//! Indexes refer to their entries weakly, so an entry stays readable while the cache, a scan or a pin holds it. Unless memory is scarce,
+//! eviction happens only between requests and rounds of loading, and spares what was read since the last eviction.
 
 use super::Segment;
 use super::block::Block;
 use super::head::Head;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
+use std::fmt::Debug;
 use std::rc::{Rc, Weak};
 
-/// The target sizes of new blocks and segments.
+/// In a full cache, the probation queue keeps this share.
+const PROBATION_SHARE: usize = 16;
+const HITS_MAX: u8 = 3;
+/// The unit of the cache's clock.
+const TICK_BYTES: usize = 256;
+
+/// The target sizes of new blocks and segments, before compression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sizes {
     /// A block ends with the entry that reaches this size.
@@ -22,58 +32,117 @@ pub struct Sizes {
 impl Default for Sizes {
     fn default() -> Self {
         Sizes {
-            block_bytes: 8 * 1024,
+            block_bytes: 3584,
             segment_bytes: 2 * 1024 * 1024,
         }
     }
 }
 
-/// The heads and blocks that stay in memory for later reads.
+/// The reads of one entry.
+#[derive(Clone, Debug, Default)]
+pub struct Usage {
+    /// The round of the last one.
+    round: Cell<u32>,
+    hits: Cell<u8>,
+}
+
+impl Usage {
+    fn count_hit(&self) {
+        self.hits.update(|hits| HITS_MAX.min(hits + 1));
+    }
+}
+
+/// A decoded row. The layer above defines it, and keeps its index.
+pub trait CachedRow: Debug {
+    /// Its reads.
+    fn usage(&self) -> &Usage;
+    /// Its size, which must not change.
+    fn memory_bytes(&self) -> usize;
+    /// Whether no read can find it any more.
+    fn is_obsolete(&self) -> bool;
+}
+
+/// The heads, blocks and rows that stay in memory for later reads.
 #[derive(Debug)]
 pub struct Cache {
     capacity: usize,
     /// Tests use small ones.
     pub sizes: Sizes,
-    bytes: Cell<usize>,
-    /// The part of them in heads.
     head_bytes: Cell<usize>,
     round: Cell<u32>,
-    ring: RefCell<VecDeque<Slot>>,
+    /// Advances with the bytes that are inserted.
+    clock: Cell<u32>,
+    has_evicted: Cell<bool>,
+    probation: Queue,
+    main: Queue,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Cached {
     Head(Rc<Head>),
     Block(Rc<Block>),
+    Row(Rc<dyn CachedRow>),
 }
 
 #[derive(Debug)]
 struct Slot {
     cached: Cached,
+    /// That of a head or a block.
     segment: Weak<Segment>,
-    /// The round in which the clock hand last passed it.
-    passed: u32,
+    bytes: usize,
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    slots: RefCell<VecDeque<Slot>>,
+    bytes: Cell<usize>,
+}
+
+impl Queue {
+    #[inline(never)]
+    fn push(&self, slot: Slot) {
+        self.bytes.update(|bytes| bytes + slot.bytes);
+        self.slots.borrow_mut().push_back(slot);
+    }
+
+    fn pop(&self) -> Option<Slot> {
+        let slot = self.slots.borrow_mut().pop_front()?;
+        self.bytes.update(|bytes| bytes - slot.bytes);
+        Some(slot)
+    }
+
+    fn len(&self) -> usize {
+        self.slots.borrow().len()
+    }
 }
 
 impl Cached {
-    fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         match self {
             Cached::Head(head) => head.memory_bytes(),
             Cached::Block(block) => block.memory_bytes(),
+            Cached::Row(row) => row.memory_bytes(),
         }
     }
 
+    pub fn usage(&self) -> &Usage {
+        match self {
+            Cached::Head(head) => &head.usage,
+            Cached::Block(block) => &block.usage,
+            Cached::Row(row) => row.usage(),
+        }
+    }
+}
+
+impl Slot {
     fn head_bytes(&self) -> usize {
-        match self {
-            Cached::Head(head) => head.memory_bytes(),
-            Cached::Block(_) => 0,
-        }
+        usize::from(matches!(self.cached, Cached::Head(_))) * self.bytes
     }
 
-    fn used(&self) -> u32 {
-        match self {
-            Cached::Head(head) => head.used.get(),
-            Cached::Block(block) => block.used.get(),
+    fn is_obsolete(&self) -> bool {
+        match &self.cached {
+            Cached::Head(_) | Cached::Block(_) => self.segment.strong_count() == 0,
+            Cached::Row(row) => row.is_obsolete(),
         }
     }
 }
@@ -84,10 +153,12 @@ impl Cache {
         Rc::new(Cache {
             capacity,
             sizes,
-            bytes: Cell::new(0),
             head_bytes: Cell::new(0),
             round: Cell::new(1),
-            ring: RefCell::default(),
+            clock: Cell::new(1),
+            has_evicted: Cell::new(false),
+            probation: Queue::default(),
+            main: Queue::default(),
         })
     }
 
@@ -98,27 +169,54 @@ impl Cache {
 
     /// The current size, in bytes.
     pub fn bytes(&self) -> usize {
-        self.bytes.get()
+        self.probation.bytes.get() + self.main.bytes.get()
     }
 
-    pub(super) fn round(&self) -> u32 {
-        self.round.get()
+    /// Whether a row that was read from a tree of this size should be cached. While all blocks fit, it would only be a second copy.
+    /// Nothing is evicted during a request, so one may exceed the capacity only by a little.
+    pub fn wants_row(&self, tree_bytes: impl FnOnce() -> u64) -> bool {
+        let has_room = self.bytes().saturating_sub(self.capacity) < self.sizes.segment_bytes;
+        has_room && (self.has_evicted.get() || tree_bytes() > self.capacity as u64)
     }
 
-    pub(super) fn insert(&self, segment: &Rc<Segment>, cached: Cached) {
-        self.bytes.set(self.bytes() + cached.bytes());
-        self.head_bytes.update(|bytes| bytes + cached.head_bytes());
-        self.ring.borrow_mut().push_back(Slot {
-            cached,
-            segment: Rc::downgrade(segment),
-            passed: self.round(),
-        });
+    /// Adds a row.
+    pub fn insert_row(&self, row: Rc<dyn CachedRow>) {
+        self.insert(Weak::new(), Cached::Row(row));
+    }
+
+    #[inline(never)]
+    pub(super) fn insert(&self, segment: Weak<Segment>, cached: Cached) {
+        let bytes = cached.bytes() + size_of::<Slot>();
+        let slot = Slot { cached, segment, bytes };
+        self.head_bytes.update(|total| total + slot.head_bytes());
+        (self.clock).update(|clock| clock.wrapping_add(bytes.div_ceil(TICK_BYTES) as u32));
+        match slot.cached {
+            Cached::Block(_) => self.probation.push(slot),
+            Cached::Head(_) | Cached::Row(_) => self.main.push(slot),
+        }
+    }
+
+    /// Records a read. At most one in each round counts as a hit.
+    pub(super) fn touch(&self, usage: &Usage, is_hit: bool) {
+        if usage.round.replace(self.round.get()) != self.round.get() && is_hit {
+            usage.count_hit();
+        }
+    }
+
+    /// Counts a hit if the main queue would have kept a block since its `last` read. That time outlives the block.
+    pub(super) fn note_block_read(&self, usage: &Usage, last: &Cell<u32>) {
+        let (now, last) = (self.clock.get(), last.replace(self.clock.get()));
+        if last != 0 && now.wrapping_sub(last) as usize <= self.capacity / TICK_BYTES {
+            usage.count_hit();
+        }
     }
 
     /// Evicts down to the capacity, and starts the next round.
     pub(super) fn begin_round(&self) {
-        self.evict_to(self.capacity);
-        self.round.set(self.round().wrapping_add(1));
+        if self.bytes() > self.capacity {
+            self.evict_to(self.capacity);
+        }
+        self.round.update(|round| round.wrapping_add(1));
     }
 
     /// Frees half of the cache, because memory is scarce. Returns false if nothing could be freed.
@@ -126,43 +224,47 @@ impl Cache {
         let before = self.bytes();
         self.evict_to(before / 2);
         if self.bytes() == before {
-            self.round.set(self.round().wrapping_add(1));
+            self.round.update(|round| round.wrapping_add(1));
             self.evict_to(before / 2);
         }
         self.bytes() < before
     }
 
-    fn subtract(&self, evicted: &Cached) {
-        self.bytes.set(self.bytes() - evicted.bytes());
-        self.head_bytes.update(|bytes| bytes - evicted.head_bytes());
-    }
-
+    #[inline(never)]
     fn evict_to(&self, bytes: usize) {
-        let (mut ring, round) = (self.ring.borrow_mut(), self.round());
-        for _ in 0..2 * ring.len() {
-            let Some(mut slot) = ring.pop_front_if(|_| self.bytes() > bytes) else {
+        let mut unseen = self.probation.len();
+        for _ in 0..usize::from(HITS_MAX + 2) * (unseen + self.main.len()) {
+            if self.bytes() <= bytes {
                 return;
-            };
-            let used = slot.cached.used();
+            }
+            let is_probation = unseen > 0 && self.probation.bytes.get() > bytes / PROBATION_SHARE;
+            let queue = if is_probation { &self.probation } else { &self.main };
+            let Some(slot) = queue.pop() else { return };
+            unseen -= usize::from(is_probation);
+            let Usage { round, hits } = slot.cached.usage();
             // Each head saves a round trip for a whole segment, so they may keep half of the cache.
-            let is_kept = matches!(slot.cached, Cached::Head(_)) && self.head_bytes.get() <= bytes / 2;
-            if is_kept || used == round || used.wrapping_sub(slot.passed).cast_signed() > 0 {
-                slot.passed = round;
-                ring.push_back(slot);
+            if *round == self.round || slot.head_bytes() > 0 && self.head_bytes.get() <= bytes / 2 {
+                queue.push(slot);
+            } else if hits.replace(hits.get().saturating_sub(1)) > 0 {
+                self.main.push(slot);
             } else {
-                self.subtract(&slot.cached);
+                self.head_bytes.update(|total| total - slot.head_bytes());
+                self.has_evicted.set(true);
             }
         }
     }
 
-    /// Drops the blocks of segments that no longer exist.
+    /// Drops what no read can find any more, and evicts for the rows that a checkpoint has added.
     pub fn purge(&self) {
-        self.ring.borrow_mut().retain(|slot| {
-            let is_alive = slot.segment.strong_count() > 0;
-            if !is_alive {
-                self.subtract(&slot.cached);
+        for queue in [&self.probation, &self.main] {
+            for slot in (0..queue.len()).filter_map(|_| queue.pop()) {
+                if slot.is_obsolete() {
+                    self.head_bytes.update(|total| total - slot.head_bytes());
+                } else {
+                    queue.push(slot);
+                }
             }
-            is_alive
-        });
+        }
+        self.evict_to(self.capacity);
     }
 }

@@ -30,7 +30,6 @@ pub fn build(hashes: &[u64]) -> Vec<u8> {
 }
 
 /// An empty filter admits every key.
-pub fn admits(filter: &[u8], key: &[u8]) -> bool {
-    filter.is_empty()
-        || probes(hash(key), filter.len()).all(|(at, mask)| filter.get(at).is_none_or(|byte| byte & mask != 0))
+pub fn admits(filter: &[u8], hash: u64) -> bool {
+    filter.is_empty() || probes(hash, filter.len()).all(|(at, mask)| filter.get(at).is_none_or(|byte| byte & mask != 0))
 }

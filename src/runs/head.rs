@@ -4,12 +4,14 @@
 //! segment := "SNOWGLOB" 0a 00 03 00 field* block*
 //! field 1 := (length:varint crc32c:varint last-key:bytes sums)*     one per block
 //! field 2 := a filter of the keys' partition hashes
+//! field 3 := codec:varint length:varint*                            each block before compression; 0 if it is not compressed
 //! field 4 := a filter of the whole keys
 //! ```
 
 use super::block::Block;
-use super::{Sums, filter};
+use super::{Sums, Usage, filter};
 use crate::bytes;
+use crate::compression::{PLAIN_BYTES_MAX, decompress};
 use crate::fields::{self, Decoder, Encoder, FieldError, require};
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
@@ -18,19 +20,20 @@ use std::rc::Weak;
 const HEADER: &[u8] = b"SNOWGLOB\x0a\x00\x03\x00";
 const BLOCKS: u64 = 1;
 const HASH_FILTER: u64 = 2;
+const COMPRESSION: u64 = 3;
 const KEY_FILTER: u64 = 4;
+const LZ4: u8 = 1;
 
 /// Keys of tables and indexes start with a partition hash of this length.
 pub const HASH_BYTES: usize = 8;
 
 #[derive(Debug)]
 pub struct Head {
-    pub bytes: Box<[u8]>,
+    bytes: Box<[u8]>,
     pub blocks: Vec<BlockHandle>,
     hash_filter: Range<usize>,
     key_filter: Range<usize>,
-    /// The cache's round in which it was last read.
-    pub used: Cell<u32>,
+    pub usage: Usage,
 }
 
 #[derive(Debug)]
@@ -38,17 +41,42 @@ pub struct BlockHandle {
     /// Within the segment.
     pub range: Range<u32>,
     pub checksum: u32,
+    /// Its length before compression.
+    pub plain_bytes: u32,
+    /// See [`Cache::note_block_read`](super::Cache::note_block_read).
+    pub last_read: Cell<u32>,
     /// The sums follow it. They are decoded on use, because heads take much of the cache.
     last: Range<u32>,
     /// Alive while the cache or a reader holds the block.
     pub block: RefCell<Weak<Block>>,
 }
 
-/// Encodes a head from its block index, and the filter hashes of its partition hashes and keys.
-pub fn write(blocks: &[u8], hashes: &[u64], keys: &[u64]) -> Vec<u8> {
+/// The filter hashes of a key.
+#[derive(Clone, Copy, Debug)]
+pub struct KeyHashes {
+    pub partition: u64,
+    pub whole: u64,
+}
+
+impl KeyHashes {
+    #[inline(never)]
+    pub fn of(key: &[u8]) -> KeyHashes {
+        KeyHashes {
+            partition: filter::hash(key.get(..HASH_BYTES).unwrap_or(key)),
+            whole: filter::hash(key),
+        }
+    }
+}
+
+/// Encodes a head from its block index, the lengths of field 3, and the filter hashes of its partition hashes and keys.
+pub fn write(blocks: &[u8], plain_lengths: &[u8], hashes: &[u64], keys: &[u64]) -> Vec<u8> {
     let mut out = Encoder(HEADER.to_vec());
     out.uint(BLOCKS);
     out.bytes(blocks);
+    if plain_lengths.iter().any(|byte| *byte != 0) {
+        out.uint(COMPRESSION);
+        out.bytes(&[&[LZ4], plain_lengths].concat());
+    }
     // If nearly every key has a partition hash of its own, the first filter is as selective as the second.
     let keys = if keys.len() > hashes.len() + hashes.len() / 8 {
         keys
@@ -80,7 +108,7 @@ impl Head {
             blocks: Vec::new(),
             hash_filter: 0..0,
             key_filter: 0..0,
-            used: Cell::new(0),
+            usage: Usage::default(),
         };
         let mut input = Decoder(bytes.strip_prefix(HEADER).ok_or(FieldError::Malformed)?);
         while let Some((tag, content)) = input.field()? {
@@ -88,6 +116,7 @@ impl Head {
             match tag {
                 BLOCKS => head.read_handles(content, end)?,
                 HASH_FILTER => head.hash_filter = end - content.0.len()..end,
+                COMPRESSION => head.read_plain_lengths(content)?,
                 KEY_FILTER => head.key_filter = end - content.0.len()..end,
                 _ => fields::skip(tag)?,
             }
@@ -108,6 +137,8 @@ impl Head {
             require(previous.is_none_or(|previous| self.last(previous) < last))?;
             let key_end = end - input.0.len();
             self.blocks.push(BlockHandle {
+                plain_bytes: range.end - start,
+                last_read: Cell::new(0),
                 range,
                 checksum,
                 last: (key_end - last.len()) as u32..key_end as u32,
@@ -116,6 +147,31 @@ impl Head {
             Sums::read(&mut input)?;
         }
         Ok(())
+    }
+
+    fn read_plain_lengths(&mut self, mut input: Decoder<'_>) -> Result<(), FieldError> {
+        require(input.uint()? == u64::from(LZ4))?;
+        for block in &mut self.blocks {
+            let length = input.u32()?;
+            require(length == 0 || length > block.plain_bytes && length as usize <= PLAIN_BYTES_MAX)?;
+            block.plain_bytes = block.plain_bytes.max(length);
+        }
+        require(input.0.is_empty())
+    }
+
+    /// The length of the segment before compression.
+    pub fn plain_bytes(&self) -> u64 {
+        let blocks = self.blocks.iter().map(|block| u64::from(block.plain_bytes));
+        self.bytes.len() as u64 + blocks.sum::<u64>()
+    }
+
+    /// Decodes the stored bytes of a block.
+    pub fn read_block(&self, block: &BlockHandle, stored: &[u8]) -> Result<Block, FieldError> {
+        let plain = match block.plain_bytes as usize {
+            length if length == stored.len() => stored.to_vec(),
+            length => decompress(stored, length)?,
+        };
+        Block::read(plain, self.last(block))
     }
 
     pub fn memory_bytes(&self) -> usize {
@@ -147,13 +203,14 @@ impl Head {
         self.partition_point(|last| bytes::compare(last, key).is_lt())
     }
 
-    /// False if no key of the segment has the partition hash of `key`.
-    pub fn may_have_hash(&self, key: &[u8]) -> bool {
-        filter::admits(self.slice(&self.hash_filter), key.get(..HASH_BYTES).unwrap_or(key))
+    /// False if no key of the segment has this partition hash.
+    pub fn may_have_hash(&self, hash: &[u8]) -> bool {
+        filter::admits(self.slice(&self.hash_filter), filter::hash(hash))
     }
 
-    /// False if the segment lacks `key`.
-    pub fn may_have(&self, key: &[u8]) -> bool {
-        self.may_have_hash(key) && filter::admits(self.slice(&self.key_filter), key)
+    /// False if the segment lacks a key.
+    pub fn may_have(&self, key: KeyHashes) -> bool {
+        filter::admits(self.slice(&self.hash_filter), key.partition)
+            && filter::admits(self.slice(&self.key_filter), key.whole)
     }
 }

@@ -4,6 +4,7 @@
 //! key := number:u64be time:u64be suffix        numbers and times both ascend, so either can be searched
 //! ```
 
+use super::run::PLAIN_LENGTHS;
 use super::{Entry, Pager, Run, RunWriter, Scan, Segment, SegmentPool, Unread};
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::value::key::{KeyRange, OrderedBytes};
@@ -103,7 +104,7 @@ impl Log {
 
     /// Appends its fields. All segments must be stored.
     pub fn write(&self, out: &mut Encoder) {
-        out.field(RUN, |out| self.run.write(out));
+        self.run.write(RUN, out);
         for (number, time) in self.ceilings.iter().filter(|(number, _)| *number >= self.expired) {
             out.field(CEILING, |out| {
                 out.uint(*number);
@@ -118,10 +119,11 @@ impl Log {
     /// # Errors
     /// [`FieldError`]
     pub fn read(mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<Log, FieldError> {
-        let mut log = Log::default();
+        let (mut log, mut lengths) = (Log::default(), None);
         while let Some((tag, mut content)) = input.field()? {
             match tag {
-                RUN => log.run = Run::read(content, pool)?,
+                PLAIN_LENGTHS => lengths = Some(content),
+                RUN => log.run = Run::read(content, lengths.take(), pool)?,
                 CEILING => log.ceilings.push((content.uint()?, content.uint()?)),
                 EXPIRED => log.expired = content.uint()?,
                 _ => fields::skip(tag)?,

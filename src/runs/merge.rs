@@ -10,6 +10,9 @@ const SLICES_PER_SEGMENT: usize = 8;
 /// An entry takes as long as copying so many more bytes.
 const ENTRY_COST_BYTES: usize = 128;
 
+/// A run of more segments gets blocks of twice the size. Its heads would crowd the cache, and then each miss reads one.
+const LARGE_RUN_SEGMENTS: u64 = 128;
+
 /// The work that a flush or a merge has done since it last yielded. It counts bytes, because the core has no clock.
 #[derive(Debug, Default)]
 pub struct Slice(pub usize);
@@ -46,11 +49,17 @@ impl Merge {
     pub fn new(runs: &Runs, tier: usize, pager: &Rc<Pager>, has_filters: bool) -> Option<Merge> {
         let (tier, segment_bytes) = (runs.tiers.get(tier)?, pager.cache.sizes.segment_bytes);
         let ahead_bytes = tier.inputs.len().min(FANOUT) * segment_bytes / 2;
+        let mut writer = RunWriter::new(pager, has_filters);
+        if tier.inputs.iter().chain([&tier.output]).map(Run::bytes).sum::<u64>()
+            > LARGE_RUN_SEGMENTS * segment_bytes as u64
+        {
+            writer.block_bytes *= 2;
+        }
         Some(Merge {
             output: None,
             tier: tier.clone(),
             scan: Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes),
-            writer: RunWriter::new(pager, has_filters),
+            writer,
             budget_bytes: 8 * segment_bytes,
             is_last: false,
             cut: None,
@@ -58,7 +67,7 @@ impl Merge {
     }
 
     /// An input segment is freed only once it is consumed, so a merge needs room for one of each input. If one `is_large`, this makes
-    /// the step cut it into smaller ones instead, and returns its size.
+    /// the step cut it into smaller ones instead, and returns its stored size.
     pub fn cut(&mut self, is_large: &dyn Fn(&Segment) -> bool) -> Option<u64> {
         let mut inputs = self.tier.inputs.iter().enumerate();
         let (input, segment) =
@@ -68,7 +77,7 @@ impl Merge {
         range.from = self.tier.position.clone();
         self.scan = Scan::new(vec![(run, range)], true, segment.bytes as usize);
         self.cut = Some((input, Run::default()));
-        Some(segment.bytes.into())
+        Some(segment.stored_bytes.into())
     }
 
     /// Takes the output of a cut. Returns whether the step continues.
@@ -81,10 +90,15 @@ impl Merge {
         !self.is_last
     }
 
-    /// The size of its output.
-    pub fn output_bytes(&self) -> u64 {
-        let pieces = self.cut.as_ref().map_or(0, |(_, pieces)| pieces.bytes());
-        self.output.as_ref().map_or(pieces, |segment| segment.bytes.into())
+    /// The size of its output: before compression, and in the storage.
+    pub fn output_bytes(&self) -> (u64, u64) {
+        let pieces = self.cut.iter().flat_map(|(_, pieces)| pieces.segments());
+        pieces.chain(&self.output).fold((0, 0), |(plain, stored), segment| {
+            (
+                plain + u64::from(segment.bytes),
+                stored + u64::from(segment.stored_bytes),
+            )
+        })
     }
 
     /// Continues the step until the slice is over. Returns whether the step is complete.

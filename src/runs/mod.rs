@@ -6,7 +6,7 @@
 //! | [`Log`] | an append-only run that expires from its start |
 //! | [`Run`], [`Segment`] | a run is a list of segments. A segment is the unit of writing: a head and blocks |
 //! | [`Scan`] | reads several runs in key order |
-//! | [`Pager`], [`Cache`] | the misses of the running reader; the blocks in memory |
+//! | [`Pager`], [`Cache`] | the misses of the running reader; the blocks and rows in memory |
 //! | [`Reader`], [`Round`] | a reader that waits for blocks; its reads |
 //!
 //! Nothing here does I/O. A read that needs a block which is not in memory registers it with the pager and returns [`Unread::Miss`]. The host
@@ -17,6 +17,7 @@ mod cache;
 mod entry;
 mod filter;
 mod head;
+mod location;
 mod log;
 mod merge;
 mod pager;
@@ -28,17 +29,20 @@ mod segment;
 #[cfg(not(target_arch = "wasm32"))]
 mod tests;
 mod tiers;
+mod writer;
 
-pub use cache::{Cache, Sizes};
+pub use cache::{Cache, CachedRow, Sizes, Usage};
 pub use entry::{Entry, Sums, Value};
+pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};
 pub use merge::{Merge, Slice};
 pub use pager::{DirectReader, Pager, PagerStats};
 pub use round::{Read, Reader, Round, Scope};
-pub use run::{Run, RunWriter};
+pub use run::Run;
 pub use scan::{Gap, Scan};
-pub use segment::{Loaded, Location, Segment, SegmentName, SegmentPool};
+pub use segment::{Loaded, Segment, SegmentPool};
 pub use tiers::Runs;
+pub use writer::RunWriter;
 
 /// Why a read has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

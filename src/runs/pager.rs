@@ -6,13 +6,13 @@
 
 use super::cache::Cached;
 use super::round::{Attempt, Read};
-use super::{Cache, Location, Segment, Unread};
+use super::{Cache, CachedRow, Location, Segment, Unread};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::ops::Range;
 use std::rc::Rc;
 
-/// The bytes that one request may read directly. Longer reads take rounds, which read ahead, bound the memory and yield to the host.
+/// The uncompressed bytes that one request may read directly. Longer reads take rounds, which read ahead, bound the memory and yield to the host.
 const DIRECT_BYTES: usize = 256 * 1024;
 
 /// Fills a buffer with the bytes of a segment from an offset on. If it returns false, the read is left to a round.
@@ -33,7 +33,9 @@ pub struct Pager {
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
-    /// The size at which a new segment ends.
+    /// Whether new blocks and commit batches are compressed.
+    pub compresses: Cell<bool>,
+    /// The stored size at which a new segment ends.
     pub segment_bytes: Cell<usize>,
     /// Requests a checkpoint, however short the journal is.
     pub wants_checkpoint: Cell<bool>,
@@ -42,7 +44,7 @@ pub struct Pager {
 /// Counters since the database was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PagerStats {
-    /// Accesses to blocks that were in memory.
+    /// Accesses to blocks and rows that were in memory.
     pub hits: u64,
     /// Reads from the storage.
     pub misses: u64,
@@ -71,6 +73,7 @@ impl Pager {
             segment_bytes: Cell::new(cache.sizes.segment_bytes),
             cache,
             has_room,
+            compresses: Cell::new(true),
             violation: Cell::new(None),
             direct: OnceCell::new(),
             direct_bytes: Cell::new(0),
@@ -122,10 +125,8 @@ impl Pager {
 
     /// Allows direct reads until [`Pager::end_request`]. The request is a round of its own for the cache.
     pub fn begin_request(&self) {
-        if self.direct.get().is_some() {
-            self.cache.begin_round();
-            self.direct_bytes.set(DIRECT_BYTES);
-        }
+        self.cache.begin_round();
+        self.direct_bytes.set(DIRECT_BYTES);
     }
 
     /// Ends the direct reads.
@@ -134,18 +135,39 @@ impl Pager {
     }
 
     /// Tries to load a range at once. Failures and damage are reported by the round that follows.
-    #[inline(never)]
-    pub(super) fn read_directly(&self, segment: &Rc<Segment>, range: &Range<u32>) {
-        let left = self.direct_bytes.take().checked_sub(range.len());
-        let (Some(left), Some(read), Some(location)) = (left, self.direct.get(), segment.location()) else {
+    pub(super) fn read_directly(
+        &self,
+        location: Location,
+        range: &Range<u32>,
+        plain_bytes: u32,
+        install: &mut dyn FnMut(&[u8]) -> bool,
+    ) {
+        let left = self.direct_bytes.take().checked_sub(plain_bytes as usize);
+        let (Some(left), Some(read)) = (left, self.direct.get()) else {
             return;
         };
         let mut bytes = vec![0; range.len()];
-        if read(location, range.start, &mut bytes) && segment.install(range.clone(), &bytes, &mut Vec::new()).is_empty()
-        {
+        if read(location, range.start, &mut bytes) && install(&bytes) {
             self.direct_bytes.set(left);
             self.count_read(range);
         }
+    }
+
+    /// Records the read of a cached row, and pins it. It is no hit if that read has just added it.
+    #[inline(never)]
+    pub fn use_row(&self, row: Rc<dyn CachedRow>, is_hit: bool) {
+        if is_hit {
+            self.count_hit();
+        }
+        self.cache.touch(row.usage(), is_hit);
+        self.pin(Cached::Row(row));
+    }
+
+    pub(super) fn count_hit(&self) {
+        self.stats.update(|stats| PagerStats {
+            hits: stats.hits + 1,
+            ..stats
+        });
     }
 
     pub(super) fn count_read(&self, range: &Range<u32>) {
@@ -157,7 +179,7 @@ impl Pager {
     }
 
     /// Registers a miss.
-    pub(super) fn request(&self, segment: &Rc<Segment>, range: Range<u32>) -> Unread {
+    pub(super) fn request(&self, segment: &Rc<Segment>, range: Range<u32>, plain_bytes: u32) -> Unread {
         let has_failed =
             |failed: &Read| failed.segment.as_ptr() == Rc::as_ptr(segment) && failed.range.contains(&range.start);
         let mut attempt = self.attempt.borrow_mut();
@@ -174,6 +196,7 @@ impl Pager {
             segment,
             location,
             range,
+            plain_bytes,
         });
         Unread::Miss
     }
@@ -183,13 +206,13 @@ impl Pager {
         !self.attempt.borrow().requested.is_empty()
     }
 
-    /// The length of the last one.
+    /// The uncompressed length of the last one.
     pub fn last_request_bytes(&self) -> usize {
         self.attempt
             .borrow()
             .requested
             .last()
-            .map_or(0, |read| read.range.len())
+            .map_or(0, |read| read.plain_bytes as usize)
     }
 
     /// Drops them, because nothing waits for them or their reader will repeat them.
@@ -202,7 +225,7 @@ impl Pager {
         }
     }
 
-    /// Keeps a head or block in memory for the next attempt of the running reader.
+    /// Keeps a head, block or row in memory for the next attempt of the running reader.
     pub(super) fn pin(&self, used: Cached) {
         let mut attempt = self.attempt.borrow_mut();
         if attempt.is_pinning {

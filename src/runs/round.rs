@@ -22,6 +22,8 @@ pub struct Read {
     pub location: Location,
     /// The range within it.
     pub range: Range<u32>,
+    /// Its length before compression.
+    pub(super) plain_bytes: u32,
 }
 
 /// The pager's record of the reader that is running.
@@ -54,8 +56,9 @@ impl Attempt {
             let is_adjacent = next.segment.ptr_eq(&read.segment)
                 && next.location == read.location
                 && next.range.start <= read.range.end;
-            if is_adjacent {
-                read.range.end = read.range.end.max(next.range.end);
+            if is_adjacent && next.range.end > read.range.end {
+                read.range.end = next.range.end;
+                read.plain_bytes = read.plain_bytes.saturating_add(next.plain_bytes);
             }
             is_adjacent
         });
@@ -145,7 +148,7 @@ impl Round {
         if !is_shared {
             self.pager.count_read(&read.range);
         }
-        let install = |segment: Rc<Segment>| segment.install(read.range.clone(), bytes, &mut self.pinned.borrow_mut());
+        let install = |segment: Rc<Segment>| segment.supply(read.range.clone(), bytes, &mut self.pinned.borrow_mut());
         let damaged = read.segment.upgrade().map(install).unwrap_or_default();
         let is_intact = damaged.is_empty();
         let failed = damaged.into_iter().map(|range| Read { range, ..read.clone() });
@@ -213,11 +216,11 @@ impl Reader {
         if self.last.requested.len() > 1 {
             self.last.coalesce();
         }
-        let missed = (self.last.requested.iter()).map(|read| read.range.len().max(READ_BYTES_MIN));
+        let missed = (self.last.requested.iter()).map(|read| READ_BYTES_MIN.max(read.plain_bytes as usize));
         let used = self.last.pinned.iter().map(|pinned| match pinned {
             // Most readers share them.
             Cached::Head(_) => 0,
-            Cached::Block(block) => block.bytes.len(),
+            Cached::Block(_) | Cached::Row(_) => pinned.bytes(),
         });
         self.bytes = missed.chain(used).fold(0, usize::saturating_add);
     }

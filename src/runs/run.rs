@@ -1,12 +1,14 @@
-//! A run: segments with ascending keys. [`RunWriter`] produces them.
+//! A run: segments with ascending keys.
 
-use super::block::{self, Block};
-use super::head::{self, HASH_BYTES};
-use super::{Entry, Pager, Segment, SegmentPool, Sums, Unread, filter};
+use super::{Segment, SegmentPool, Sums, Unread};
 use crate::bytes;
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
+
+/// The field before a run with compressed segments, which has the length of each before compression. It is required, so that an earlier
+/// release rejects the catalog instead of reporting damaged blocks.
+pub(super) const PLAIN_LENGTHS: u64 = 7;
 
 /// A sorted run. Clones share their segments.
 #[derive(Clone, Debug, Default)]
@@ -40,7 +42,7 @@ impl Run {
         self.sums
     }
 
-    /// Its stored size.
+    /// Its size before compression.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -90,6 +92,7 @@ impl Run {
         let head = segment.head()?;
         let at = head.position(key);
         let block = segment.block(&head, at)?;
+        segment.note_read(&head, at, &block);
         let entries = (block.position(key)..)
             .map_while(|at| block.entry(at))
             .map(|entry| entry.sums());
@@ -100,14 +103,26 @@ impl Run {
             .sum())
     }
 
-    pub(super) fn write(&self, out: &mut Encoder) {
-        self.segments().iter().for_each(|segment| segment.write(out));
+    /// Appends it as a field with this tag.
+    pub(super) fn write(&self, tag: u64, out: &mut Encoder) {
+        let segments = || self.segments().iter();
+        if segments().any(|segment| segment.bytes != segment.stored_bytes) {
+            out.field(PLAIN_LENGTHS, |out| {
+                segments().for_each(|segment| out.uint(segment.bytes.into()))
+            });
+        }
+        out.field(tag, |out| segments().for_each(|segment| segment.write(out)));
     }
 
-    pub(super) fn read(mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<Run, FieldError> {
+    /// `lengths` is the content of a preceding [`PLAIN_LENGTHS`].
+    pub(super) fn read(
+        mut input: Decoder<'_>,
+        mut lengths: Option<Decoder<'_>>,
+        pool: &mut SegmentPool,
+    ) -> Result<Run, FieldError> {
         let mut run = Run::default();
         while !input.0.is_empty() {
-            let segment = pool.read(&mut input)?;
+            let segment = pool.read(&mut input, lengths.as_mut().map(Decoder::u32).transpose()?)?;
             require(
                 run.segments()
                     .last()
@@ -116,104 +131,5 @@ impl Run {
             run.push(segment);
         }
         Ok(run)
-    }
-}
-
-/// Encodes entries with ascending keys as segments.
-#[derive(Debug)]
-pub struct RunWriter {
-    pub(super) pager: Rc<Pager>,
-    has_filters: bool,
-    last: Vec<u8>,
-    block: Encoder,
-    block_sums: Sums,
-    blocks: Vec<Rc<Block>>,
-    handles: Encoder,
-    bytes: usize,
-    sums: Sums,
-    hashes: Vec<u64>,
-    keys: Vec<u64>,
-}
-
-impl RunWriter {
-    /// Filters help only in trees that are searched by key or by partition hash.
-    pub fn new(pager: &Rc<Pager>, has_filters: bool) -> Self {
-        RunWriter {
-            pager: Rc::clone(pager),
-            has_filters,
-            last: Vec::new(),
-            block: Encoder::default(),
-            block_sums: Sums::default(),
-            blocks: Vec::new(),
-            handles: Encoder::default(),
-            bytes: 0,
-            sums: Sums::default(),
-            hashes: Vec::new(),
-            keys: Vec::new(),
-        }
-    }
-
-    /// Whether nothing was added yet.
-    pub(super) fn is_new(&self) -> bool {
-        self.last.is_empty()
-    }
-
-    /// Appends an entry. Returns a segment if this has completed one.
-    pub fn add(&mut self, entry: &Entry<'_>) -> Option<Rc<Segment>> {
-        if entry.value.is_none() && entry.replaced.is_none() {
-            return None;
-        }
-        if !self.last.is_empty() && bytes::compare(&self.last, entry.key).is_ge() {
-            self.pager.ensure(false, "the keys of a run ascend");
-            return None;
-        }
-        if self.has_filters {
-            let hash = filter::hash(entry.key.get(..HASH_BYTES).unwrap_or(entry.key));
-            if self.hashes.last() != Some(&hash) {
-                self.hashes.push(hash);
-            }
-            self.keys.push(filter::hash(entry.key));
-        }
-        let previous: &[u8] = if self.block.0.is_empty() { &[] } else { &self.last };
-        block::write_entry(entry, previous, &mut self.block);
-        self.block_sums = self.block_sums + entry.sums();
-        self.last.clear();
-        self.last.extend_from_slice(entry.key);
-        if self.block.0.len() >= self.pager.cache.sizes.block_bytes {
-            self.end_block();
-        }
-        if self.bytes >= self.pager.segment_bytes.get() {
-            self.finish()
-        } else {
-            None
-        }
-    }
-
-    fn end_block(&mut self) {
-        if self.block.0.is_empty() {
-            return;
-        }
-        let Ok(block) = Block::read(&self.block.0, &self.last) else {
-            return self.pager.ensure(false, "a block that was just written is well formed");
-        };
-        head::write_handle(&block.bytes, &self.last, self.block_sums, &mut self.handles);
-        self.bytes += block.bytes.len();
-        self.sums = self.sums + std::mem::take(&mut self.block_sums);
-        self.blocks.push(Rc::new(block));
-        self.block.0.clear();
-    }
-
-    /// Completes the current segment, unless it is empty.
-    pub fn finish(&mut self) -> Option<Rc<Segment>> {
-        self.end_block();
-        let next = RunWriter {
-            last: self.last.clone(),
-            ..RunWriter::new(&self.pager, self.has_filters)
-        };
-        let done = std::mem::replace(self, next);
-        (!done.blocks.is_empty()).then(|| {
-            let head = head::write(&done.handles.0, &done.hashes, &done.keys);
-            Segment::new(&done.pager, &head, done.blocks, &done.last, done.sums)
-        })?
     }
 }

@@ -1,7 +1,7 @@
 //! Reads a key range of several runs as one sequence. A scan keeps its position across misses.
 
 use super::block::Block;
-use super::head::{HASH_BYTES, Head};
+use super::head::{HASH_BYTES, Head, KeyHashes};
 use super::{Entry, Run, Segment, Sums, Unread, read_all};
 use crate::bytes;
 use crate::value::key::{KeyRange, OrderedBytes};
@@ -84,7 +84,11 @@ impl Scan {
             .find(|cursor| cursor.is_consumed)
             .map_or(0, |cursor| cursor.age);
         let may_have = |gap: &Gap| {
-            gap.range.contains(&self.last) && gap.head.as_ref().is_none_or(|head| head.may_have(&self.last))
+            gap.range.contains(&self.last)
+                && gap
+                    .head
+                    .as_ref()
+                    .is_none_or(|head| head.may_have(KeyHashes::of(&self.last)))
         };
         self.gaps().iter().any(|gap| gap.age < age && may_have(gap))
     }
@@ -175,7 +179,10 @@ impl Scan {
                 segment.prefetch(head, at);
                 // The scan may start near the end of its first block.
                 let share = if cursor.requested == 0 { 4 } else { 1 };
-                *last_bytes = head.blocks.get(at).map_or(0, |block| block.range.len() / share);
+                *last_bytes = head
+                    .blocks
+                    .get(at)
+                    .map_or(0, |block| block.plain_bytes as usize / share);
                 cursor.requested += 1;
                 Ok(())
             });
@@ -324,6 +331,7 @@ impl Cursor {
         let mut taken = None;
         self.pass_block(is_forward, &mut |segment, head, at, range| {
             let block = segment.block(head, at)?;
+            segment.note_read(head, at, &block);
             let end = (range.to.as_ref()).map_or(block.len(), |to| block.position(to.as_bytes()));
             let unread = block.position(range.from.as_bytes())..end;
             taken = (!unread.is_empty()).then_some((block, unread));

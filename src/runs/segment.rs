@@ -3,7 +3,7 @@
 use super::block::Block;
 use super::cache::Cached;
 use super::head::Head;
-use super::{Pager, Sums, Unread, read_all};
+use super::{Location, Pager, SegmentName, Sums, Unread, read_all};
 use crate::checksum::crc32c;
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use crate::ordered::OrderedMap;
@@ -14,68 +14,8 @@ use std::rc::{Rc, Weak};
 
 /// A segment up to this share of the target size is read whole, which saves the round trip between its head and its blocks.
 const SMALL_SHARE: usize = 32;
-
-/// The storage key of a segment.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SegmentName {
-    /// The number of the checkpoint that wrote it. All leftovers of an interrupted checkpoint share it, so one listing finds them.
-    pub checkpoint: u64,
-    /// The epoch of its writer.
-    pub epoch: u64,
-    /// Counts the segments of that epoch.
-    pub number: u64,
-}
-
-/// Where and how a segment is stored.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Location {
-    /// Its key.
-    pub name: SegmentName,
-    /// Its length.
-    pub bytes: u32,
-    /// The length of the values into which it is divided; 0 for a single value.
-    pub part_bytes: u32,
-    /// Whether the host encrypted it.
-    pub is_encrypted: bool,
-}
-
-impl Location {
-    /// Appends it.
-    pub fn write(&self, out: &mut Encoder) {
-        let SegmentName {
-            checkpoint,
-            epoch,
-            number,
-        } = self.name;
-        for value in [
-            checkpoint,
-            epoch,
-            number,
-            self.bytes.into(),
-            self.part_bytes.into(),
-            self.is_encrypted.into(),
-        ] {
-            out.uint(value);
-        }
-    }
-
-    /// Reads what [`Location::write`] wrote.
-    ///
-    /// # Errors
-    /// [`FieldError::Malformed`]
-    pub fn read(input: &mut Decoder<'_>) -> Result<Location, FieldError> {
-        Ok(Location {
-            name: SegmentName {
-                checkpoint: input.uint()?,
-                epoch: input.uint()?,
-                number: input.uint()?,
-            },
-            bytes: input.u32()?,
-            part_bytes: input.u32()?,
-            is_encrypted: input.uint()? != 0,
-        })
-    }
-}
+/// No compressed segment expands further. It is part of the storage format.
+const EXPANDED_BYTES_MAX: u32 = 32 << 20;
 
 /// An immutable part of a run.
 #[derive(Debug)]
@@ -85,62 +25,66 @@ pub struct Segment {
     pub last: OrderedBytes,
     /// The sums of its entries.
     pub sums: Sums,
-    /// Its length.
+    /// Its length before compression, which determines the memory and the work that it takes.
     pub bytes: u32,
+    /// Its length in the storage.
+    pub stored_bytes: u32,
     head_bytes: u32,
     head_checksum: u32,
     location: Cell<Option<Location>>,
     head: RefCell<Weak<Head>>,
-    /// Present until it is stored, and in a resident database.
+    /// Present until it is stored. Reads decode these bytes as if they came from the storage.
+    encoded: RefCell<Option<Vec<u8>>>,
+    /// Whether [`Segment::to_bytes`] is waiting for a read.
+    is_copying: Cell<bool>,
+    /// Present in a resident database.
     kept: RefCell<Option<Loaded>>,
 }
 
 /// Holds a whole segment in memory.
 #[derive(Clone, Debug)]
 pub struct Loaded {
-    head: Rc<Head>,
-    blocks: Vec<Rc<Block>>,
-}
-
-impl Loaded {
-    /// The bytes to store.
-    pub fn to_bytes(&self) -> Vec<u8> {
-        let blocks = self.blocks.iter().map(|block| &*block.bytes);
-        std::iter::once(&*self.head.bytes)
-            .chain(blocks)
-            .collect::<Vec<_>>()
-            .concat()
-    }
+    _pinned: Vec<Cached>,
 }
 
 impl Segment {
-    /// A new segment, from its encoded head and blocks.
+    /// A new segment, from its encoded head and blocks. The blocks had `plain_bytes` before compression.
     pub(super) fn new(
         pager: &Rc<Pager>,
         head: &[u8],
-        blocks: Vec<Rc<Block>>,
+        blocks: &[u8],
+        plain_bytes: usize,
         last: &[u8],
         sums: Sums,
-    ) -> Option<Rc<Segment>> {
-        let bytes = (head.len() + blocks.iter().map(|block| block.bytes.len()).sum::<usize>()) as u32;
-        let Ok(decoded) = Head::read(head, bytes, last).map(Rc::new) else {
-            pager.ensure(false, "a head that was just written is well formed");
-            return None;
-        };
-        for (handle, block) in decoded.blocks.iter().zip(&blocks) {
-            handle.block.replace(Rc::downgrade(block));
-        }
-        Some(Rc::new(Segment {
+    ) -> Rc<Segment> {
+        Rc::new(Segment {
             pager: Rc::clone(pager),
             last: OrderedBytes::new(last),
             sums,
-            bytes,
+            bytes: (head.len() + plain_bytes) as u32,
+            stored_bytes: (head.len() + blocks.len()) as u32,
             head_bytes: head.len() as u32,
             head_checksum: crc32c(&[head]),
             location: Cell::new(None),
-            head: RefCell::new(Rc::downgrade(&decoded)),
-            kept: RefCell::new(Some(Loaded { head: decoded, blocks })),
-        }))
+            head: RefCell::default(),
+            is_copying: Cell::new(false),
+            encoded: RefCell::new(Some([head, blocks].concat())),
+            kept: RefCell::default(),
+        })
+    }
+
+    /// The bytes to store.
+    ///
+    /// # Errors
+    /// [`Unread`], only if it is stored already.
+    pub fn to_bytes(self: &Rc<Self>) -> Result<Vec<u8>, Unread> {
+        let bytes = self.encoded.borrow().clone();
+        self.is_copying.set(bytes.is_none());
+        bytes.ok_or_else(|| self.request_all())
+    }
+
+    fn request_all(self: &Rc<Self>) -> Unread {
+        self.pager.request(self, 0..self.stored_bytes, self.bytes)
     }
 
     /// Where it is stored; `None` until then.
@@ -151,17 +95,15 @@ impl Segment {
     /// Records that it is stored. Its blocks move to the cache if there is room.
     pub fn mark_stored(self: &Rc<Self>, location: Location) {
         self.location.set(Some(location));
-        let cache = &self.pager.cache;
-        if !self.pager.is_resident()
-            && let Some(Loaded { head, blocks }) = self.kept.take()
-        {
-            cache.insert(self, Cached::Head(head));
-            if cache.bytes() + self.bytes as usize <= cache.capacity() && self.pager.has_room(self.bytes as usize) {
-                for block in blocks {
-                    cache.insert(self, Cached::Block(block));
-                }
-            }
-        }
+        let (Some(encoded), pager) = (self.encoded.take(), &self.pager) else {
+            return;
+        };
+        let fits = |bytes| pager.cache.bytes() + bytes <= pager.cache.capacity() && pager.has_room(bytes);
+        let is_whole = pager.is_resident() || fits(self.bytes as usize);
+        let (end, mut pinned) = (if is_whole { self.stored_bytes } else { self.head_bytes }, Vec::new());
+        let damaged = self.install(0..end, &encoded, &mut pinned);
+        pager.ensure(damaged.is_empty(), "a segment that was just written is well formed");
+        self.keep_if_resident(&Loaded { _pinned: pinned });
     }
 
     /// Appends its description. It must be stored.
@@ -180,37 +122,59 @@ impl Segment {
         self.head.borrow().upgrade()
     }
 
+    /// Loads a range without a round, if that is possible. The result holds it in memory.
+    #[inline(never)]
+    fn load_now(self: &Rc<Self>, range: &Range<u32>, plain_bytes: u32) -> Vec<Cached> {
+        let mut pinned = Vec::new();
+        let mut install = |bytes: &[u8]| self.install(range.clone(), bytes, &mut pinned).is_empty();
+        if let Some(encoded) = &*self.encoded.borrow() {
+            install(encoded.get(range.start as usize..).unwrap_or_default());
+        } else if let Some(location) = self.location() {
+            self.pager.read_directly(location, range, plain_bytes, &mut install);
+        }
+        pinned
+    }
+
     pub(super) fn head(self: &Rc<Self>) -> Result<Rc<Head>, Unread> {
         let head = match self.cached_head() {
             Some(head) => head,
             None => {
-                let is_small = self.bytes as usize <= self.pager.cache.sizes.segment_bytes / SMALL_SHARE;
-                let range = 0..if is_small { self.bytes } else { self.head_bytes };
-                self.pager.read_directly(self, &range);
-                self.cached_head().ok_or_else(|| self.pager.request(self, range))?
+                let (range, plain_bytes) = if self.bytes as usize <= self.pager.cache.sizes.segment_bytes / SMALL_SHARE
+                {
+                    (0..self.stored_bytes, self.bytes)
+                } else {
+                    (0..self.head_bytes, self.head_bytes)
+                };
+                let _pinned = self.load_now(&range, plain_bytes);
+                (self.cached_head()).ok_or_else(|| self.pager.request(self, range, plain_bytes))?
             }
         };
-        head.used.set(self.pager.cache.round());
+        self.pager.cache.touch(&head.usage, true);
         self.pager.pin(Cached::Head(Rc::clone(&head)));
         Ok(head)
     }
 
     pub(super) fn block(self: &Rc<Self>, head: &Head, at: usize) -> Result<Rc<Block>, Unread> {
-        let handle = head.blocks.get(at).ok_or(Unread::Failed)?;
+        let (handle, cache) = (head.blocks.get(at).ok_or(Unread::Failed)?, &self.pager.cache);
+        let _pinned;
         if handle.block.borrow().strong_count() == 0 {
-            self.pager.read_directly(self, &handle.range);
+            _pinned = self.load_now(&handle.range, handle.plain_bytes);
         } else {
-            self.pager.stats.update(|mut stats| {
-                stats.hits += 1;
-                stats
-            });
+            self.pager.count_hit();
         }
         let Some(block) = handle.block.borrow().upgrade() else {
-            return Err(self.pager.request(self, handle.range.clone()));
+            return Err(self.pager.request(self, handle.range.clone(), handle.plain_bytes));
         };
-        block.used.set(self.pager.cache.round());
+        cache.touch(&block.usage, false);
         self.pager.pin(Cached::Block(Rc::clone(&block)));
         Ok(block)
+    }
+
+    /// Records a read that no cached row can replace. Only those keep a block in a full cache.
+    pub(super) fn note_read(&self, head: &Head, at: usize, block: &Block) {
+        if let Some(handle) = head.blocks.get(at) {
+            self.pager.cache.note_block_read(&block.usage, &handle.last_read);
+        }
     }
 
     /// Requests a block that a scan is going to need.
@@ -218,7 +182,7 @@ impl Segment {
         let Some(handle) = head.blocks.get(at) else { return };
         match handle.block.borrow().upgrade() {
             Some(block) => self.pager.pin(Cached::Block(block)),
-            None => drop(self.pager.request(self, handle.range.clone())),
+            None => drop(self.pager.request(self, handle.range.clone(), handle.plain_bytes)),
         }
     }
 
@@ -227,10 +191,11 @@ impl Segment {
     /// # Errors
     /// [`Unread`]
     pub fn load(self: &Rc<Self>) -> Result<Loaded, Unread> {
-        let head = self.head().map_err(|_| self.pager.request(self, 0..self.bytes))?;
-        let mut blocks = Vec::with_capacity(head.blocks.len());
-        read_all((0..head.blocks.len()).map(|at| self.block(&head, at).map(|block| blocks.push(block))))?;
-        Ok(Loaded { head, blocks })
+        let head = self.head().map_err(|_| self.request_all())?;
+        let mut pinned = vec![Cached::Head(Rc::clone(&head))];
+        let blocks = (0..head.blocks.len()).map(|at| self.block(&head, at));
+        read_all(blocks.map(|block| block.map(|block| pinned.push(Cached::Block(block)))))?;
+        Ok(Loaded { _pinned: pinned })
     }
 
     /// In a resident database, keeps it in memory for the rest of its life.
@@ -247,18 +212,35 @@ impl Segment {
             last: self.last.clone(),
             location: Cell::new(Some(self.location()?)),
             head: RefCell::default(),
+            encoded: RefCell::default(),
+            is_copying: Cell::new(false),
             kept: RefCell::default(),
             ..*self
         }))
     }
 
-    /// Verifies, caches and pins the bytes of `range`. Returns the ranges that are missing or damaged.
-    pub(super) fn install(
+    /// Takes the result of a round's read, as [`Segment::install`] does.
+    pub(super) fn supply(
         self: &Rc<Self>,
         range: Range<u32>,
         bytes: &[u8],
         pinned: &mut Vec<Cached>,
     ) -> Vec<Range<u32>> {
+        let damaged = self.install(range.clone(), bytes, pinned);
+        if range == (0..self.stored_bytes) && self.is_copying.get() {
+            // The cache may have hidden damage from that check.
+            let is_intact = |copy: Rc<Segment>| copy.install(range.clone(), bytes, &mut Vec::new()).is_empty();
+            if !self.uncached().is_some_and(is_intact) {
+                return vec![range];
+            }
+            self.encoded.replace(bytes.get(..range.len()).map(Vec::from));
+        }
+        damaged
+    }
+
+    /// Verifies, decodes, caches and pins the bytes of `range`. Returns the ranges that are missing or damaged.
+    #[inline(never)]
+    fn install(self: &Rc<Self>, range: Range<u32>, bytes: &[u8], pinned: &mut Vec<Cached>) -> Vec<Range<u32>> {
         let verified = |part: &Range<u32>, checksum: u32| {
             let part = bytes.get(part.start.checked_sub(range.start)? as usize..(part.end - range.start) as usize)?;
             (crc32c(&[part]) == checksum).then_some(part)
@@ -268,25 +250,27 @@ impl Segment {
             Some(head) => head,
             None => {
                 let head = verified(&(0..self.head_bytes), self.head_checksum);
-                let Some(head) = head.and_then(|head| Head::read(head, self.bytes, self.last.as_bytes()).ok()) else {
+                let head = head.and_then(|head| Head::read(head, self.stored_bytes, self.last.as_bytes()).ok());
+                let Some(head) = head.filter(|head| head.plain_bytes() == u64::from(self.bytes)) else {
                     return vec![range];
                 };
                 let head = Rc::new(head);
                 self.head.replace(Rc::downgrade(&head));
-                cache.insert(self, Cached::Head(Rc::clone(&head)));
+                cache.insert(Rc::downgrade(self), Cached::Head(Rc::clone(&head)));
                 head
             }
         };
-        head.used.set(cache.round());
+        cache.touch(&head.usage, false);
         pinned.push(Cached::Head(Rc::clone(&head)));
-        // A read this long belongs to a merge or to a bulk load, which would otherwise displace the working set.
-        let is_bulk = range.len() > cache.sizes.segment_bytes / 4;
         let first = head.blocks.partition_point(|handle| handle.range.start < range.start);
         let covered = head
             .blocks
             .iter()
             .skip(first)
             .take_while(|handle| handle.range.end <= range.end);
+        // A long read evicts nothing, and neither does a backfill's output, which is in memory anyway.
+        let plain_bytes: u32 = covered.clone().map(|handle| handle.plain_bytes).sum();
+        let may_evict = plain_bytes as usize <= cache.sizes.segment_bytes / 4 && self.location().is_some();
         let mut damaged = Vec::new();
         for handle in covered {
             if let Some(block) = handle.block.borrow().upgrade() {
@@ -294,17 +278,14 @@ impl Segment {
                 continue;
             }
             let block = verified(&handle.range, handle.checksum);
-            let Some(block) = block
-                .and_then(|block| Block::read(block, head.last(handle)).ok())
-                .map(Rc::new)
-            else {
+            let Some(block) = block.and_then(|block| head.read_block(handle, block).ok()).map(Rc::new) else {
                 damaged.push(handle.range.clone());
                 continue;
             };
             handle.block.replace(Rc::downgrade(&block));
             pinned.push(Cached::Block(Rc::clone(&block)));
-            if !is_bulk || !self.pager.is_resident() && cache.bytes() < cache.capacity() {
-                cache.insert(self, Cached::Block(block));
+            if may_evict || !self.pager.is_resident() && cache.bytes() < cache.capacity() {
+                cache.insert(Rc::downgrade(self), Cached::Block(block));
             }
         }
         damaged
@@ -321,21 +302,29 @@ pub struct SegmentPool {
 }
 
 impl SegmentPool {
-    /// Reads what [`Segment::write`] wrote.
-    pub(super) fn read(&mut self, input: &mut Decoder<'_>) -> Result<Rc<Segment>, FieldError> {
+    /// Reads what [`Segment::write`] wrote. `plain_bytes` is its length before compression, if that is stored.
+    pub(super) fn read(
+        &mut self,
+        input: &mut Decoder<'_>,
+        plain_bytes: Option<u32>,
+    ) -> Result<Rc<Segment>, FieldError> {
         let location = Location::read(input)?;
         let segment = Segment {
             pager: Rc::clone(&self.pager),
-            bytes: location.bytes,
+            bytes: plain_bytes.unwrap_or(location.bytes),
+            stored_bytes: location.bytes,
             location: Cell::new(Some(location)),
             head_bytes: input.u32()?,
             head_checksum: input.u32()?,
             last: OrderedBytes::new(input.bytes()?),
             sums: Sums::read(input)?,
             head: RefCell::default(),
+            encoded: RefCell::default(),
+            is_copying: Cell::new(false),
             kept: RefCell::default(),
         };
-        require((1..segment.bytes).contains(&segment.head_bytes))?;
+        require((1..location.bytes).contains(&segment.head_bytes))?;
+        require((location.bytes..=location.bytes.max(EXPANDED_BYTES_MAX)).contains(&segment.bytes))?;
         Ok(Rc::clone(
             self.segments.get_or_insert_with(location.name, || Rc::new(segment)),
         ))

@@ -35,10 +35,10 @@ impl Store {
             number: self.segments.len() as u64,
             ..SegmentName::default()
         };
-        self.segments.insert(name, segment.load().unwrap().to_bytes());
+        self.segments.insert(name, segment.to_bytes().unwrap());
         segment.mark_stored(Location {
             name,
-            bytes: segment.bytes,
+            bytes: segment.stored_bytes,
             ..Location::default()
         });
     }

@@ -3,6 +3,8 @@
 //! Compaction is size-tiered: four adjacent runs of one size class become one. All runs are merged when a sixth of their content is
 //! obsolete, which bounds the stored size. A merge is incremental, and its position is stored, so it survives a restart.
 
+use super::head::KeyHashes;
+use super::run::PLAIN_LENGTHS;
 use super::scan::{after_tombstones, starts_before};
 use super::{Run, Scan, Segment, SegmentPool, Sums, Unread, Value, read_all};
 use crate::bytes;
@@ -98,6 +100,11 @@ impl Runs {
         self.runs().flat_map(Run::segments)
     }
 
+    /// Their size before compression.
+    pub fn bytes(&self) -> u64 {
+        self.runs().map(Run::bytes).sum()
+    }
+
     /// The sums of all entries.
     pub fn sums(&self) -> Sums {
         self.tiers.iter().map(|tier| tier.sums).sum()
@@ -138,7 +145,7 @@ impl Runs {
     /// # Errors
     /// [`Unread`]
     pub fn get<T>(&self, key: &[u8], read: impl FnOnce(Value<'_>) -> T) -> Result<Option<T>, Unread> {
-        let mut unread = None;
+        let (hashes, mut unread) = (KeyHashes::of(key), None);
         for run in self.tiers.iter().rev().flat_map(|tier| tier.runs_for(key).iter().rev()) {
             let Some(segment) = run.segments().get(run.position(key)) else {
                 continue;
@@ -147,11 +154,11 @@ impl Runs {
             let Ok(head) = segment.head().inspect_err(|cause| unread = unread.or(Some(*cause))) else {
                 continue;
             };
-            if !head.may_have(key) {
+            if !head.may_have(hashes) {
                 continue;
             }
-            let is_batch = segment.pager.has_requests();
-            let block = segment.block(&head, head.position(key));
+            let (at, is_batch) = (head.position(key), segment.pager.has_requests());
+            let block = segment.block(&head, at);
             // Among many keys, some filter has a false positive, which would cost them all another round.
             if is_batch && matches!(block, Err(Unread::Miss)) {
                 unread = unread.or(Some(Unread::Miss));
@@ -161,11 +168,14 @@ impl Runs {
                 return Err(cause);
             }
             let block = block?;
-            if let Some(entry) = block
-                .entry(block.position(key))
-                .filter(|entry| bytes::equal(entry.key, key))
-            {
-                return Ok(entry.value.map(read));
+            let entry = (block.entry(block.position(key))).filter(|entry| bytes::equal(entry.key, key));
+            if let Some(value) = entry.and_then(|entry| entry.value) {
+                return Ok(Some(read(value)));
+            }
+            // Absent keys are not cached, so a client that polls one needs the block again.
+            segment.note_read(&head, at, &block);
+            if entry.is_some() {
+                return Ok(None);
             }
         }
         unread.map_or(Ok(None), Err)
@@ -266,9 +276,9 @@ impl Runs {
     pub fn write(&self, tag: u64, out: &mut Encoder) {
         for tier in self.tiers.iter() {
             out.field(tag, |out| {
-                out.field(RUN, |out| tier.output.write(out));
+                tier.output.write(RUN, out);
                 for input in &tier.inputs {
-                    out.field(INPUT, |out| input.write(out));
+                    input.write(INPUT, out);
                 }
                 if !tier.inputs.is_empty() {
                     out.field(POSITION, |out| {
@@ -285,11 +295,12 @@ impl Runs {
     /// # Errors
     /// [`FieldError`]
     pub fn read_tier(&mut self, mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<(), FieldError> {
-        let mut tier = Tier::new(Run::default());
+        let (mut tier, mut lengths) = (Tier::new(Run::default()), None);
         while let Some((tag, mut content)) = input.field()? {
             match tag {
-                RUN => tier = Tier::new(Run::read(content, pool)?),
-                INPUT => tier.inputs.push(Run::read(content, pool)?),
+                PLAIN_LENGTHS => lengths = Some(content),
+                RUN => tier = Tier::new(Run::read(content, lengths.take(), pool)?),
+                INPUT => tier.inputs.push(Run::read(content, lengths.take(), pool)?),
                 POSITION => {
                     (tier.position, tier.sums) = (OrderedBytes::new(content.bytes()?), Sums::read(&mut content)?)
                 }

@@ -13,7 +13,6 @@
 //! and not the end of a write. A group whose end is missing says itself how long it is: what it contains is never taken for groups, though an
 //! item may be a copy of a journal.
 
-use super::records::RecordWriter;
 use super::value::{self, Encoding, Kind};
 use super::{Corrupt, records};
 use crate::checksum;
@@ -36,8 +35,7 @@ pub fn append(term: u64, number: u64, content: &[u8], value: &mut Vec<u8>) -> Re
 ///
 /// # Errors
 /// [`Corrupt::Undecodable`] if there is no such room.
-pub fn seal(term: u64, number: u64, records: RecordWriter) -> Result<Vec<u8>, Corrupt> {
-    let mut value = records.into_bytes();
+pub fn seal(term: u64, number: u64, mut value: Vec<u8>) -> Result<Vec<u8>, Corrupt> {
     let (room, content) = value.split_at_mut_checked(ROOM_BYTES).ok_or(Corrupt::Undecodable)?;
     let head = head(term, number, content)?;
     for (place, byte) in room.iter_mut().zip(
@@ -164,6 +162,7 @@ pub fn opened_after(content: &[u8], encoding: Encoding) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::records::RecordWriter;
     use crate::table::TableId;
 
     fn journal() -> Vec<u8> {
@@ -194,11 +193,8 @@ mod tests {
         };
         let mut copied = Vec::new();
         append(2, 7, &dropped(0).into_bytes(), &mut copied).unwrap();
-        assert_eq!(seal(2, 7, dropped(ROOM_BYTES)), Ok(copied));
-        assert_eq!(
-            seal(2, 7, RecordWriter::behind(ROOM_BYTES - 1, 0, Default::default())),
-            Err(Corrupt::Undecodable)
-        );
+        assert_eq!(seal(2, 7, dropped(ROOM_BYTES).into_bytes()), Ok(copied));
+        assert_eq!(seal(2, 7, vec![0; ROOM_BYTES - 1]), Err(Corrupt::Undecodable));
     }
 
     #[test]

@@ -11,6 +11,7 @@
 pub mod answer;
 mod change;
 pub mod chunk;
+pub mod compressed;
 pub mod frame;
 pub mod group;
 pub mod manifest;

@@ -41,6 +41,7 @@
 //! | 26 entry key | table:varint definition | the table before holds the entries of an index (`table/entry_table.rs`) |
 //! | 27 shard state | key:bytes value | a value of a shard's protocol state, or its removal if the value is empty (`shard/state.rs`) |
 //! | 28 tokens | newest:varint field* | in a catalog: the runs of one generation of idempotency tokens ([`super::token`]) |
+//! | 29 compressed | length:varint u8* | in a commit batch: other records ([`super::compressed`]) |
 //! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
 //! | 129 transfer | definition | an export or an import was begun, or has become this |
 //! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
@@ -185,7 +186,7 @@ pub enum RunsOf {
 /// their tag and 0, and the last one of a tag counts.
 pub type Extensions = OrderedMap<(u64, u32), Vec<u8>>;
 
-fn tag_of(kind: u8) -> u64 {
+pub(super) fn tag_of(kind: u8) -> u64 {
     2 * u64::from(kind) + 1
 }
 
@@ -209,7 +210,7 @@ const FORGOTTEN: u8 = 7;
 const SHARD_CHAIN: u8 = 8;
 const CHANGE: u8 = 9;
 const PAGE: u8 = 10;
-const OPENED: u8 = 11;
+pub(super) const OPENED: u8 = 11;
 const COMING: u8 = 12;
 const BACKUP: u8 = 13;
 const RECOVERY: u8 = 14;
@@ -227,6 +228,7 @@ const GARBAGE: u8 = 25;
 const ENTRY_KEY: u8 = 26;
 const SHARD_STATE: u8 = 27;
 const TOKEN_RUNS: u8 = 28;
+pub(super) const COMPRESSED: u8 = 29;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;

@@ -133,10 +133,15 @@ export interface DatabaseOptions {
    */
   memoryLimitBytes?: number;
   /**
-   * The size of a persistent database's block cache. The default is 32 MB, or an eighth of `memoryLimitBytes` if that is less; on workerd, 16 MB. `Infinity`
+   * The size of a persistent database's cache of blocks and items. The default is 32 MB, or an eighth of `memoryLimitBytes` if that is less; on workerd, 16 MB. `Infinity`
    * loads all data when the database is opened, which is the default with a virtual clock.
    */
   cacheBytes?: number;
+  /**
+   * Whether a persistent database compresses what it writes. The default is true. False keeps its data readable by releases without
+   * compression, as during a gradual deployment. An encrypted database never compresses.
+   */
+  compression?: boolean;
   /**
    * In a storage that several instances share: how many milliseconds an eventually consistent read may lag behind the other instances,
    * and the interval at which live queries and subscriptions poll. The default is 1,000.
@@ -188,6 +193,7 @@ export interface Settings {
   readonly credentials: Credentials | undefined;
   readonly memoryLimitBytes: number | undefined;
   readonly cacheBytes: number | undefined;
+  readonly compression: boolean;
   readonly staleMs: number;
   readonly readTimeoutMs: number;
   /** Returns the engine's option `spread` for one load. Only a `SnowglobeObject` sets it. */
@@ -217,6 +223,7 @@ const OPTION_NAMES = [
   'credentials',
   'memoryLimitBytes',
   'cacheBytes',
+  'compression',
   'staleMs',
   'readTimeoutMs',
   'onProgress',
@@ -270,7 +277,8 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
   if (missing) throw missingFeature(`the option ${missing}`);
-  const { persistentStorage = false, readOnly = false } = options;
+  const { persistentStorage = false, readOnly = false, compression = true } = options;
+  expect(typeof compression === 'boolean', 'compression', compression, 'true or false');
   expect(typeof readOnly === 'boolean', 'readOnly', readOnly, 'true or false');
   expect(mayBeReadOnly || !readOnly, 'readOnly', readOnly, 'false except in Snowglobe.open()');
   expect(typeof persistentStorage === 'boolean', 'persistentStorage', persistentStorage, 'true or false');
@@ -289,6 +297,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
     credentials: isCore ? undefined : credentialsOf(options.credentials),
     memoryLimitBytes,
     cacheBytes,
+    compression,
     staleMs,
     readTimeoutMs,
     onProgress,
@@ -339,11 +348,11 @@ export const memoryLimitOf = ({ memoryLimitBytes }: Settings): number =>
   memoryLimitBytes ?? (isWorkerd ? ISOLATE_BYTES : MEMORY_BYTES_MAX);
 
 /** The options for an engine that is stored. A virtual clock advances synchronously, so its database cannot wait for blocks by default. */
-export function storedEngineOptions(settings: Settings): { cacheBytes: number } {
-  const { cacheBytes, clock } = settings;
+export function storedEngineOptions(settings: Settings): { cacheBytes: number; compresses: boolean } {
+  const { cacheBytes, clock, compression, encryptionKey } = settings;
   // Checkpoints and merges need room beside the cache.
   const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitOf(settings) / 8);
-  return { ...engineOptions(settings), cacheBytes: cacheBytes ?? usual };
+  return { ...engineOptions(settings), cacheBytes: cacheBytes ?? usual, compresses: compression && encryptionKey === undefined };
 }
 
 /** Expands each secret to a `KeySecret`. */

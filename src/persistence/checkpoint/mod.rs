@@ -321,7 +321,7 @@ impl Checkpoint {
         } else {
             self.flush()
         };
-        let loaded = next.and_then(|segment| segment.map(|segment| Ok((segment.load()?, segment))).transpose());
+        let loaded = next.and_then(|segment| segment.map(|segment| Ok((segment.to_bytes()?, segment))).transpose());
         match loaded {
             Err(Unread::Miss) => Ok(CheckpointStep::Load),
             Err(Unread::Failed) => Err(Corrupt::Unreadable),
@@ -333,10 +333,10 @@ impl Checkpoint {
                 self.tokens.flushed(&mut trees);
                 Ok(CheckpointStep::Flushed(trees))
             }
-            Ok(Some((loaded, segment))) => {
-                let location = self.options.allocate(inventory, segment.bytes, Some(&segment));
+            Ok(Some((bytes, segment))) => {
+                let location = self.options.allocate(inventory, segment.stored_bytes, Some(&segment));
                 self.writing = Some((segment, location));
-                Ok(CheckpointStep::Write(location, loaded.to_bytes()))
+                Ok(CheckpointStep::Write(location, bytes))
             }
         }
     }

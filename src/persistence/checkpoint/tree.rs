@@ -175,6 +175,7 @@ impl TreeJob {
         let base = Rc::clone(self.successor());
         // More partition boundaries may have been measured since the catalogue was written.
         self.old.copy_cuts(&base, &self.image);
+        self.old.move_cached_rows(&base, &self.image);
         (self.image, base)
     }
 }
