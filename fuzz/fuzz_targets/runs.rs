@@ -25,8 +25,8 @@ fn load<T>(pager: &Rc<Pager>, segment: &[u8], mut read: impl FnMut() -> Result<T
     }
 }
 
-/// A segment of one block, and a tier that lists it.
-fn segment(block: &[u8], last: &[u8], head_fields: &[u8]) -> (Vec<u8>, Vec<u8>) {
+/// A segment of one block, and a tier that lists it. The block counts as compressed unless `plain_bytes` is 0.
+fn segment(block: &[u8], plain_bytes: u32, last: &[u8], head_fields: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let mut head = Encoder(b"SNOWGLOB\x0a\x00\x03\x00".to_vec());
     head.field(1, |out| {
         out.uint(block.len() as u64);
@@ -34,8 +34,14 @@ fn segment(block: &[u8], last: &[u8], head_fields: &[u8]) -> (Vec<u8>, Vec<u8>) 
         out.bytes(last);
         Sums::default().write(out);
     });
+    head.field(3, |out| {
+        [1, plain_bytes.into()].into_iter().for_each(|number| out.uint(number))
+    });
     head.0.extend_from_slice(head_fields);
     let mut tier = Encoder::default();
+    if plain_bytes > 0 {
+        tier.field(7, |out| out.uint(head.0.len() as u64 + u64::from(plain_bytes)));
+    }
     tier.field(1, |out| {
         let location = Location {
             bytes: (head.0.len() + block.len()) as u32,
@@ -74,7 +80,8 @@ fuzz_target!(|data: &[u8]| {
     let (Ok(last), Ok(head_fields), Ok(tier_fields)) = (input.bytes(), input.bytes(), input.bytes()) else {
         return;
     };
-    let (segment, tier) = segment(input.0, last, head_fields);
+    let plain_bytes = input.u32().unwrap_or(0);
+    let (segment, tier) = segment(input.0, plain_bytes, last, head_fields);
     let (mut runs, mut pool) = (Runs::default(), pool());
     for fields in [tier_fields, &[]] {
         let _ = runs.read_tier(Decoder(&[&tier, fields].concat()), &mut pool);

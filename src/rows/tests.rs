@@ -110,18 +110,29 @@ fn checkpoint(versions: &mut [(TableSnapshot, Model)], at: usize) {
     segments.extend(writer.finish());
     let mut runs = base.runs().unwrap();
     runs.push(segments.into_iter().collect());
-    let base = base.successor(runs, None, &image, 0);
+    let (old, base) = (base, base.successor(runs, None, &image, 0));
+    old.move_cached_rows(&base, &image);
+    base.pager.cache.purge();
     for rows in versions.iter_mut().flat_map(|(snapshot, _)| snapshot.partitions_mut()) {
         *rows = rows.rebased(&image.part(&rows.hashes()), &base);
     }
 }
 
-fn empty_base() -> Rc<Base> {
+fn empty_base(cache_bytes: usize) -> Rc<Base> {
     let sizes = Sizes {
         block_bytes: 100,
         segment_bytes: 1_000,
     };
-    Base::empty(&Pager::new(Cache::new(usize::MAX, sizes), Box::new(|_| true)))
+    Base::empty(&Pager::new(Cache::new(cache_bytes, sizes), Box::new(|_| true)))
+}
+
+/// Reads the same few keys each time, so that they are cached when a checkpoint changes or deletes them.
+fn check_cached_rows((snapshot, model): &(TableSnapshot, Model)) {
+    let random = &mut Rand32::new(0);
+    for key in (0..12).map(|_| key(random)) {
+        snapshot.base().inspect(|base| base.pager.begin_request());
+        assert_eq!(snapshot.get(&key), Ok(model.get(&key).cloned()));
+    }
 }
 
 fn check_changes((newer, after): &(TableSnapshot, Model), (older, before): &(TableSnapshot, Model)) {
@@ -139,7 +150,7 @@ fn check_changes((newer, after): &(TableSnapshot, Model), (older, before): &(Tab
 fn reads_and_changes_match_a_map_across_splits_merges_and_checkpoints() {
     for seed in 0..SEEDS {
         let random = &mut Rand32::new(seed);
-        let base = (seed % 3 > 0).then(empty_base);
+        let base = (seed % 3 > 0).then(|| empty_base([usize::MAX, 0, 3_000, 10_000][seed as usize % 4]));
         let mut versions = vec![(TableSnapshot::on(base.as_ref(), layout(random)), Model::new())];
         for count in 1..6 {
             let (mut snapshot, mut model) = versions[count - 1].clone();
@@ -151,7 +162,11 @@ fn reads_and_changes_match_a_map_across_splits_merges_and_checkpoints() {
             }
             versions.push((snapshot, model));
             if random.rand_range(0..3) > 0 {
+                let fork = versions[count - 1].clone();
+                check_cached_rows(&fork);
                 checkpoint(&mut versions, random.rand_range(0..count as u32 + 1) as usize);
+                check_cached_rows(&versions[count]);
+                check_cached_rows(&fork);
             }
         }
         // Checked after all writes, which must not have changed earlier versions.
