@@ -19,6 +19,7 @@ Rerun the same command to resume an interrupted copy. Table names can contain *,
   --from URL              source endpoint, or 'aws' (default AWS_ENDPOINT_URL)
   --data DIR              copy to the database in this directory
   --name NAME             database name within the directory (default snowglobe)
+  --no-compression        write uncompressed data to --data
   --to URL                copy to this endpoint, such as http://127.0.0.1:8000
   --access-key ID:SECRET  credentials for --to, if it requires them
   --file FILE             write a snapshot for Snowglobe.restore()
@@ -39,6 +40,7 @@ export async function copyTables(args: string[]): Promise<void> {
       from: { type: 'string' },
       data: { type: 'string' },
       name: { type: 'string' },
+      'no-compression': { type: 'boolean' },
       to: { type: 'string' },
       'access-key': { type: 'string' },
       file: { type: 'string' },
@@ -102,6 +104,7 @@ export async function copyTables(args: string[]): Promise<void> {
 interface Destination {
   readonly data?: string | undefined;
   readonly name?: string | undefined;
+  readonly 'no-compression'?: boolean | undefined;
   readonly to?: string | undefined;
   readonly file?: string | undefined;
   readonly 'access-key'?: string | undefined;
@@ -110,10 +113,12 @@ interface Destination {
 /** The directory that holds the database until its snapshot is written. */
 const stagingDirectory = (file: string): string => `${file}.part`;
 
-async function openTarget(source: EndpointClient, { data, name, to, file, 'access-key': key }: Destination): Promise<Client> {
+async function openTarget(source: EndpointClient, destination: Destination): Promise<Client> {
+  const { data, name, to, file, 'access-key': key } = destination;
   if (to === undefined) {
     return LocalClient.open({
       storage: { directory: data ?? stagingDirectory(file!) },
+      compression: !destination['no-compression'],
       ...(name === undefined ? {} : { name }),
     });
   }

@@ -26,6 +26,7 @@ const salvageHelp = `Usage: snowglobe salvage --data DIR --to DIR [options]
 Copy the readable data of a damaged database into a new one, and list what is lost. The original is not changed.
 
   --to DIR          a new or empty directory for the copy
+  --no-compression  write uncompressed data
 ${commonHelp}`;
 
 const commonOptions = {
@@ -65,12 +66,15 @@ export async function verifyDatabase(args: string[]): Promise<void> {
 }
 
 export async function salvageDatabase(args: string[]): Promise<void> {
-  const { values } = parseArgs({ args, options: { ...commonOptions, to: { type: 'string' } } });
+  const { values } = parseArgs({
+    args,
+    options: { ...commonOptions, to: { type: 'string' }, 'no-compression': { type: 'boolean' } },
+  });
   if (values.help) return void process.stdout.write(salvageHelp);
   const { to } = values;
   if (!to) throw new UsageError('--to is required');
   if (existsSync(to) && (await readdir(to)).length > 0) throw new Error(`${to} is not empty`);
-  const source = await sourceOf(values);
+  const source = { ...(await sourceOf(values)), compression: !values['no-compression'] };
   await mkdir(to, { recursive: true });
   try {
     await report(await Snowglobe.salvage(source, { storage: { directory: to } }), to);

@@ -9,6 +9,7 @@ export const targetOptions = {
   table: { type: 'string' },
   data: { type: 'string' },
   name: { type: 'string' },
+  'no-compression': { type: 'boolean' },
   endpoint: { type: 'string' },
   region: { type: 'string' },
 } as const;
@@ -16,6 +17,7 @@ export const targetOptions = {
 export const targetHelp = `  --table TABLE     table name
   --data DIR        use the database in this directory
   --name NAME       database name within the directory (default snowglobe)
+  --no-compression  write uncompressed data to --data
   --endpoint URL    use this endpoint, such as http://127.0.0.1:8000, or 'aws' (default AWS_ENDPOINT_URL)
   --region NAME     region used to sign requests (default AWS_REGION)
 `;
@@ -24,6 +26,7 @@ interface TargetFlags {
   readonly table?: string | undefined;
   readonly data?: string | undefined;
   readonly name?: string | undefined;
+  readonly 'no-compression'?: boolean | undefined;
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
 }
@@ -45,7 +48,11 @@ export async function withTable<Result>(flags: TargetFlags, work: (target: Targe
   const client =
     data === undefined
       ? await EndpointClient.open('--endpoint', endpoint!, flags.region)
-      : await LocalClient.open({ storage: { directory: data }, ...(name === undefined ? {} : { name }) });
+      : await LocalClient.open({
+          storage: { directory: data },
+          compression: !flags['no-compression'],
+          ...(name === undefined ? {} : { name }),
+        });
   try {
     return await work({ client, table, ...(await describeTable(client, table)) });
   } finally {

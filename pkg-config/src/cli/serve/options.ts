@@ -21,6 +21,7 @@ Serve a database and its console over HTTP.
   --name NAME             database name within the directory (default snowglobe)
   --read-only             serve the database in --data without locking or changing it
   --cache-bytes N         size of the block cache with --data (default 33554432)
+  --no-compression        write uncompressed data to --data
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
@@ -111,6 +112,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       'read-only': { type: 'boolean', default: false },
       'read-timeout-ms': { type: 'string' },
       'cache-bytes': { type: 'string' },
+      'no-compression': { type: 'boolean' },
       memory: { type: 'boolean', default: false },
       region: { type: 'string' },
       regions: { type: 'string' },
@@ -157,6 +159,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
   if (values['read-only']) open.readOnly = true;
+  if (values['no-compression']) open.compression = false;
   if (values.name !== undefined) open.name = values.name;
   if (values['read-timeout-ms'] !== undefined)
     open.readTimeoutMs = integer('--read-timeout-ms', values['read-timeout-ms'], Number.MAX_SAFE_INTEGER, 1);
