@@ -9,6 +9,7 @@ import { EvictedError, loadOnce } from '../durable-object/load.js';
 import { ObjectDatabase, type Opener } from '../durable-object/object-database.js';
 import { backfilled } from '../engine/backfilled.js';
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
+import { preferWholeModule } from '../engine/module-files.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
 import { type Settings, type StorageOption, storedEngineOptions } from '../options/options.js';
@@ -157,6 +158,7 @@ export function objectDatabase(
 /** Opens a database with one engine for its lifetime. */
 export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   if (isInMemory(settings)) return openInMemory(settings);
+  preferWholeModule();
   const events = new StorageEvents();
   const open = (module: EngineModule, storage: StorageAdapter) =>
     reopen(module, settings, storage, (event) => events.tell(event));
@@ -313,6 +315,7 @@ async function intoStorage(
 /** The copy is committed like a restore, by a single root. */
 export async function salvageDatabase(from: Settings, to: Settings): Promise<SalvageReport> {
   if (isCore) throw missingFeature('salvage');
+  preferWholeModule();
   return withShared(to.storage, async () => {
     const format = formatOf(await engineModule());
     const corrections = new Corrections(from.name);

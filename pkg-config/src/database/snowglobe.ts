@@ -19,6 +19,7 @@ import { binaryBytes } from '../codec/binary.js';
 import type { Backend } from '../engine/backend.js';
 import type { Controls } from '../engine/control.js';
 import { type Engine, engineModule } from '../engine/engine.js';
+import { preferWholeModule } from '../engine/module-files.js';
 import { schemaVersion } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import type { StoredEngine } from '../engine/stored-format.js';
@@ -197,6 +198,7 @@ export class Snowglobe {
   }
 
   private static async migrated(settings: Settings, open: () => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {
+    if (!isInMemory(settings)) preferWholeModule();
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
     const { openMigrated } = await lazyModule('storing');

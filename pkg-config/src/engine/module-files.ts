@@ -2,7 +2,7 @@
 // runners that simulate a DOM run the browser entry in Node. Errors are thrown when the first database is opened, never while
 // the package is imported.
 
-import { isCore } from '../base/edition.js';
+import { isCore, isPageBuild } from '../base/edition.js';
 import { ModuleLoadError } from '../base/errors.js';
 import { isNode, nodeModule } from '../base/node-modules.js';
 import { provideModule, SplitModule } from './module-source.js';
@@ -35,29 +35,41 @@ const PUBLISHED = `snowglobe/${FILE}`;
 /** The directory of a CommonJS bundle. */
 declare const __dirname: string | undefined;
 
+let prefersWhole = false;
+
+/**
+ * Selects the whole module instead of its parts, unless those are loaded already. A persistent database runs code of all parts in each
+ * request, and calls between them are slow.
+ */
+export function preferWholeModule(): void {
+  if (!isPageBuild) prefersWhole = true;
+}
+
 /** Provides the module from its files. For entry points; applications call `provideModule`. */
 export function provideFiles(addresses: ModuleAddresses): void {
   const { parts, whole, code } = addresses;
   const beside = () => new URL(FILE, code());
   provideModule(async () => {
     if (!isNode()) return firstFound([whole, beside]);
-    return (parts && readParts(parts)) ?? firstFound([whole, beside, besideBundle, () => installed(code)]);
+    const read = parts && ((prefersWhole && tryReadSync(whole)) || readParts(parts));
+    return read ?? firstFound([whole, beside, besideBundle, () => installed(code)]);
   });
 }
 
-/**
- * Reads the parts synchronously where the host supports it (Node 20.16): compiling also blocks, and takes longer than reading. Importing
- * `node:fs` would load Node's streams, which costs 2 ms. Returns undefined if the parts cannot be read this way.
- */
-function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined {
-  const read = process.getBuiltinModule?.('node:fs').readFileSync;
-  if (read === undefined) return undefined;
+/** Needs Node 20.16. Compiling also blocks, and takes longer. Importing `node:fs` would load Node's streams, which costs 2 ms. */
+const readSync = (address: () => Address): ArrayBufferView => process.getBuiltinModule!('node:fs').readFileSync(address());
+
+function tryReadSync(address: () => Address): ArrayBufferView | undefined {
   try {
-    const first = read(primary());
-    return new SplitModule(rest ? new SplitModule(first, () => read(rest())) : first, () => read(secondary()));
+    return readSync(address);
   } catch {
     return undefined;
   }
+}
+
+function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined {
+  const first = tryReadSync(primary);
+  return first && new SplitModule(rest ? new SplitModule(first, () => readSync(rest)) : first, () => readSync(secondary));
 }
 
 function besideBundle(): string {

@@ -1,7 +1,6 @@
 // The package as it is put together: what importing it costs, and what bundling must not change.
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -24,24 +23,6 @@ test('an entry and the index are all that an import reads', () => {
   );
   const index = readFileSync(join(packageRoot, 'dist', 'index.js'), 'utf8');
   assert.deepEqual(index.match(/^(?:import|export)\b.* from .*$/gm), null);
-});
-
-test('a database in memory needs neither streams of Node nor what is built on them', () => {
-  const program = `
-    const before = new Set(process.moduleLoadList);
-    const { Snowglobe } = await import('snowglobe');
-    await Snowglobe.open({ storage: 'memory' });
-    console.log(JSON.stringify(process.moduleLoadList.filter((name) => !before.has(name))));`;
-  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], {
-    cwd: import.meta.dirname,
-    encoding: 'utf8',
-  });
-  assert.equal(stderr, '');
-  const loaded = JSON.parse(stdout);
-  assert.deepEqual(
-    loaded.filter((name) => /^NativeModule (stream|internal\/fs\/streams|net|http|zlib|crypto)$/.test(name)),
-    [],
-  );
 });
 
 test('classes and functions are called what they are exported as', () => {

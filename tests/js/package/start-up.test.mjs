@@ -1,0 +1,38 @@
+// Budgets for what Node loads from the import to the first put. They have about 5 % of headroom. See "Start-up" in docs/internals/build.md.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { packageRoot } from '../../support/package.mjs';
+
+const BUDGETS = [
+  { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 405_000, wasmBytes: 1_120_000 },
+  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 322_000, wasmBytes: 770_000 },
+];
+
+const loadedBy = (...args) =>
+  JSON.parse(execFileSync(process.execPath, [join(import.meta.dirname, 'start-up-program.mjs'), ...args]));
+
+function assertWithin(sizes, budget) {
+  const bytes = sizes.reduce((sum, size) => sum + size);
+  assert.ok(bytes <= budget, `${bytes} bytes exceed the budget of ${budget}`);
+}
+
+for (const { entry, file, scriptBytes, wasmBytes } of BUDGETS) {
+  const whole = readFileSync(join(packageRoot, 'dist', file));
+
+  test(`${entry}: the first put in memory loads two scripts, one wasm part and no built-in module`, async (t) => {
+    const { scripts, modules, builtIns } = loadedBy(entry);
+    assert.deepEqual([scripts.length, modules.length, builtIns], [2, 1, []]);
+    assertWithin(scripts, scriptBytes);
+    const hasNames = WebAssembly.Module.customSections(new WebAssembly.Module(whole), 'name').length > 0;
+    const skip = hasNames && 'not applicable: a development build is not optimised';
+    await t.test('the part is within its budget', { skip }, () => assertWithin(modules, wasmBytes));
+  });
+
+  test(`${entry}: a persistent database loads the whole module`, () => {
+    assert.deepEqual(loadedBy(entry, 'stored').modules, [whole.length]);
+  });
+}
