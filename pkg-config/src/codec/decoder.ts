@@ -47,7 +47,7 @@ export class Decoder implements RecordSource {
     this.wrapSets = options.wrapSets === true;
     // What others have learned includes readers, which may read a value twice.
     this.names = this.runsForeignCode ? new NameTable() : window.names[form];
-    this.readers = new RecordReaders(!this.runsForeignCode);
+    this.readers = new RecordReaders(this.native && !this.runsForeignCode);
   }
 
   /** Whether reading may run a caller's code, which may call the engine again and so move the response away. */
@@ -130,7 +130,7 @@ export class Decoder implements RecordSource {
     const bytes = expected.bytes;
     const length = bytes.length;
     if (length > 3 && (view.getInt32(at + 4, true) & expected.tailMask) !== expected.tail) return false;
-    if (length > 7 && !sameBytes(bytes, this.bytes, at + 1)) return false;
+    if (length > 7 && !sameBytes(bytes, this.bytes, at + 1, 7)) return false;
     this.at = at + 1 + length;
     return true;
   }
@@ -161,7 +161,7 @@ export class Decoder implements RecordSource {
         if (previous === undefined) place.first = entry;
         else previous.next = entry;
       }
-      const value = values ? this.value(entry) : this.tree(entry);
+      const value = values ? this.attribute(entry) : this.tree(entry);
       if (entry.name === '__proto__') define(into, entry.name, value);
       else into[entry.name] = value;
       previous = entry;
@@ -211,9 +211,9 @@ export class Decoder implements RecordSource {
         return list;
       }
       case Tag.Attributes:
-        return this.attributes(place);
+        return this.map(place);
       case Tag.Attribute:
-        return this.native ? this.value(place) : this.json(place);
+        return this.attribute(place);
       case Tag.Time:
         return new Date(Math.round(Number(this.text()) * 1000));
       case Tag.B:
@@ -223,11 +223,8 @@ export class Decoder implements RecordSource {
     }
   }
 
-  private attributes(place: NamePlace): Members {
-    if (this.native) return this.map(place);
-    const item: Members = {};
-    this.jsonMembers(item, place);
-    return item;
+  private attribute(place: NamePlace): unknown {
+    return this.native ? this.value(place) : this.json(place);
   }
 
   /** A native value. */
@@ -242,8 +239,9 @@ export class Decoder implements RecordSource {
         return this.map(place);
       case Tag.L: {
         const count = this.count();
-        const list: unknown[] = [];
-        for (let i = 0; i < count; i++) list.push(this.value(place));
+        // The first `push` would allocate room for 17 elements.
+        const list = new Array<unknown>(count);
+        for (let i = 0; i < count; i++) list[i] = this.value(place);
         return list;
       }
       case Tag.True:
@@ -339,11 +337,8 @@ export class Decoder implements RecordSource {
         return { BOOL: false };
       case Tag.Null:
         return { NULL: true };
-      case Tag.M: {
-        const map: Members = {};
-        this.jsonMembers(map, place);
-        return { M: map };
-      }
+      case Tag.M:
+        return { M: this.map(place) };
       case Tag.L: {
         const count = this.count();
         const list: unknown[] = [];
@@ -360,16 +355,6 @@ export class Decoder implements RecordSource {
       }
       default:
         throw malformed(tag);
-    }
-  }
-
-  private jsonMembers(into: Members, place: NamePlace): void {
-    const count = this.count();
-    for (let i = 0; i < count; i++) {
-      const entry = this.unexpectedName(place);
-      const value = this.json(entry);
-      if (entry.name === '__proto__') define(into, entry.name, value);
-      else into[entry.name] = value;
     }
   }
 

@@ -56,31 +56,16 @@ export class DocumentEncoder extends FlatWriter {
 
   /** Writes a part of the request that is not an attribute value, by its JavaScript type. */
   private structure(value: unknown, shape: Shape | undefined): void {
-    switch (typeof value) {
-      case 'string':
-        this.tag(Tag.S);
-        this.phrase(value);
-        return;
-      case 'number':
-        this.number(value);
-        return;
-      case 'boolean':
-        this.tag(value ? Tag.True : Tag.False);
-        return;
-      case 'bigint':
-        this.tag(Tag.N);
-        this.text(value.toString());
-        return;
-      case 'object':
-        if (value === null) this.tag(Tag.Null);
-        else if (Array.isArray(value)) this.list(value, shape);
-        else this.members(value as Record<string, unknown>, shape);
-        return;
-      case 'undefined':
-      case 'function':
-      case 'symbol':
-        this.tag(Tag.Null);
-    }
+    if (typeof value === 'string') {
+      this.tag(Tag.S);
+      this.phrase(value);
+    } else if (typeof value === 'object' && value !== null) {
+      if (Array.isArray(value)) this.list(value, shape);
+      else this.members(value as Record<string, unknown>, shape);
+    } else if (typeof value === 'number') this.number(value);
+    else if (typeof value === 'boolean') this.tag(value ? Tag.True : Tag.False);
+    else if (typeof value === 'bigint') this.numberFromText(value.toString());
+    else this.tag(Tag.Null);
   }
 
   private list(list: unknown[], shape: Shape | undefined): void {
@@ -119,8 +104,7 @@ export class DocumentEncoder extends FlatWriter {
 
   /** Objects that stand for something simpler inside plain structure: dates, bytes, sets. */
   private special(value: object): boolean {
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === objectPrototype || prototype === null) return false;
+    if (isPlain(value)) return false;
     if (value instanceof Date) {
       this.number(value.getTime() / 1000);
       return true;
@@ -200,33 +184,17 @@ export class DocumentEncoder extends FlatWriter {
     return count;
   }
 
-  /** Writes an attribute value. */
+  /** Writes an attribute value. V8 compiles each `typeof` comparison to a type check, but a `switch` to a call and string comparisons. */
   private value(value: unknown): void {
-    switch (typeof value) {
-      case 'string':
-        this.stringValue(value);
-        return;
-      case 'number':
-        this.checkNumber(value);
-        this.number(value);
-        return;
-      case 'boolean':
-        this.tag(value ? Tag.True : Tag.False);
-        return;
-      case 'object':
-        if (value === null) this.tag(Tag.Null);
-        else this.objectValue(value);
-        return;
-      case 'bigint':
-        this.tag(Tag.N);
-        this.text(value.toString());
-        return;
-      case 'undefined':
-        throw new Error(undefinedText);
-      case 'function':
-      case 'symbol':
-        throw unsupported(value);
-    }
+    if (typeof value === 'string') this.stringValue(value);
+    else if (typeof value === 'number') {
+      this.checkNumber(value);
+      this.number(value);
+    } else if (value === null) this.tag(Tag.Null);
+    else if (typeof value === 'object') this.objectValue(value);
+    else if (typeof value === 'boolean') this.tag(value ? Tag.True : Tag.False);
+    else if (typeof value === 'bigint') this.numberFromText(value.toString());
+    else throw value === undefined ? new Error(undefinedText) : unsupported(value);
   }
 
   private stringValue(text: string): void {
@@ -243,12 +211,8 @@ export class DocumentEncoder extends FlatWriter {
   }
 
   private objectValue(value: object): void {
-    if (Array.isArray(value)) {
-      this.listValue(value);
-      return;
-    }
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === objectPrototype || prototype === null) this.mapValue(value as Record<string, unknown>);
+    if (Array.isArray(value)) this.listValue(value);
+    else if (isPlain(value)) this.mapValue(value as Record<string, unknown>);
     else this.instanceValue(value);
   }
 
@@ -392,6 +356,13 @@ export class DocumentEncoder extends FlatWriter {
     else if (set.type === 'Number') this.numberSet(set.values);
     else this.textSet(Tag.Ss, set.values);
   }
+}
+
+function isPlain(value: object): boolean {
+  // Unlike this load, `getPrototypeOf` calls into V8's runtime.
+  if (value.constructor === Object) return true;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === objectPrototype || prototype === null;
 }
 
 function isDocumentSet(value: object): value is DocumentSet {

@@ -19,7 +19,6 @@ export type Opened = number;
 
 /** Up to here a loop over characters beats the call that copies a string. */
 const loopLengthMax = 40;
-const powersOfTen = [1, 10, 100, 1e3, 1e4, 1e5, 1e6] as const;
 const firstCapacity = 16 * 1024;
 /** How many names are remembered, and how many other texts; past that, new ones are written letter by letter. */
 const namesMax = 1024;
@@ -73,7 +72,11 @@ export class FlatWriter {
 
   /** Makes room for `count` more bytes. */
   protected reserve(count: number): void {
-    if (this.at + count <= this.limit) return;
+    if (this.at + count > this.limit) this.grow(count);
+  }
+
+  /** Rare paths are separate methods, so that the frequent ones stay small enough to be inlined. */
+  private grow(count: number): void {
     const written = this.bytes.slice(this.base, this.at);
     this.take(Math.max((this.limit - this.base) * 2, written.length + count));
     this.bytes = this.window.current();
@@ -104,27 +107,32 @@ export class FlatWriter {
 
   /** A length and a name that is likely to come again. */
   name(name: string, known = this.names): void {
-    let place = this.lastName.next;
-    if (place.name !== name) {
-      const found = known.get(name) ?? this.remember(name, known);
-      if (found === undefined) {
-        this.text(name);
-        return;
-      }
-      place = found;
-      this.lastName.next = place;
+    const expected = this.lastName.next;
+    const place = expected.name === name ? expected : this.unexpectedName(name, known);
+    if (place === undefined) {
+      this.text(name);
+      return;
     }
     this.lastName = place;
     this.reserve(nameBytesMax + 8);
     const { view, at } = this;
     const length = place.bytes.length;
     view.setInt32(at, place.head, true);
-    if (length > 3) {
-      view.setInt32(at + 4, place.tail, true);
-      if (length > loopBytesMax) this.bytes.set(place.bytes, at + 1);
-      else for (let i = 7; i < length; i++) this.bytes[at + 1 + i] = place.bytes[i]!;
-    }
+    view.setInt32(at + 4, place.tail, true);
+    if (length > 7) this.longName(place.bytes);
     this.at = at + 1 + length;
+  }
+
+  private longName(name: Uint8Array): void {
+    const { bytes, at } = this;
+    if (name.length > loopBytesMax) bytes.set(name, at + 1);
+    else for (let i = 7; i < name.length; i++) bytes[at + 1 + i] = name[i]!;
+  }
+
+  private unexpectedName(name: string, known: Map<string, NamePlace>): NamePlace | undefined {
+    const place = known.get(name) ?? this.remember(name, known);
+    if (place !== undefined) this.lastName.next = place;
+    return place;
   }
 
   private remember(name: string, known: Map<string, NamePlace>): NamePlace | undefined {
@@ -225,10 +233,11 @@ export class FlatWriter {
   /** The last `size` digits of a number below 2^32. */
   private digits(value: number, at: number, size: number): number {
     const bytes = this.bytes;
-    for (let i = at + size - 1; i >= at; i--) {
-      const tens = (value / 10) >>> 0;
-      bytes[i] = 0x30 + (value - tens * 10);
-      value = tens;
+    // The conversion lets the compiler use integer division.
+    for (let i = at + size - 1, rest = value >>> 0; i >= at; i--) {
+      const tens = (rest / 10) >>> 0;
+      bytes[i] = 0x30 + rest - Math.imul(tens, 10);
+      rest = tens;
     }
     return at + size;
   }
@@ -253,19 +262,16 @@ export class FlatWriter {
    */
   private decimal(value: number, at: number): number {
     const size = Math.abs(value);
-    if (!(size < 1e8)) return 0;
-    for (let places = 1; places < powersOfTen.length; places++) {
-      const power = powersOfTen[places]!;
-      const scaled = size * power;
-      if (scaled !== Math.floor(scaled) || scaled / power !== size) continue;
-      if (scaled % 10 === 0) return 0;
-      if (value < 0) this.bytes[at++] = 0x2d;
-      const whole = Math.floor(size);
-      const point = this.integer(whole, at);
-      this.bytes[point] = 0x2e;
-      return this.digits(scaled - whole * power, point + 1, places);
-    }
-    return 0;
+    const scaled = Math.floor(size * 1e6 + 0.5);
+    if (!(size < 1e8) || scaled / 1e6 !== size) return 0;
+    const bytes = this.bytes;
+    if (value < 0) bytes[at++] = 0x2d;
+    const whole = size | 0;
+    const point = this.integer(whole, at);
+    bytes[point] = 0x2e;
+    let end = this.digits(scaled - whole * 1e6, point + 1, 6);
+    while (bytes[end - 1] === 0x30) end--;
+    return end;
   }
 
   /** Opens a collection; `close` tells it how many elements it got. */
@@ -280,14 +286,9 @@ export class FlatWriter {
   /** Fills in a collection's length and count. One byte was left for the count; from 128 on everything behind it moves. */
   close(opened: Opened, count: number): void {
     if (count >= 0x80) this.widenCount(opened, count);
-    const bytes = this.bytes;
     const start = this.base + opened + 1;
-    const length = this.at - start - 4;
-    bytes[start] = length;
-    bytes[start + 1] = length >>> 8;
-    bytes[start + 2] = length >>> 16;
-    bytes[start + 3] = length >>> 24;
-    if (count < 0x80) bytes[start + 4] = count;
+    this.view.setInt32(start, this.at - start - 4, true);
+    if (count < 0x80) this.bytes[start + 4] = count;
   }
 
   private widenCount(opened: Opened, count: number): void {
