@@ -100,6 +100,14 @@ interface Execution<Result> {
   readonly isReplay?: boolean;
 }
 
+interface HeldResponse<Result> {
+  readonly result: Result;
+  readonly error: DynamoDBServiceException | undefined;
+  readonly isWrite: boolean;
+  readonly mayHaveWritten: boolean;
+  readonly order: number;
+}
+
 interface Waiter {
   readonly order: number;
   /** Runs while the registers describe the response. */
@@ -338,16 +346,12 @@ export class Session extends Backend implements EncodedResponse {
     }
   }
 
-  /** Turns the response that the registers describe into the request's outcome. */
+  /** Turns the response that the registers describe into the request's outcome. It has no closures, whose scope each call would allocate. */
   private respond<Result>(status: number, execution: Execution<Result>, order = ++this.lastOrder): Result | Pending<Result> {
     const { reader, id } = execution;
     const isWrite = this.register(Register.IsWrite) !== 0;
-    if (id !== undefined && isWrite) this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
-    if (status === Status.Pending) {
-      if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
-      if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
-      return this.whenComplete(() => this.respond(this.status, execution, order), execution.isForwarded ?? isWrite, order);
-    }
+    if (id !== undefined && isWrite) this.cacheResponse(id);
+    if (status === Status.Pending) return this.respondLater(execution, isWrite, order);
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
     // With a storage, the result outlives the next call, so it is a copy.
@@ -359,11 +363,25 @@ export class Session extends Backend implements EncodedResponse {
       reader.skipsStorage || (isUnreadable && this.isReadOutage)
         ? undefined
         : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
-    if (stored === undefined) {
-      if (error !== undefined) throw error;
-      return result;
-    }
+    if (stored !== undefined) return this.hold(stored, execution, { result, error, isWrite, mayHaveWritten, order });
+    if (error !== undefined) throw error;
+    return result;
+  }
 
+  private cacheResponse(id: RequestId): void {
+    this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
+  }
+
+  private respondLater<Result>(execution: Execution<Result>, isWrite: boolean, order: number): Pending<Result> {
+    if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
+    if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
+    return this.whenComplete(() => this.respond(this.status, execution, order), execution.isForwarded ?? isWrite, order);
+  }
+
+  /** Holds a response until the storage has confirmed it. */
+  private hold<Result>(stored: Promise<void>, execution: Execution<Result>, response: HeldResponse<Result>): Pending<Result> {
+    const { result, error, isWrite, mayHaveWritten, order } = response;
+    const { reader } = execution;
     const isForwarded = execution.isForwarded === true;
     const mayRetry = execution.mayRetry && !isWrite && !isForwarded;
     if (mayRetry) execution.bytes ??= this.copyRequest(execution.length);
