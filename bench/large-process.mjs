@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../tests/support/incompressible.mjs';
 import { runClients, seededRandom } from './clients.mjs';
 import { countingStorage } from './counting-storage.mjs';
 import { COLLECTION_SIZE, key, item as smallItem } from './documents.mjs';
@@ -19,8 +20,8 @@ const INDEXES = {
 };
 
 const { directory, items, indexes, memoryLimitBytes, paddingBytes, isKilled } = JSON.parse(process.argv[3]);
-const padding = 'x'.repeat(paddingBytes ?? 0);
-const item = paddingBytes === undefined ? smallItem : (n) => ({ ...smallItem(n), padding });
+const paddings = Array.from({ length: 257 }, (_, seed) => incompressibleString(paddingBytes ?? 0, seed));
+const item = paddingBytes === undefined ? smallItem : (n) => ({ ...smallItem(n), padding: paddings[n % paddings.length] });
 const open = (storage = { directory }) => Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage, memoryLimitBytes });
 
 const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000;
@@ -44,19 +45,25 @@ function definition() {
   };
 }
 
-/** Counts the loaded items that a scan returns intact. */
-async function countIntact(doc, IndexName) {
-  const isSeen = new Uint8Array(items);
+async function scanPages(doc, IndexName, onPage) {
   let ExclusiveStartKey;
   do {
     const page = await doc.scan({ TableName, IndexName, ExclusiveStartKey });
-    for (const found of page.Items) {
+    onPage?.(page.Items);
+    ExclusiveStartKey = page.LastEvaluatedKey;
+  } while (ExclusiveStartKey !== undefined);
+}
+
+/** Counts the loaded items that a scan returns intact. */
+async function countIntact(doc, IndexName) {
+  const isSeen = new Uint8Array(items);
+  await scanPages(doc, IndexName, (page) => {
+    for (const found of page) {
       const n = Number(found.pk.split('#')[1]) * COLLECTION_SIZE + Number(found.sk.split('#')[1]);
       if (INDEXES[IndexName]?.projection !== 'KEYS_ONLY') assert.deepEqual(found, item(n));
       isSeen[n] = 1;
     }
-    ExclusiveStartKey = page.LastEvaluatedKey;
-  } while (ExclusiveStartKey !== undefined);
+  });
   return isSeen.reduce((sum, seen) => sum + seen, 0);
 }
 
@@ -96,6 +103,12 @@ const STEPS = {
     const ms = performance.now() - began;
     assert.deepEqual([Item, Count], [item(items / 2), 20]);
     return { db, ms, bytesRead: storage.counted.read };
+  },
+
+  async scan() {
+    const db = await open();
+    for (const index of [undefined, indexes[0]]) await scanPages(db.documentClient(), index);
+    return { db };
   },
 
   async verify() {

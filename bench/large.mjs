@@ -134,11 +134,11 @@ export function measureCapacity(title, { scale }) {
     const plan = { ...CAPACITIES[title], directory, items, isKilled: true };
     let results;
     try {
-      results = ['load', 'read', 'getRandomly', 'verify'].map((name) => step(name, plan));
+      results = ['load', 'read', 'getRandomly', 'scan', 'verify'].map((name) => step(name, plan));
     } catch ({ message }) {
       return printTarget(false, `${target}: ${message}`);
     }
-    const [loaded, opened, sampled, verified] = results;
+    const [loaded, opened, sampled, scanned, verified] = results;
     const row = (name, { cpuMs, wasmBytes, peakBytes }) => [
       name,
       duration(cpuMs * 1000),
@@ -150,7 +150,7 @@ export function measureCapacity(title, { scale }) {
       row('Load', loaded),
       row(`Open, get and GSI query: ${megabytes(opened.bytesRead)} read`, opened),
       row('A get of a random item', sampled),
-      row('Scan the table and the GSI', verified),
+      row('Scan the table and the GSI', scanned),
     ]);
     const { inTable, inIndex } = verified;
     printTarget(inTable === items && inIndex === items, `${target}: found ${inTable} and ${inIndex}`);

@@ -25,7 +25,7 @@ import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
 import { measure, summary } from './rounds.mjs';
 import { measureShared } from './shared.mjs';
-import { measureSlowStorage } from './slow-storage.mjs';
+import { measureSlowStorage } from './slow-storage/section.mjs';
 import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
