@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Store } from '../js/shared/store.mjs';
 import { generator } from '../js/support/random.mjs';
+import { incompressibleString } from '../support/incompressible.mjs';
 import { ids, indexedNotes, NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage, jittery, until } from '../support/storage.mjs';
 import { importRelease, ORDERS, open, range } from './releases.mjs';
@@ -70,7 +71,7 @@ for (const [first, second] of ORDERS) {
       const { both } = await instances(t);
       const [reader, writer] = both;
       const overwrite = async (letter) => {
-        for (const n of range(40)) await put(writer, `${n}`, { text: letter.repeat(100_000) });
+        for (const n of range(40)) await put(writer, `${n}`, { text: letter + incompressibleString(100_000) });
         await writer.compact();
       };
       await overwrite('a');

@@ -5,6 +5,7 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Miniflare } from 'miniflare';
+import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 
@@ -69,7 +70,7 @@ test('concurrent requests share an opening', async () => {
 });
 
 test('checkpoints, cache misses and a backfill need no background work, and survive a restart', async () => {
-  const itemOf = (n) => ({ id: `item ${n}`, group: `group ${n % 4}`, text: `${n}`.padEnd(30_000, 'x') });
+  const itemOf = (n) => ({ id: `item ${n}`, group: `group ${n % 4}`, text: incompressibleString(30_000, n) });
   await times(8, async (client) => {
     for (let n = client; n < 80; n += 8) await send(either(n), 'doc', 'put', { Item: itemOf(n) });
   });
@@ -93,7 +94,7 @@ test('checkpoints, cache misses and a backfill need no background work, and surv
   await times(8, async (n) => assert.deepEqual(await send(either(n), 'getReadOnly', 'item 1'), itemOf(1)));
 });
 
-const ITEM = { id: 'stored', text: 'x'.repeat(30_000) };
+const ITEM = { id: 'stored', text: incompressibleString(30_000) };
 const READ = { Key: { id: ITEM.id }, ConsistentRead: true };
 /** Where a request ends, and its command. */
 const CANCELLATIONS = {

@@ -103,7 +103,10 @@ export async function life({ Snowglobe }, storage) {
   if ((await db.listTables({})).TableNames.length === 0) await db.createTable(TABLE);
   const count = (await db.scan({ TableName, Select: 'COUNT' })).Count;
   for (let n = 0; n < 30; n += 1)
-    await doc.put({ TableName, Item: { year: count, title: `t${n}`, genre: 'g', text: 'x'.repeat(5_000) } });
+    await doc.put({
+      TableName,
+      Item: { year: count, title: `t${n}`, genre: 'g', data: crypto.getRandomValues(new Uint8Array(5_000)) },
+    });
   const { Count } = await doc.query({
     TableName,
     KeyConditionExpression: '#y = :y',

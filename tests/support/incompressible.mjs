@@ -4,6 +4,9 @@
 // data, in the same sequence on every run.
 
 const ALPHABET = new TextEncoder().encode('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_');
+/** Maps two bytes to two characters at once, because tests generate hundreds of megabytes. */
+const PAIRS = new Uint16Array(0x4000).map((_, pair) => ALPHABET[pair & 63] | (ALPHABET[pair >> 8] << 8));
+const decoder = new TextDecoder();
 let unseededCalls = 0;
 
 /** The 32-bit finalizer of MurmurHash3. */
@@ -13,16 +16,20 @@ function mix(number) {
   return second ^ (second >>> 16);
 }
 
+function randomWords(bytes, seed = `unseeded ${unseededCalls++}`) {
+  let key = 1;
+  for (const character of String(seed)) key = mix(key + character.charCodeAt(0));
+  const words = new Int32Array(Math.ceil(bytes / 4));
+  for (let at = 0; at < words.length; at += 1) words[at] = mix(key ^ mix(at));
+  return words;
+}
+
 /**
  * @param {number} length
  * @param {number | string} [seed]
  */
-export function incompressibleBytes(length, seed = `unseeded ${unseededCalls++}`) {
-  let key = 1;
-  for (const character of String(seed)) key = mix(key + character.charCodeAt(0));
-  const words = new Int32Array(Math.ceil(length / 4));
-  for (let at = 0; at < words.length; at += 1) words[at] = mix(key ^ mix(at));
-  return new Uint8Array(words.buffer.slice(0, length));
+export function incompressibleBytes(length, seed) {
+  return new Uint8Array(randomWords(length, seed).buffer.slice(0, length));
 }
 
 /**
@@ -31,7 +38,8 @@ export function incompressibleBytes(length, seed = `unseeded ${unseededCalls++}`
  * @param {number | string} [seed]
  */
 export function incompressibleString(length, seed) {
-  const bytes = incompressibleBytes(length, seed);
-  for (let at = 0; at < length; at += 1) bytes[at] = ALPHABET[bytes[at] & 63];
-  return new TextDecoder().decode(bytes);
+  const words = randomWords(length, seed);
+  for (let at = 0; at < words.length; at += 1)
+    words[at] = PAIRS[words[at] & 0x3f3f] | (PAIRS[(words[at] >> 16) & 0x3f3f] << 16);
+  return decoder.decode(new Uint8Array(words.buffer, 0, length));
 }

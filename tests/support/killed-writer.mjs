@@ -1,6 +1,7 @@
 // A process that writes until it is killed: `node killed-writer.mjs FOLDER ROUND`. It prints a line for each write that was answered.
 
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from './incompressible.mjs';
 
 const WORKERS = 16;
 export const ACCOUNTS = 5;
@@ -55,7 +56,7 @@ async function work(doc, round, worker) {
     else if (n % 3 === 1) await transfer(doc, id, n);
     else {
       // The journal becomes long, so that checkpoints are made.
-      const large = counted(`large-${worker}`, 'filler = :filler', { ':filler': `${n}`.padEnd(20_000) });
+      const large = counted(`large-${worker}`, 'filler = :filler', { ':filler': incompressibleString(20_000) });
       const { Attributes } = await doc.update({ ...large, ReturnValues: 'UPDATED_NEW' });
       written.splice(0, 2, `large-${worker}`, Attributes.writes);
     }

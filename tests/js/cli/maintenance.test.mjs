@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { startServer } from '../../support/server.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 
@@ -28,7 +29,9 @@ async function filled(t, options) {
   const db = await Snowglobe.open({ storage: { directory: data }, ...options });
   const doc = db.documentClient();
   await db.createTable(ID_TABLE);
-  await Promise.all(Array.from({ length: ITEMS }, (_, id) => doc.put({ TableName, Item: { id, text: 'x'.repeat(500) } })));
+  await Promise.all(
+    Array.from({ length: ITEMS }, (_, id) => doc.put({ TableName, Item: { id, text: incompressibleString(500, id) } })),
+  );
   await db.compact();
   await doc.put({ TableName, Item: { id: -1 } });
   await db.close();
@@ -113,7 +116,8 @@ test('verify reports a damaged checkpoint, although the previous one has replace
   const { data } = await filled(t);
   const options = { storage: { directory: data } };
   const writer = await Snowglobe.open(options);
-  for (const id of [1, 2, 3]) await writer.documentClient().put({ TableName, Item: { id, text: 'x'.repeat(300_000) } });
+  for (const id of [1, 2, 3])
+    await writer.documentClient().put({ TableName, Item: { id, text: incompressibleString(300_000, id) } });
   await writer.close();
   await contents(data, async (storage) => storage.put((await storage.list('snowglobe/manifest/')).at(-1), new Uint8Array(20)));
   const { code, stdout } = await cli('verify', '--data', data);

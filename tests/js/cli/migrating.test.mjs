@@ -14,6 +14,7 @@ import { Snowglobe } from 'snowglobe';
 import { foreignDataWarnings } from '../../../target/js/cli/serve/foreign-data.js';
 import { parseCommand } from '../../../target/js/cli/serve/options.js';
 import { databaseName } from '../../../target/js/cli/serve/separate-databases.js';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { cli, packageRoot } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
 import { fruit, operation, send, withHeaders } from '../access/support.mjs';
@@ -104,7 +105,7 @@ describe('flags', () => {
     const db = await Snowglobe.open({ storage: { directory } });
     await db.createTable(fruit);
     for (let n = 0; n < 20; n += 1)
-      await db.putItem({ TableName, Item: { id: { S: 'fig' }, text: { S: `${n}`.repeat(500) } } });
+      await db.putItem({ TableName, Item: { id: { S: 'fig' }, text: { S: incompressibleString(750) } } });
     await db.close();
     const bytes = async () => {
       const entries = await readdir(directory, { recursive: true, withFileTypes: true });

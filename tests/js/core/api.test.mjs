@@ -8,6 +8,7 @@ import { MessageChannel } from 'node:worker_threads';
 import * as full from 'snowglobe';
 import * as core from 'snowglobe/core';
 import { coreGlue } from '../../../scripts/lib/paths.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { packageRoot } from '../../support/package.mjs';
 import { MISSING, NEEDS_MODULE, NOTES, PITR, POLICY, VECTOR_INDEX } from './support.mjs';
 
@@ -159,7 +160,7 @@ test('TTL, streams, live queries, transactions, backfills and splits give the re
       const Item = {
         id: `n${n}`,
         group: n % 3,
-        text: 'x'.repeat(500),
+        text: incompressibleString(500, n),
         ...(n < 10 && { until: core.virtualEpochMs / 1000 + 60 }),
       };
       await doc.transactWrite({ TransactItems: [{ Put: { TableName, Item } }] });

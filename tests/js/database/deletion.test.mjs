@@ -6,6 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { changesOf, ids, NOTES, put } from '../../support/life-cycle.mjs';
 import { AppendingStorage, CrashingStorage, jittery, until } from '../../support/storage.mjs';
 import { ADAPTERS, directoryOf } from './adapters.mjs';
@@ -15,7 +16,7 @@ const KEY = new Uint8Array(32).fill(7);
 /** A database with a checkpoint and a journal. */
 async function filled(options) {
   const db = await Snowglobe.open({ name: 'shop', template: NOTES, version: 2, ...options });
-  await put(db, 'a', { text: 'x'.repeat(3_000) });
+  await put(db, 'a', { text: incompressibleString(3_000) });
   await db.compact();
   await put(db, 'b');
   return db;

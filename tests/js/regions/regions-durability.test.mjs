@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { MessageQueue } from '../../../target/js/regions/message-queue.js';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 
 const [A, B, C] = ['eu-west-1', 'eu-west-2', 'eu-central-1'];
@@ -145,7 +146,7 @@ describe('a crash', () => {
     const doc = regions.get(A).documentClient();
     for (let first = 0; first < 3_000; first += 25) {
       const puts = Array.from({ length: 25 }, (_, n) => ({
-        PutRequest: { Item: { id: `${first + n}`, text: 'x'.repeat(1_000) } },
+        PutRequest: { Item: { id: `${first + n}`, text: incompressibleString(1_000) } },
       }));
       await doc.batchWrite({ RequestItems: { [TableName]: puts } });
       regions.get(A).cluster.advance(5);

@@ -2,6 +2,7 @@
 
 import { test } from 'node:test';
 import { attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';
 
 host.installImmediates();
@@ -16,7 +17,7 @@ export const TableName = 'Orders';
 export const range = (count, first = 0) => Array.from({ length: count }, (_, at) => first + at);
 export const COLLECTION_SIZE = 50;
 export const keyOf = (n) => ({ pk: `p${Math.floor(n / COLLECTION_SIZE)}`, sk: n % COLLECTION_SIZE });
-export const itemOf = (n, version = 0) => ({ ...keyOf(n), version, text: 'x'.repeat(800) });
+export const itemOf = (n, version = 0) => ({ ...keyOf(n), version, text: incompressibleString(800, n) });
 export const queryOf = (n) => ({
   TableName,
   KeyConditionExpression: 'pk = :pk',

@@ -1,14 +1,15 @@
 // Background work keeps up with what is owed, and deleted items do not slow down reads.
 
 import assert from 'node:assert/strict';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';
 import { NEW_INDEX, putAll, range, TableName, TRIP_MS, testsOn } from './gated-database.mjs';
 
 const MB = 2 ** 20;
-const job = (sk) => ({ pk: 'queue', sk, text: 'x'.repeat(1_000) });
+const job = (sk) => ({ pk: 'queue', sk, text: incompressibleString(1_000, sk) });
 const JOBS = 3_000;
 /** They keep the deleted jobs below the share of obsolete entries that causes a merge, and make the table larger than one compaction step. */
-const others = range(40_000).map((n) => ({ pk: `p${n}`, sk: 0, text: 'x'.repeat(800) }));
+const others = range(40_000).map((n) => ({ pk: `p${n}`, sk: 0, text: incompressibleString(800, n) }));
 const testQueue = await testsOn([...range(JOBS).map(job), ...others], { cacheBytes: MB });
 
 const deleteJobs = (doc, numbers) => Promise.all(numbers.map((sk) => doc.delete({ TableName, Key: { pk: 'queue', sk } })));
@@ -77,8 +78,8 @@ testQueue('db.at() reads on demand, and its view outlives the database', async (
 
 const test = await testsOn([], { cacheBytes: MB });
 const enableTtl = (db) => db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } });
-const expiring = (numbers, seconds, text = '') =>
-  numbers.map((n) => ({ pk: `p${n}`, sk: 0, text, ttl: Math.floor(Date.now() / 1000) + seconds }));
+const expiring = (numbers, seconds, bytes = 0) =>
+  numbers.map((n) => ({ pk: `p${n}`, sk: 0, text: incompressibleString(bytes), ttl: Math.floor(Date.now() / 1000) + seconds }));
 const itemCount = async (db) => (await db.describeTable({ TableName })).Table.ItemCount;
 
 test('TTL keeps up with 500 items per second', async ({ db, doc }) => {
@@ -145,7 +146,7 @@ test('after a long sleep, a failed read does not repeat every missed sweep', asy
 
 test('TTL deletes a backlog only as fast as the storage commits it', async (context) => {
   await enableTtl(context.db);
-  await putAll(context.doc, expiring(range(200), 60, 'x'.repeat(100_000)));
+  await putAll(context.doc, expiring(range(200), 60, 100_000));
   await context.reopen();
   const { db, storage } = context;
   const batch = storage.batch.bind(storage);
@@ -161,7 +162,7 @@ test('TTL deletes a backlog only as fast as the storage commits it', async (cont
 
 test('with a custom clock, one request does not delete a whole backlog', async (context) => {
   await enableTtl(context.db);
-  await putAll(context.doc, expiring(range(2_500), 60, 'x'.repeat(5_000)));
+  await putAll(context.doc, expiring(range(2_500), 60, 5_000));
   let now = Date.now() + 3_600_000;
   await context.reopen({ clock: () => now });
   now += 5_000;
@@ -178,7 +179,7 @@ test('TTL deletes an item that a checkpoint stores behind a sweep which is waiti
   const { db, doc, storage } = context;
   const [release] = await Promise.all([storage.holdRead(), db.listTables()]);
   // They fill the write buffer.
-  await putAll(doc, expiring(range(3, 10), -3_600, 'x'.repeat(300_000)));
+  await putAll(doc, expiring(range(3, 10), -3_600, 300_000));
   await host.sleep(1_000);
   release();
   await host.sleep(15_000);
@@ -187,7 +188,7 @@ test('TTL deletes an item that a checkpoint stores behind a sweep which is waiti
 
 test('with latency, TTL continues although its replies arrive after the commit', async (context) => {
   await enableTtl(context.db);
-  await putAll(context.doc, expiring(range(200), 60, 'x'.repeat(100_000)));
+  await putAll(context.doc, expiring(range(200), 60, 100_000));
   await context.reopen({ cluster: { network: { latencyMs: [5, 5] } } });
   await Promise.all([context.db.listTables(), host.sleep(100_000)]);
   assert.equal(await itemCount(context.db), 0);

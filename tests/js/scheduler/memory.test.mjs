@@ -1,13 +1,14 @@
 // Bursts of writes stay within the memory limit. Wasm memory never shrinks, so these tests need a process of their own.
 
 import assert from 'node:assert/strict';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
 import { itemOf, keyOf, NEW_INDEX, putAll, range, TableName, testsOn } from './gated-database.mjs';
 
 const memoryLimitBytes = 64 * 2 ** 20;
 const test = await testsOn([itemOf(0)], {});
-const sized = (n, length) => ({ ...keyOf(n), text: 'x'.repeat(length) });
+const sized = (n, length) => ({ ...keyOf(n), text: incompressibleString(length, n) });
 const outcomeOf = (doc, Item) =>
   doc.put({ TableName, Item }).then(
     () => 'written',

@@ -1,6 +1,7 @@
 // What continues beside a storage read that never settles, and what waits for it.
 
 import assert from 'node:assert/strict';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';
 import { completes, itemOf, keyOf, NEW_INDEX, putAll, queryOf, range, TableName, testsOn } from './gated-database.mjs';
 
@@ -110,7 +111,7 @@ const BACKGROUND = {
     void storage.holdRead((length) => length > 32_000).then(() => (isHeld = true));
     for (let batch = 0; !isHeld; batch += 1) {
       assert.ok(batch < 200, 'no merge reads a block');
-      const items = range(10).map((n) => ({ pk: `new ${batch} ${n}`, sk: 0, text: 'x'.repeat(10_000) }));
+      const items = range(10).map((n) => ({ pk: `new ${batch} ${n}`, sk: 0, text: incompressibleString(10_000) }));
       await mustComplete('a put', putAll(doc, items));
     }
   },

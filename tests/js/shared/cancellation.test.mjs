@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
@@ -16,7 +17,7 @@ Isolate.install();
 const { MemoryStorage, R2Storage, Snowglobe } = await load('entries/node.js');
 const { TableName } = ID_TABLE;
 const KEY = new Uint8Array(32);
-const ITEM = { id: 1, text: 'x'.repeat(70_000) };
+const ITEM = { id: 1, text: incompressibleString(70_000) };
 const INCREMENT = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
 const HANG_MS = 20_000;
 

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
@@ -21,7 +22,7 @@ const COLD_CALLS_MAX = 45;
 await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey: KEY }).then((db) => db.close()));
 
 const send = (handler, endsAt) => new Isolate({ isFreePlan: true }).invoke(handler, endsAt);
-const put = (db, id) => db.documentClient().put({ TableName, Item: { id, text: 'x'.repeat(200) } });
+const put = (db, id) => db.documentClient().put({ TableName, Item: { id, text: incompressibleString(200, id) } });
 const get = async (db, id) => (await db.documentClient().get({ TableName, Key: { id }, ConsistentRead: true })).Item?.id;
 const using = (opening, use) => opening.then((db) => use(db).finally(() => db.close()));
 

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
@@ -24,12 +25,12 @@ function simulate(name, run) {
 
 const put = (db, id, attributes) => db.documentClient().put({ TableName, Item: { id, ...attributes } });
 const fill = (db, count, attributes) =>
-  Promise.all(Array.from({ length: count }, (_, id) => put(db, id, { text: 'x'.repeat(100_000), ...attributes })));
+  Promise.all(Array.from({ length: count }, (_, id) => put(db, id, { text: incompressibleString(100_000), ...attributes })));
 
 for (const puts of [1, 2, 3, 4, 12, 13]) {
   simulate(`compact() erases a deleted item from the copies in the log, after ${puts} puts`, async (open, storage) => {
     const db = await open();
-    const text = 'confidential';
+    const text = incompressibleString(12, 'secret');
     const keysWithText = async () => {
       const keys = await storage.list('');
       const values = await Promise.all(keys.map(async (key) => Buffer.from(await storage.get(key)).toString('latin1')));

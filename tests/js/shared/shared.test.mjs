@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { MemoryStorage, R2Storage, S3Storage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { Store, TABLE, TableName } from './store.mjs';
 
 async function two(t, options) {
@@ -221,7 +222,7 @@ test('a named subscription continues in another instance', async (t) => {
 
 test('a snapshot stream outlasts the checkpoints of all instances', async (t) => {
   const [a, b, store] = await two(t, { cacheBytes: 0 });
-  for (let n = 0; n < 20; n += 1) await b.doc.put({ Item: { id: `${n}`, text: 'x'.repeat(100_000) } });
+  for (let n = 0; n < 20; n += 1) await b.doc.put({ Item: { id: `${n}`, text: incompressibleString(100_000) } });
   await b.db.compact();
   const reader = a.db.snapshotStream().getReader();
   const chunks = [(await reader.read()).value];
@@ -257,11 +258,12 @@ test('an existing database is encrypted, and its key rotated', async (t) => {
   await plain.doc.put({ Item: { id: 'a secret' } });
   await plain.churn();
   await plain.doc.put({ Item: { id: 'another secret' } });
+  const markers = ['secret', 'Things'];
+  const readable = () =>
+    markers.filter((marker) => [...store.values.values()].some((value) => Buffer.from(value).includes(marker)));
+  assert.deepEqual(readable(), markers);
   const encrypted = await store.open(t, { encryptionKey: first });
-  assert.deepEqual(
-    [...store.values].filter(([, value]) => /secret|Things/.test(Buffer.from(value).toString('latin1'))),
-    [],
-  );
+  assert.deepEqual(readable(), []);
   plain.db.on('storage', () => {});
   await assert.rejects(plain.increment(), ({ cause }) => cause.reason === 'key');
   await encrypted.db.changeKey(second);
@@ -273,11 +275,11 @@ test('a damaged block stops the encryption of an existing database, but not its 
   const warn = t.mock.method(console, 'warn', () => {});
   const store = new Store();
   const plain = await store.open(t);
-  for (const id of ['damaged', 'intact']) await plain.doc.put({ Item: { id, text: id.repeat(2_000) } });
+  for (const id of ['damaged', 'intact']) await plain.doc.put({ Item: { id, text: incompressibleString(14_000, id) } });
   await plain.db.compact();
   await plain.db.close();
   for (const [key, value] of store.values) {
-    const at = Buffer.from(value).indexOf('damageddamaged');
+    const at = Buffer.from(value).indexOf(incompressibleString(32, 'damaged').slice(16));
     if (at >= 0 && key.includes('/segment/')) value[at] ^= 1;
   }
   for (let opening = 0; opening < 2; opening += 1) {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
@@ -13,7 +14,7 @@ host.installImmediates();
 const { S3Storage, Snowglobe } = await import('snowglobe');
 
 /** Two such batches fill the log. */
-const TEXT = 'x'.repeat(270_000);
+const TEXT = incompressibleString(270_000);
 const LOG_SLOTS = 2 + 1;
 
 /** Returns the most keys of each kind. With `until`, each invocation lasts until its checkpoint writes a key of that kind. */

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { CrashingStorage, ID_TABLE } from '../../support/storage.mjs';
 
 // The peak depends on when checkpoints start, so time stands still for the package, which captures these functions when it is loaded.
@@ -36,7 +37,8 @@ class MeasuredStorage extends CrashingStorage {
   }
 }
 
-const put = (db, id, version, bytes) => db.documentClient().put({ TableName, Item: { id, version, text: 'x'.repeat(bytes) } });
+const put = (db, id, version, bytes) =>
+  db.documentClient().put({ TableName, Item: { id, version, text: incompressibleString(bytes) } });
 const versionOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.version;
 const keysOf = (storage, kind) => storage.list(`snowglobe/${kind}/`);
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mock, test } from 'node:test';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage, ID_TABLE } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -12,7 +13,7 @@ mock.method(console, 'error', () => {});
 const warnings = mock.method(console, 'warn', () => {});
 
 const put = (db, id, bytes = 1, table = TableName) =>
-  db.documentClient().put({ TableName: table, Item: { id, text: 'x'.repeat(bytes) } });
+  db.documentClient().put({ TableName: table, Item: { id, text: incompressibleString(bytes) } });
 const ids = async (db) =>
   (await db.documentClient().scan({ TableName, ConsistentRead: true })).Items.map(({ id }) => id).sort();
 
@@ -163,10 +164,11 @@ test('deleteAll() during a batch of segment parts leaves no database behind', as
 test('long reads complete if fake timers were installed before the import', () => {
   const program = `
     globalThis.setTimeout = Object.assign(() => ({}), { clock: {} });
+    const { randomBytes } = await import('node:crypto');
     const { MemoryStorage, Snowglobe } = await import('snowglobe');
     const db = await Snowglobe.open({ storage: new MemoryStorage(), cacheBytes: 0 });
     await db.createTable(${JSON.stringify(ID_TABLE)});
-    for (let id = 0; id < 150; id += 1) await db.documentClient().put({ TableName: 'Things', Item: { id, text: 'x'.repeat(99_000) } });
+    for (let id = 0; id < 150; id += 1) await db.documentClient().put({ TableName: 'Things', Item: { id, data: randomBytes(99_000) } });
     console.log((await db.verify()).length);`;
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], {
     cwd: new URL('.', import.meta.url),

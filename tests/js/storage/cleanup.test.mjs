@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { until } from '../../support/storage.mjs';
 import { openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
 
 const DAY = 86_400_000;
-const SECRET = { note: 'personal data' };
+const SECRET = { note: incompressibleString(16, 'secret') };
 
 /** A database with a secret in item 0. */
 async function withSecret(t, { isExclusive = true, table, count = 5 } = {}) {
@@ -16,6 +17,8 @@ async function withSecret(t, { isExclusive = true, table, count = 5 } = {}) {
   const opened = await reopen();
   await opened.create('Things', table);
   await Promise.all(range(count).map((id) => opened.put('Things', id, 50_000, id === 0 ? SECRET : {})));
+  const hasSecret = () => storage.contains(SECRET.note);
+  assert.ok(hasSecret());
   /** Opens and closes it after so many days. Returns the number of changes to the storage. */
   const visit = async (days, other = storage) => {
     let changes = 0;
@@ -24,7 +27,7 @@ async function withSecret(t, { isExclusive = true, table, count = 5 } = {}) {
     await (await reopen(other)).db.close();
     return changes;
   };
-  return { ...opened, storage, time, visit, hasSecret: () => storage.contains(SECRET.note) };
+  return { ...opened, storage, time, visit, hasSecret };
 }
 
 test('inserts make no debt', async (t) => {
@@ -66,6 +69,7 @@ test('a read starts the cleanup of an open database', async (t) => {
 test('one deletion rewrites a large table within 30 days, but not daily', async (t) => {
   const { db, storage, remove, visit, hasSecret } = await withSecret(t, { count: 200 });
   await db.compact();
+  assert.ok(hasSecret());
   await remove('Things', 0);
   await db.close();
   await visit(1);
@@ -89,8 +93,9 @@ test('stream records are deleted within a day of their expiry, and not before it
 });
 
 test('a cleanup that a crash interrupts at any step is repeated', async (t) => {
-  const { db, storage, remove, time, visit } = await withSecret(t);
+  const { db, storage, remove, time, visit, hasSecret } = await withSecret(t);
   await db.compact();
+  assert.ok(hasSecret());
   await remove('Things', 0);
   const crashes = [];
   storage.onChange = () => crashes.push(storage.copy());
@@ -131,6 +136,6 @@ test('the stored fixture has its deadline and its reserve', async (t) => {
     const { db, ids } = await openOn(t, storage, { clock: () => Date.UTC(2030, 0, 1 + days) });
     assert.deepEqual(await ids('Things'), [1]);
     await db.close();
-    assert.equal(storage.contains(SECRET.note), days === 0);
+    assert.equal(storage.contains('personal'), days === 0);
   }
 });

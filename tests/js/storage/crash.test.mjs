@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { pretendPage } from '../../support/pretend-page.mjs';
 import { AppendingStorage, CrashingStorage, isCloseMarker, isRoot, until } from '../../support/storage.mjs';
 
@@ -29,10 +30,10 @@ const TABLE = {
 const warnings = mock.method(console, 'warn', () => {});
 mock.method(console, 'error', () => {});
 
-const put = (id, filler = 10) => ({
-  name: `put ${id}`,
-  run: (doc) => doc.put({ TableName, Item: { id, kind: `k${id % 3}`, filler: 'x'.repeat(filler) } }),
-});
+function put(id, bytes = 10) {
+  const Item = { id, kind: `k${id % 3}`, filler: incompressibleString(bytes) };
+  return { name: `put ${id}`, run: (doc) => doc.put({ TableName, Item }) };
+}
 const transfer = (from, to) => ({
   name: `move ${from} to ${to}`,
   run: (doc) =>

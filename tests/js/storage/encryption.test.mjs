@@ -8,6 +8,7 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 import { EncryptedStorage } from '../../../target/js/storage/encryption/encrypted-storage.js';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import {
   AppendingStorage,
   CrashingStorage,
@@ -321,9 +322,10 @@ test('encrypting a database deletes a journal value whose only batch is torn', a
   const torn = plain.recover({ failAt: 1, tear: 'part' });
   const crashed = await Snowglobe.open({ storage: torn });
   crashed.on('storage', () => {});
-  await assert.rejects(put(crashed, 1, 'plaintext'.repeat(100)));
+  await assert.rejects(put(crashed, 1, `plaintext${incompressibleString(900)}`));
   await assert.rejects(crashed.close());
   const storage = torn.recover();
+  assert.ok([...(await valuesOf(storage)).values()].some((value) => value.includes('plaintext')));
   for (let opening = 0; opening < 2; opening += 1) {
     const db = await Snowglobe.open({ storage, encryptionKey: KEY });
     assert.equal(await count(db), 0);
@@ -350,6 +352,7 @@ test('a plaintext journal value that has outlasted the encryption is never repla
   for (const leftover of [whole.subarray(0, -1), whole]) {
     const storage = torn.recover();
     await storage.put(name, leftover);
+    assert.equal(hasPlain(await valuesOf(storage)), true);
     const db = await Snowglobe.open({ storage, encryptionKey: KEY });
     await put(db, 2);
     assert.equal(await opened(storage.recover(), KEY), 2);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { removeCloseMarkers, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
@@ -51,7 +52,9 @@ test('a flipped bit in a format version is damage, and recovery falls back', asy
   const store = new Store();
   const options = { storage: LAYOUTS.locked(store) };
   await fill(options, 3, 0);
-  await withDatabase(options, (db) => Promise.all([0, 1].map((id) => put(db, id, { text: 'x'.repeat(300_000) }))));
+  await withDatabase(options, (db) =>
+    Promise.all([0, 1].map((id) => put(db, id, { text: incompressibleString(300_000, id) }))),
+  );
   await withDatabase(options, (db) => put(db, 3));
   const outcomes = { manifest: range(4), journal: 'damaged' };
   for (const [kind, expected] of Object.entries(outcomes)) {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -18,7 +19,7 @@ test('a table, its GSI and its stream exceed the memory limit, and no write is r
     GlobalSecondaryIndexes: [{ IndexName: 'byKind', KeySchema: [key('kind')], Projection: { ProjectionType: 'ALL' } }],
     StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
   });
-  const text = 'x'.repeat(100_000);
+  const text = incompressibleString(100_000);
   for (let id = 0; id < 400; id += 1) await first.documentClient().put({ TableName, Item: { id, kind: id % 50, text } });
   await first.close();
 

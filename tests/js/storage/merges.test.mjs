@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage, ID_TABLE, isRoot, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -27,7 +28,7 @@ async function opened(storage, first = 0) {
     return state.fault();
   };
   const roots = () => [...storage.entries.keys()].filter((key) => /\/(manifest|head)\//.test(key)).sort();
-  state.put = () => db.documentClient().put({ TableName, Item: { id: state.count++, text: 'x'.repeat(270_000) } });
+  state.put = () => db.documentClient().put({ TableName, Item: { id: state.count++, text: incompressibleString(270_000) } });
   state.flush = async () => {
     await new Promise(setImmediate);
     const before = roots();

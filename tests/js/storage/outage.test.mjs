@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage, ID_TABLE, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -385,8 +386,11 @@ test('an export starts only when its job and its items are stored', async (t) =>
 
 test('while the storage fails, a table and its index that are larger than the cache stay readable', async (t) => {
   const { doc, fail, recover } = await opened(t, { cacheBytes: 0 });
-  const text = 'x'.repeat(500);
-  await Promise.all(Array.from({ length: 1_500 }, (_, at) => doc.put({ TableName, Item: { id: 2 + at, kind: 'k', text } })));
+  await Promise.all(
+    Array.from({ length: 1_500 }, (_, at) =>
+      doc.put({ TableName, Item: { id: 2 + at, kind: 'k', text: incompressibleString(500) } }),
+    ),
+  );
   const counts = () =>
     Promise.all(
       [undefined, 'byKind'].map(async (IndexName) => (await doc.scan({ TableName, IndexName, Select: 'COUNT' })).Count),

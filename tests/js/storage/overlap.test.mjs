@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, until } from '../../support/storage.mjs';
 
 const TableName = 'Notes';
@@ -171,7 +172,7 @@ for (const [name, call] of Object.entries(CHECKPOINT_CALLS)) {
     const opened = await notes(t);
     const held = hold(opened.storage, ...call);
     let count = 0;
-    while (held.count === 0) await opened.put(`k${count++ % 5}`, { count, text: 'x'.repeat(100_000) }).then(turn);
+    while (held.count === 0) await opened.put(`k${count++ % 5}`, { count, text: incompressibleString(100_000) }).then(turn);
     await opened.put('k0', { isLast: true });
     const expected = (await opened.doc.scan({ TableName })).Items;
     const assertRecovers = async () => {
@@ -187,7 +188,7 @@ for (const [name, call] of Object.entries(CHECKPOINT_CALLS)) {
     const { db, put, held, assertRecovers } = await duringCheckpoint(t);
     await assertRecovers();
     let [write, count] = [undefined, 0];
-    do write = put('extra', { isExtra: ++count, text: 'x'.repeat(100_000) });
+    do write = put('extra', { isExtra: ++count, text: incompressibleString(100_000) });
     while ((await isSettled(write)) && count < 20);
     assert.ok(count < 10, `${count} writes`);
     held.release();

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -98,7 +99,7 @@ test('a reader notices the next write of the present owner, also after checkpoin
     const keys = await storage.list('');
     assert.equal(await read(reader), 2);
     assert.deepEqual(await storage.list(''), keys, 'the check writes nothing');
-    for (let v = 0; v < writes; v += 1) await put(owner, 3, 1, `${v}`.padEnd(390_000));
+    for (let v = 0; v < writes; v += 1) await put(owner, 3, 1, incompressibleString(390_000));
     await owner.close();
     await assert.rejects(read(reader), isTaken);
     await reader.close();
@@ -220,7 +221,7 @@ test('an opening starts over if checkpoints delete what it is reading', async ()
   await until(() => slow.isStalled);
   await put(owner, 2);
   await until(async () => (await storage.list('snowglobe/term/')).length === 1);
-  for (let v = 0; v < 36; v += 1) await put(owner, 2, 1, `${v}`.padEnd(390_000));
+  for (let v = 0; v < 36; v += 1) await put(owner, 2, 1, incompressibleString(390_000));
   await owner.close();
   slow.resume();
   const db = await opening;

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage, until } from '../../support/storage.mjs';
 
 const TableName = 'Orders';
@@ -23,7 +24,13 @@ const BY_GROUP = {
 const ITEMS = 3_000;
 
 const keyOf = (n) => ({ pk: `p${n % 300}`, sk: n });
-const itemOf = (n, version = 0) => ({ ...keyOf(n), kind: `k${n % 150}`, group: n % 7, version, text: 'x'.repeat(700) });
+const itemOf = (n, version = 0) => ({
+  ...keyOf(n),
+  kind: `k${n % 150}`,
+  group: n % 7,
+  version,
+  text: incompressibleString(700, n),
+});
 const range = (count) => Array.from({ length: count }, (_, n) => n);
 const get = async (db, n) => (await db.documentClient().get({ TableName, Key: keyOf(n) })).Item;
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
@@ -81,7 +82,7 @@ async function besideWriter(seed, adapterOf, keys) {
   // `lives` is odd while the database may be missing or empty.
   let [acknowledged, lives, isDone] = [0, 1, false];
   const write = async (db) => {
-    const item = (id) => ({ id, n: acknowledged + 1, text: 'x'.repeat(4_000) });
+    const item = (id) => ({ id, n: acknowledged + 1, text: incompressibleString(4_000) });
     await db.documentClient().transactWrite({ TransactItems: range(4).map((id) => ({ Put: { TableName, Item: item(id) } })) });
     acknowledged += 1;
   };

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DirectoryStorage, MemoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { movieTable } from '../../support/movies.mjs';
 import { startServer } from '../../support/server.mjs';
 import { CrashingStorage } from '../../support/storage.mjs';
@@ -171,12 +172,15 @@ test('an adapter is never handed more than it takes, and what is not needed any 
   const stored = () => [...storage.entries.values()].reduce((sum, value) => sum + value.length, 0);
   // 30 MB of changes of one item: checkpoints take the place of the journal.
   for (let round = 0; round < 80; round += 1) {
-    await doc.put({ TableName, Item: { year: 1, title: 'a', text: `${round}`.padEnd(380_000) } });
+    await doc.put({ TableName, Item: { year: 1, title: 'a', text: incompressibleString(380_000, round) } });
   }
   await db.close();
   assert.ok(stored() < 12_000_000, `${stored()} bytes`);
   const again = await Snowglobe.open({ storage: storage.recover() });
-  assert.equal((await again.documentClient().get({ TableName, Key: { year: 1, title: 'a' } })).Item.text.trim(), '79');
+  assert.equal(
+    (await again.documentClient().get({ TableName, Key: { year: 1, title: 'a' } })).Item.text,
+    incompressibleString(380_000, 79),
+  );
   await again.close();
 });
 

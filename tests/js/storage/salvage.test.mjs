@@ -4,7 +4,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Store } from '../shared/store.mjs';
-import { ADD_INDEX, corrupt, fill, ids, keysIn, LAYOUTS, put, range, VARIANTS, withDatabase } from '../support/layouts.mjs';
+import {
+  ADD_INDEX,
+  corrupt,
+  fill,
+  ids,
+  keysIn,
+  LAYOUTS,
+  put,
+  range,
+  textOf,
+  VARIANTS,
+  withDatabase,
+} from '../support/layouts.mjs';
 
 for (const [title, adapterOf, keys] of VARIANTS) {
   test(`${title}: a damaged block costs only its items, and the copy is an ordinary database`, async () => {
@@ -35,8 +47,11 @@ for (const [title, adapterOf, keys] of VARIANTS) {
         [153 - missing, found, 3, []],
       );
     });
+    // The last item was in the journal, so the copy has it.
     assert.equal(
-      [...store.values.values()].some((value) => Buffer.from(value).includes('xxxxxxxx')),
+      [...store.values].some(
+        ([key, value]) => key.startsWith('copy/') && Buffer.from(value).includes(textOf(151).slice(16, 32)),
+      ),
       !keys.encryptionKey,
     );
     await assert.rejects(Snowglobe.salvage(options, { name: 'copy' }), /already exists/);

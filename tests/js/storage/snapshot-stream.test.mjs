@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage } from '../../support/storage.mjs';
 
 const TableName = 'Files';
 const ITEMS = 500;
-const itemOf = (n) => ({ pk: `p${n % 50}`, sk: n, kind: `k${n % 3}`, size: -n, text: `${n}`.padEnd(20_000, 'x') });
+const itemOf = (n) => ({ pk: `p${n % 50}`, sk: n, kind: `k${n % 3}`, size: -n, text: incompressibleString(20_000, n) });
 const KEYS = { ProjectionType: 'KEYS_ONLY' };
 
 const source = await Snowglobe.open({ storage: new MemoryStorage(), cacheBytes: 0, version: 3 });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage } from 'snowglobe';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { isFull, MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
 
@@ -90,7 +91,7 @@ test('a write that is too large stops no other, and succeeds after a deletion, o
   let now = START;
   const storage = new QuotaStorage(MB);
   const { client, create, put, remove, events } = await openOn(t, storage, { clock: () => now });
-  const Things = [100, 101].map((id) => ({ PutRequest: { Item: { id, data: new Uint8Array(350_000) } } }));
+  const Things = [100, 101].map((id) => ({ PutRequest: { Item: { id, data: incompressibleBytes(350_000) } } }));
   const putLarge = () => client.batchWrite({ RequestItems: { Things } });
   await create('Things');
   for (const id of range(15)) await put('Things', id);
@@ -234,7 +235,7 @@ test('a backfill that does not fit waits, and completes once there is space', as
 
 test('an import that does not fit fails, and the database stays writable', async (t) => {
   const input = new MemoryStorage();
-  const line = (id) => JSON.stringify({ Item: { id: { N: `${id}` }, text: { S: 'x'.repeat(100_000) } } });
+  const line = (id) => JSON.stringify({ Item: { id: { N: `${id}` }, text: { S: incompressibleString(100_000) } } });
   const { db } = await openOn(t, new QuotaStorage(2 * MB), { buckets: { input } });
   const run = async (count) => {
     await input.put('items.json', Buffer.from(range(count).map(line).join('\n')));

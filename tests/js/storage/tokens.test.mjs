@@ -84,6 +84,7 @@ test('each token expires after ten minutes, and its run leaves the storage witho
     await db.compact();
     assert.deepEqual([await executed(db, [0, 4 * MANY, 8 * MANY]), await db.verify()], [0, []]);
   });
+  assert.equal(hasPlainTokens(store), true);
   minutes = 26;
   await withDatabase({ storage: LAYOUTS.fenced(store) }, (db) => db.compact());
   assert.equal(hasPlainTokens(store), false);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { pretendPage } from '../../support/pretend-page.mjs';
 import { AppendingStorage, ID_TABLE, until } from '../../support/storage.mjs';
 
@@ -44,7 +45,7 @@ async function openPage(t, durability = 'relaxed') {
   const db = await Snowglobe.open({ storage, durability });
   await db.createTable(ID_TABLE);
   await db.flush();
-  const put = (id, bytes = 1) => db.documentClient().put({ TableName, Item: { id, filler: 'x'.repeat(bytes) } });
+  const put = (id, bytes = 1) => db.documentClient().put({ TableName, Item: { id, filler: incompressibleString(bytes) } });
   return { dispatch, storage, db, put };
 }
 
@@ -109,7 +110,11 @@ for (const event of ['beforeunload', 'visibilitychange']) {
   test(`the flush at ${event} does not wait for the end of a checkpoint`, async (t) => {
     const { dispatch, storage, db, put } = await openPage(t);
     // It grows the reserve, so that the writes below overrun the write buffer in one batch.
-    const Put = (id) => ({ TableName, Item: { id, filler: 'x'.repeat(205_000) }, ConditionExpression: 'attribute_exists(id)' });
+    const Put = (id) => ({
+      TableName,
+      Item: { id, filler: incompressibleString(205_000) },
+      ConditionExpression: 'attribute_exists(id)',
+    });
     await assert.rejects(db.documentClient().transactWrite({ TransactItems: range(20).map((id) => ({ Put: Put(id) })) }));
     /** Releases writes until one has a key of these kinds, and returns that key. */
     const advanceTo = async (kinds) => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { incompressibleBytes } from '../../support/incompressible.mjs';
 
 const TableName = 'Things';
 const STREAM = { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' };
@@ -57,7 +58,7 @@ async function restarted(db, storage, options) {
 async function checkpoint(db) {
   await db.createTable({ ...TABLE, TableName: 'Ballast', StreamSpecification: undefined }).catch(() => {});
   for (const n of range(0, 12)) {
-    await db.documentClient().put({ TableName: 'Ballast', Item: { id: 'a', n, bytes: new Uint8Array(390_000) } });
+    await db.documentClient().put({ TableName: 'Ballast', Item: { id: 'a', n, bytes: incompressibleBytes(390_000) } });
   }
 }
 

@@ -1,6 +1,7 @@
 // A stored database with an empty cache, on each kind of storage adapter and in simulated time. Hooks delay or fail its storage calls.
 
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 
@@ -9,7 +10,7 @@ const { Store } = await import('../shared/store.mjs');
 
 export const { TableName } = ID_TABLE;
 export const ITEMS = 400;
-export const itemOf = (id) => ({ id, text: `${id}`.padEnd(2_000, 'x') });
+export const itemOf = (id) => ({ id, text: incompressibleString(2_000, id) });
 export const never = () => new Promise(() => {});
 export const isBlockRead = (method, key) => method === 'get' && key.includes('/segment');
 export const simulate = (name, run) => test(name, (t) => host.until(run(t)));

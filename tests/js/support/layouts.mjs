@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, isCloseMarker } from '../../support/storage.mjs';
 
 export const { TableName } = ID_TABLE;
@@ -28,7 +29,8 @@ export const VARIANTS = Object.entries(LAYOUTS).flatMap(([name, adapterOf]) => [
 ]);
 
 export const range = (length) => Array.from({ length }, (_, id) => id);
-export const put = (db, id, rest) => db.documentClient().put({ TableName, Item: { id, text: 'x'.repeat(1_000), ...rest } });
+export const textOf = (id) => incompressibleString(1_000, id);
+export const put = (db, id, rest) => db.documentClient().put({ TableName, Item: { id, text: textOf(id), ...rest } });
 
 export async function ids(db, IndexName) {
   const { Items } = await db.documentClient().scan({ TableName, IndexName });
