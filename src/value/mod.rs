@@ -67,7 +67,7 @@ impl Item {
     }
     /// Takes bytes that were stored, unless they are no item.
     pub(crate) fn from_stored(bytes: &[u8]) -> Option<Self> {
-        if ValueRef::read(bytes).ok()?.tag() != Ok(Tag::Attributes) {
+        if bytes.first() != Some(&(Tag::Attributes as u8)) {
             return None;
         }
         let size_bytes = size::stored_item_size(Map::read(bytes).ok()?)?;
