@@ -1,7 +1,8 @@
 //! Key conditions: clauses as written, an attribute and a comparison each.
 
 use super::ast::{Arena, ConditionAst, Node, NodeId, Operand, OperandId};
-use super::bind::{Binder, Bindings};
+use super::bind::Bindings;
+use super::condition::Condition;
 use super::fault::ExpressionFault;
 use super::function::{Comparator, Function};
 use super::placeholders::Placeholders;
@@ -76,24 +77,16 @@ impl KeyComparison {
 
 /// A KeyConditionExpression as a condition like any other: AWS reports what is wrong about it as such, then names and values
 /// that nothing uses, and only then what is wrong about it as a key condition.
-#[derive(Debug)]
-pub struct BoundKeyConditions {
-    ast: Rc<ConditionAst>,
-    bindings: Bindings,
-}
+#[derive(Clone, Debug)]
+pub struct BoundKeyConditions(pub(super) Condition);
 
 impl BoundKeyConditions {
     /// Resolves names and values.
     ///
     /// # Errors
-    /// Everything that [`super::Condition::bind`] refuses, clause by clause as written.
+    /// Everything that [`Condition::bind`] refuses, clause by clause as written.
     pub fn bind(ast: &Rc<ConditionAst>, placeholders: &mut Placeholders<'_>) -> Result<Self, ExpressionFault> {
-        let mut binder = Binder::new(&ast.arena, placeholders);
-        binder.condition(ast.root)?;
-        Ok(BoundKeyConditions {
-            ast: Rc::clone(ast),
-            bindings: binder.into_bindings(),
-        })
+        Condition::bind(ast, placeholders).map(BoundKeyConditions)
     }
 
     /// Takes the condition apart into clauses.
@@ -103,11 +96,11 @@ impl BoundKeyConditions {
     /// functions, a clause with no attribute or two, paths into an attribute, two clauses for one attribute.
     pub fn clauses(&self) -> Result<KeyConditions, ExpressionFault> {
         let mut reader = Reader {
-            arena: &self.ast.arena,
-            bindings: &self.bindings,
+            arena: &self.0.ast.arena,
+            bindings: &self.0.bindings,
             clauses: Vec::new(),
         };
-        reader.node(self.ast.root)?;
+        reader.node(self.0.ast.root)?;
         Ok(KeyConditions {
             clauses: reader.clauses,
         })

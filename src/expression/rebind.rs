@@ -4,11 +4,12 @@ use super::ast::{Arena, Node, Operand};
 use super::bind::Bindings;
 use super::condition::Condition;
 use super::function::{Function, Type};
+use super::key_condition::BoundKeyConditions;
 use super::update::Update;
 use crate::limits;
-use crate::value::Layer;
 use crate::value::admit::{AdmittedValue, admit_value};
 use crate::value::flat::Map;
+use crate::value::{self, Layer};
 use std::rc::Rc;
 
 /// Values in place of those that an expression was bound to: under the same placeholders, and of the same types.
@@ -47,22 +48,39 @@ impl<'a> OtherValues<'a> {
 }
 
 impl Condition {
-    /// The same condition with other values. Not for one that [`Condition::looks_into_values`].
+    /// The same condition with other values; `None` if they reverse the bounds of a BETWEEN. Not for one that
+    /// [`Condition::looks_into_values`].
     pub fn with_values(&self, values: &OtherValues<'_>) -> Option<Self> {
         let bindings = values.bind(&self.ast.arena, &self.bindings)?;
+        let literal = |id| match self.ast.arena.operand(id)? {
+            Operand::Value(value) => bindings.value(*value),
+            Operand::Path(_) | Operand::Call(..) | Operand::Sum(..) => None,
+        };
+        for node in &self.ast.arena.nodes {
+            if let Node::Between(_, lower, upper) = node
+                && let (Some(lower), Some(upper)) = (literal(*lower), literal(*upper))
+                && value::compare(lower, upper)?.is_gt()
+            {
+                return None;
+            }
+        }
         Some(Condition {
             ast: Rc::clone(&self.ast),
             bindings: Rc::new(bindings),
         })
     }
 
-    /// True if more than the types of its values decides whether the condition is valid.
+    /// True if its validity depends on a value that [`Condition::with_values`] does not check: the name of a type.
     pub fn looks_into_values(&self) -> bool {
-        let Arena { nodes, operands, .. } = &self.ast.arena;
-        nodes.iter().any(|node| matches!(node, Node::Between(..)))
-            || operands
-                .iter()
-                .any(|operand| matches!(operand, Operand::Call(Function::AttributeType, _)))
+        let mut operands = self.ast.arena.operands.iter();
+        operands.any(|operand| matches!(operand, Operand::Call(Function::AttributeType, _)))
+    }
+}
+
+impl BoundKeyConditions {
+    /// See [`Condition::with_values`].
+    pub fn with_values(&self, values: &OtherValues<'_>) -> Option<Self> {
+        self.0.with_values(values).map(BoundKeyConditions)
     }
 }
 

@@ -157,6 +157,9 @@ impl Table {
 
     /// What an index of that schema and projection holds of `item`; shares its bytes when that is everything.
     pub fn project(&self, schema: &KeySchema, projection: &Projection, item: &Item) -> Item {
+        if matches!(projection, Projection::All) {
+            return item.clone();
+        }
         let attributes = item.attributes();
         let kept = || {
             attributes
@@ -252,7 +255,8 @@ impl KeySchema {
 
 /// An item of exactly `count` attributes that were admitted before.
 fn write_item<'a>(count: usize, attributes: impl Iterator<Item = (&'a [u8], ValueRef<'a>)>) -> Item {
-    let mut writer = Writer::new();
+    // Enough for most keys.
+    let mut writer = Writer::appending(Vec::with_capacity(128));
     let open = writer.open(Tag::Attributes, count);
     for (name, value) in attributes {
         writer.text(name);

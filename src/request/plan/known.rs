@@ -5,6 +5,7 @@
 //! all stages, which say so in AWS's words and order.
 
 use super::keys::{self, Wording, Written};
+use super::known_query::KnownQuery;
 use super::work::{Action, Get, OnFailure, Work, Write};
 use super::{Plan, Reply};
 use crate::bytes::equal;
@@ -17,7 +18,7 @@ use crate::value::{Layer, admit};
 use std::rc::{Rc, Weak};
 
 /// Requests that are kept of each operation: most programs take turns with fewer.
-const KEPT: usize = 4;
+const KEPT: usize = 8;
 
 /// Bytes that a request may have, without its key or item, to be kept.
 const REQUEST_BYTES_MAX: usize = 2048;
@@ -31,6 +32,7 @@ pub struct KnownPlans {
     puts: Vec<Known>,
     updates: Vec<Known>,
     deletes: Vec<Known>,
+    queries: Vec<Known>,
 }
 
 /// A request, and what it means.
@@ -45,6 +47,7 @@ struct Known {
 #[derive(Debug)]
 enum Meaning {
     Get(GetReply),
+    Query(KnownQuery),
     Write {
         change: Change,
         condition: Option<Condition>,
@@ -64,10 +67,11 @@ enum Change {
 /// What differs between two requests that mean the same.
 #[derive(Default)]
 struct Differing<'t> {
-    /// The key or the item.
+    /// The key, the item or the start key.
     attributes: Option<ValueRef<'t>>,
     /// Expression values: the known ones, and those in their place.
     values: Option<(Map<'t>, Map<'t>)>,
+    limit: Option<ValueRef<'t>>,
 }
 
 impl KnownPlans {
@@ -84,14 +88,14 @@ impl KnownPlans {
         std::ptr::eq(self.catalog.as_ptr(), Rc::as_ptr(catalog))
     }
 
-    /// The plan of a request that differs from a known one in its key, its item or its expression values only. None if there is no such
-    /// request, or something is wrong with this one.
+    /// The plan of a request that differs from a known one in its key, its item, its limit or its expression values only. None if there is
+    /// no such request, or something is wrong with this one.
     #[inline]
     pub fn find(&mut self, operation: Operation, tree: &[u8]) -> Option<Plan> {
         let members = Map::read(tree).ok()?;
-        let kept = self.kept(operation)?;
+        let (kept, variable) = self.kept(operation)?;
         for at in 0..kept.len() {
-            if let Some(differing) = kept.get(at)?.compare(members) {
+            if let Some(differing) = kept.get(at)?.compare(members, variable) {
                 let plan = kept.get(at)?.plan(&differing, operation.dialect().layer);
                 // The latest is compared first.
                 kept.get_mut(..=at)?.rotate_right(1);
@@ -104,34 +108,32 @@ impl KnownPlans {
     /// Keeps the plan that a request has come to in all stages.
     #[inline(never)]
     pub fn keep(&mut self, operation: Operation, tree: &[u8], plan: &Plan) {
-        if let Some(kept) = self.kept(operation)
-            && let Some(known) = Known::of(tree, plan)
+        if let Some((kept, variable)) = self.kept(operation)
+            && let Some(known) = Known::of(tree, variable, plan)
         {
             kept.truncate(KEPT - 1);
             kept.insert(0, known);
         }
     }
 
-    fn kept(&mut self, operation: Operation) -> Option<&mut Vec<Known>> {
+    /// The plans of an operation, and the member that has its key or item.
+    fn kept(&mut self, operation: Operation) -> Option<(&mut Vec<Known>, &'static [u8])> {
         match operation {
-            Operation::GetItem => Some(&mut self.gets),
-            Operation::PutItem => Some(&mut self.puts),
-            Operation::UpdateItem => Some(&mut self.updates),
-            Operation::DeleteItem => Some(&mut self.deletes),
+            Operation::GetItem => Some((&mut self.gets, b"Key")),
+            Operation::PutItem => Some((&mut self.puts, b"Item")),
+            Operation::UpdateItem => Some((&mut self.updates, b"Key")),
+            Operation::DeleteItem => Some((&mut self.deletes, b"Key")),
+            Operation::Query => Some((&mut self.queries, b"ExclusiveStartKey")),
             _ => None,
         }
     }
 }
 
-/// True for the member that has the key or the item.
-fn has_attributes(name: &[u8]) -> bool {
-    equal(name, b"Key") || equal(name, b"Item")
-}
-
 impl Known {
-    fn of(tree: &[u8], plan: &Plan) -> Option<Self> {
+    fn of(tree: &[u8], variable: &[u8], plan: &Plan) -> Option<Self> {
         let (table, meaning) = match (&plan.work, &plan.reply) {
             (Work::Get(get), Reply::Get(reply)) => (&get.table, Meaning::Get(reply.clone())),
+            (Work::Walk(walk), Reply::Walk(reply)) => (&walk.table, Meaning::Query(KnownQuery::of(walk, reply)?)),
             // Which item collection an answer tells of depends on the key.
             (Work::Write(write), Reply::Write(reply)) if reply.collection.is_none() => {
                 (&write.table, Meaning::of(write, reply)?)
@@ -139,7 +141,7 @@ impl Known {
             _ => return None,
         };
         Some(Known {
-            request: without_attributes(tree)?,
+            request: without_attributes(tree, variable)?,
             table: Rc::clone(table),
             meaning,
         })
@@ -147,7 +149,7 @@ impl Known {
 
     /// What differs between the known request and this one, if they mean the same.
     #[inline]
-    fn compare<'t>(&'t self, members: Map<'t>) -> Option<Differing<'t>> {
+    fn compare<'t>(&'t self, members: Map<'t>, variable: &[u8]) -> Option<Differing<'t>> {
         let known = Map::read(&self.request).ok()?;
         if known.len() != members.len() {
             return None;
@@ -158,13 +160,16 @@ impl Known {
             if !equal(name, known_name) {
                 return None;
             }
-            if has_attributes(name) {
+            if equal(name, variable) {
                 differing.attributes = Some(value);
             } else if !equal(value.bytes(), known_value.bytes()) {
-                if !equal(name, b"ExpressionAttributeValues") {
+                if equal(name, b"ExpressionAttributeValues") {
+                    differing.values = Some((Map::read(known_value.bytes()).ok()?, Map::read(value.bytes()).ok()?));
+                } else if equal(name, b"Limit") {
+                    differing.limit = Some(value);
+                } else {
                     return None;
                 }
-                differing.values = Some((Map::read(known_value.bytes()).ok()?, Map::read(value.bytes()).ok()?));
             }
             compared += 1;
         }
@@ -172,6 +177,13 @@ impl Known {
     }
 
     fn plan(&self, differing: &Differing<'_>, layer: Layer) -> Option<Plan> {
+        let values = match differing.values {
+            Some((known, sent)) => Some(OtherValues::read(known, sent, layer)?),
+            None => None,
+        };
+        if let Meaning::Query(query) = &self.meaning {
+            return query.plan(differing.attributes, values.as_ref(), differing.limit, layer);
+        }
         let table = Rc::clone(&self.table);
         let raw = differing
             .attributes
@@ -197,10 +209,7 @@ impl Known {
                 on_failure,
                 reply,
             } => (change, condition, on_failure, reply),
-        };
-        let values = match differing.values {
-            Some((known, sent)) => Some(OtherValues::read(known, sent, layer)?),
-            None => None,
+            Meaning::Query(_) => return None,
         };
         let (key, action) = match change {
             Change::Put => {
@@ -267,13 +276,13 @@ impl Meaning {
 }
 
 /// A request's tree with NULL in place of its key or item, if that is small enough to be kept.
-fn without_attributes(tree: &[u8]) -> Option<Vec<u8>> {
+fn without_attributes(tree: &[u8], variable: &[u8]) -> Option<Vec<u8>> {
     let members = Map::read(tree).ok()?;
     let mut out = Writer::new();
     let request = out.open(Tag::M, members.len());
     for (name, value) in members.iter() {
         out.text(name);
-        if has_attributes(name) {
+        if equal(name, variable) {
             out.tag(Tag::Null);
         } else if out.len() + value.bytes().len() > REQUEST_BYTES_MAX {
             return None;

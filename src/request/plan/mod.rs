@@ -15,6 +15,7 @@ mod iterator;
 mod keys;
 pub(super) mod kinesis;
 mod known;
+mod known_query;
 pub(super) mod restore;
 pub(super) mod search;
 mod select;

@@ -4,7 +4,7 @@ use super::work::{Source, Walk, Work};
 use super::{Plan, item, keys, shown_name, usable};
 use crate::error::item::{ConditionFault, Empty, IndexFault, ItemFault, KeyFault, Select, StartKeyFault};
 use crate::error::{Error, Invalid};
-use crate::expression::{KeyConditionFault, KeyMatch, Paths, match_schema};
+use crate::expression::{KeyConditionFault, KeyConditions, KeyMatch, Paths, match_schema};
 use crate::limits;
 use crate::request::respond::{Reply, WalkReply};
 use crate::request::validate::{AdmittedKey, Segment, WalkRequest, bare};
@@ -41,6 +41,17 @@ impl<'t> Target<'t> {
             IndexStatus::Creating { backfilling: true } => Err(IndexFault::Backfilling { index: name.to_owned() }),
             IndexStatus::Creating { backfilling: false } => Err(missing()),
         }
+    }
+
+    /// The target of a planned Query or Scan.
+    pub fn of(walk: &'t Walk) -> Option<Self> {
+        let table = &*walk.table;
+        Some(match walk.source {
+            Source::Table => Target::Table(table),
+            Source::Local(position) => Target::Local(table, position, table.local_indexes.get(position)?),
+            Source::Global(id) => Target::Global(table, table.global_indexes.iter().find(|index| index.id == id)?),
+            Source::Vector(_) => return None,
+        })
     }
 
     pub fn table(&self) -> &'t Table {
@@ -114,31 +125,10 @@ pub(in crate::request) fn query(mut request: WalkRequest<'_>, catalog: &Catalog)
     check_entered(&table, &request)?;
     check_consistency(&target, &request)?;
     let conditions = request.key_conditions.as_ref().ok_or(Error::InternalServerError)?;
-    let schema = target.schema();
-    let matched = match_schema(conditions, &half(&schema.partition), &half(&schema.sort))
-        .map_err(|fault| refused(&target, fault, request.legacy_keys))?;
-    check_size(&matched).map_err(bare)?;
-    let mut beginning = Vec::with_capacity(64);
-    let hash = key::write_partition_key(&matched.partition, &mut beginning);
-    let partition_end = beginning.len();
-    key::append_parts(&matched.sort_equal, &mut beginning);
-    let mut range = KeyRange::within(&beginning, matched.range);
-    // One row at most: such a query cannot be resumed, so no limit ends its page early.
-    let single =
-        matches!(target, Target::Table(_)) && (schema.sort.is_empty() || matches!(matched.range, PartRange::Equal(_)));
-    if let Some(start) = &request.start {
-        let partition = beginning.get(..partition_end).unwrap_or_default();
-        let resumed = start_of_query(&target, start, partition, &range)?;
-        if single {
-            return Err(bare(StartKeyFault::OfOneRow));
-        }
-        range = if request.forward {
-            range.after(resumed.as_bytes())
-        } else {
-            range.before(resumed.as_bytes())
-        };
-    }
-    if single {
+    let start = request.start.as_ref();
+    let QueryRange { hash, range, is_single } =
+        key_range(&target, conditions, request.legacy_keys, start, request.forward)?;
+    if is_single {
         request.limit = None;
     }
     if let Some(filter) = &request.filter {
@@ -151,6 +141,49 @@ pub(in crate::request) fn query(mut request: WalkRequest<'_>, catalog: &Catalog)
         work: Work::Walk(Rc::new(walk)),
         reply: Reply::Walk(reply),
     })
+}
+
+/// The rows that a Query reads.
+pub(super) struct QueryRange {
+    pub hash: PartitionHash,
+    pub range: KeyRange,
+    /// One row at most: such a query cannot be resumed, so no limit ends its page early.
+    pub is_single: bool,
+}
+
+/// The part of planning a Query that depends on its key values and its start key.
+#[inline(never)]
+pub(super) fn key_range(
+    target: &Target<'_>,
+    conditions: &KeyConditions,
+    is_legacy: bool,
+    start: Option<&AdmittedKey<'_>>,
+    is_forward: bool,
+) -> Result<QueryRange, Error> {
+    let schema = target.schema();
+    let matched = match_schema(conditions, &half(&schema.partition), &half(&schema.sort))
+        .map_err(|fault| refused(target, fault, is_legacy))?;
+    check_size(&matched).map_err(bare)?;
+    let mut beginning = Vec::with_capacity(64);
+    let hash = key::write_partition_key(&matched.partition, &mut beginning);
+    let partition_end = beginning.len();
+    key::append_parts(&matched.sort_equal, &mut beginning);
+    let mut range = KeyRange::within(&beginning, matched.range);
+    let is_single =
+        matches!(target, Target::Table(_)) && (schema.sort.is_empty() || matches!(matched.range, PartRange::Equal(_)));
+    if let Some(start) = start {
+        let partition = beginning.get(..partition_end).unwrap_or_default();
+        let resumed = start_of_query(target, start, partition, &range)?;
+        if is_single {
+            return Err(bare(StartKeyFault::OfOneRow));
+        }
+        range = if is_forward {
+            range.after(resumed.as_bytes())
+        } else {
+            range.before(resumed.as_bytes())
+        };
+    }
+    Ok(QueryRange { hash, range, is_single })
 }
 
 /// Bounds of the values that a key is compared with: no row has larger ones.
@@ -368,5 +401,6 @@ fn reply(table: &Rc<Table>, target: &Target<'_>, request: WalkRequest<'_>) -> Wa
         count_only: request.select == Some(Select::Count),
         paths: request.paths,
         detail: request.detail,
+        key_expression: request.key_expression,
     }
 }

@@ -3,7 +3,7 @@
 use super::capacity::{
     ConsumedCapacity, Detail, ItemCollectionMetrics, collection_key, collection_metrics, consumed_capacity,
 };
-use super::encode;
+use super::encode_items;
 use crate::error::Error;
 use crate::expression::Paths;
 use crate::request::capacity::{self, Consumed};
@@ -66,10 +66,14 @@ pub(super) fn got(reply: &GetReply, item: Option<&Item>) -> Result<Vec<u8>, Erro
         (None, Some(item)) => Some(RawMap::from(item)),
         (None, None) => None,
     };
-    encode(&GetAnswer {
-        item: shown,
-        consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
-    })
+    let item_bytes = shown.map_or(0, |item| item.bytes().len());
+    encode_items(
+        item_bytes,
+        &GetAnswer {
+            item: shown,
+            consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
+        },
+    )
 }
 
 /// What a write returns of the item.
@@ -142,12 +146,16 @@ pub(super) fn wrote(reply: &WriteReply, written: &Written) -> Result<Vec<u8>, Er
         Detail::None => Consumed::default(),
         Detail::Total | Detail::Indexes => capacity::write(&reply.table, before, written.after.as_ref()),
     };
-    encode(&WriteAnswer {
-        attributes: attributes.as_deref().map(RawMap::from),
-        consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
-        item_collection_metrics: reply
-            .collection
-            .as_ref()
-            .map(|key| collection_metrics(key, written.collection_bytes.unwrap_or(0))),
-    })
+    let item_bytes = attributes.as_ref().map_or(0, |item| item.bytes().len());
+    encode_items(
+        item_bytes,
+        &WriteAnswer {
+            attributes: attributes.as_deref().map(RawMap::from),
+            consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
+            item_collection_metrics: reply
+                .collection
+                .as_ref()
+                .map(|key| collection_metrics(key, written.collection_bytes.unwrap_or(0))),
+        },
+    )
 }

@@ -47,6 +47,7 @@ use super::plan::{Outcome, ShardTold};
 use super::tree;
 use crate::error::Error;
 use crate::table::{IndexName, Origin, PolicyOf};
+use crate::value::flat::Writer;
 use items::Items;
 use serde::Serialize;
 use std::rc::Rc;
@@ -194,4 +195,12 @@ fn encode<T: Serialize>(response: &T) -> Result<Vec<u8>, Error> {
     let tree = tree::encode(response);
     debug_assert!(tree.is_ok(), "a response is made of what trees have");
     tree.map_err(|_| Error::InternalServerError)
+}
+
+/// As [`encode`], in one allocation if the response is little more than its items.
+fn encode_items<T: Serialize>(item_bytes: usize, response: &T) -> Result<Vec<u8>, Error> {
+    const OTHER_BYTES: usize = 160;
+    let mut writer = Writer::appending(Vec::with_capacity(item_bytes + OTHER_BYTES));
+    tree::encode_into(response, &mut writer).map_err(|_| Error::InternalServerError)?;
+    Ok(writer.into_bytes())
 }

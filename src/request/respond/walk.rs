@@ -1,10 +1,10 @@
 //! Answers of Query and Scan.
 
 use super::capacity::{ConsumedCapacity, Detail, consumed_capacity};
-use super::encode;
+use super::encode_items;
 use super::item::{projected, raw};
 use crate::error::Error;
-use crate::expression::Paths;
+use crate::expression::{BoundKeyConditions, Paths};
 use crate::request::capacity::{self, Consumed};
 use crate::request::plan::{Source, Walked};
 use crate::request::tree::RawMap;
@@ -13,7 +13,7 @@ use serde::Serialize;
 use std::rc::Rc;
 
 /// What the answer of a walk needs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WalkReply {
     /// The table.
     pub table: Rc<Table>,
@@ -29,6 +29,8 @@ pub struct WalkReply {
     pub count_only: bool,
     /// Capacity asked for.
     pub detail: Detail,
+    /// The KeyConditionExpression of a Query, which the plan cache binds to other values.
+    pub key_expression: Option<BoundKeyConditions>,
 }
 
 #[derive(Serialize)]
@@ -73,16 +75,21 @@ pub(super) fn walked(reply: &WalkReply, walked: &Walked) -> Result<Vec<u8>, Erro
         Some(paths) if !reply.count_only => walked.rows.iter().map(|row| projected(row, paths)).collect(),
         Some(_) | None => Vec::new(),
     };
-    let items = match (reply.count_only, &reply.paths) {
+    let items: Option<Vec<RawMap<'_>>> = match (reply.count_only, &reply.paths) {
         (true, _) => None,
         (false, Some(_)) => Some(kept.iter().map(|bytes| raw(bytes)).collect::<Result<_, _>>()?),
         (false, None) => Some(walked.rows.iter().map(RawMap::from).collect()),
     };
-    encode(&WalkAnswer {
-        items,
-        count: walked.matched,
-        scanned_count: walked.scanned,
-        last_evaluated_key: last.as_ref().map(RawMap::from),
-        consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
-    })
+    let last = last.as_ref().map(RawMap::from);
+    let item_bytes = items.iter().flatten().chain(&last).map(|item| item.bytes().len()).sum();
+    encode_items(
+        item_bytes,
+        &WalkAnswer {
+            items,
+            count: walked.matched,
+            scanned_count: walked.scanned,
+            last_evaluated_key: last,
+            consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
+        },
+    )
 }

@@ -5,7 +5,7 @@ use super::parameters::{Parameters, Values};
 use super::{Dialect, QUERY, SCAN};
 use crate::error::item::{ItemFault, ParameterFault, Select};
 use crate::error::{Envelope, Error, Invalid};
-use crate::expression::{Condition, ExpressionCache, KeyConditions, Kind, Paths};
+use crate::expression::{BoundKeyConditions, Condition, ExpressionCache, KeyConditions, Kind, Paths};
 use crate::request::inputs::{self, Query, Scan};
 use crate::request::respond::Detail;
 use crate::request::tree::RawMap;
@@ -28,6 +28,8 @@ pub struct WalkRequest<'a> {
     pub legacy_filter: bool,
     /// Query's conditions on the key.
     pub key_conditions: Option<KeyConditions>,
+    /// The expression that they come from.
+    pub key_expression: Option<BoundKeyConditions>,
     /// True if they are KeyConditions.
     pub legacy_keys: bool,
     /// Scan's share.
@@ -142,14 +144,15 @@ pub(in crate::request) fn query<'a>(input: Query<'a>, cache: &mut ExpressionCach
     .binder(QUERY, cache)?;
     let filter = binder.condition(Kind::Filter, input.filter_expression)?;
     let paths = binder.paths(input.projection_expression)?;
-    let key_conditions = binder.key_conditions(input.key_condition_expression)?;
+    let key_expression = binder.key_conditions(input.key_condition_expression)?;
     binder.readable()?;
     let legacy_keys = legacy::key_conditions(input.key_conditions.as_ref(), QUERY)?;
     let legacy_filter = legacy::filter(input.query_filter.as_ref(), input.conditional_operator, QUERY)?;
     let attributes = legacy::attributes_to_get(input.attributes_to_get.as_deref(), QUERY)?;
     binder.all_used()?;
-    let key_conditions = key_conditions
-        .map(|conditions| conditions.clauses())
+    let key_conditions = key_expression
+        .as_ref()
+        .map(BoundKeyConditions::clauses)
         .transpose()
         .map_err(QUERY.expression(Kind::KeyCondition))?;
     if input.key_condition_expression.is_none() && input.key_conditions.is_none() {
@@ -171,6 +174,7 @@ pub(in crate::request) fn query<'a>(input: Query<'a>, cache: &mut ExpressionCach
         filter: filter.or(legacy_filter),
         legacy_keys: legacy_keys.is_some(),
         key_conditions: key_conditions.or(legacy_keys),
+        key_expression,
         segment: None,
         limit: limit(input.limit),
         forward: input.scan_index_forward != Some(false),
@@ -222,6 +226,7 @@ pub(in crate::request) fn scan<'a>(input: Scan<'a>, cache: &mut ExpressionCache)
         legacy_filter: legacy_filter.is_some(),
         filter: filter.or(legacy_filter),
         key_conditions: None,
+        key_expression: None,
         legacy_keys: false,
         segment,
         limit: limit(input.limit),
