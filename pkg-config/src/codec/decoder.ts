@@ -130,7 +130,7 @@ export class Decoder implements RecordSource {
     const bytes = expected.bytes;
     const length = bytes.length;
     if (length > 3 && (view.getInt32(at + 4, true) & expected.tailMask) !== expected.tail) return false;
-    if (length > 7 && !sameBytes(bytes, this.bytes, at + 1, 7)) return false;
+    if (length > 7 && !sameBytes(bytes, this.bytes, at + 1)) return false;
     this.at = at + 1 + length;
     return true;
   }
@@ -239,9 +239,8 @@ export class Decoder implements RecordSource {
         return this.map(place);
       case Tag.L: {
         const count = this.count();
-        // The first `push` would allocate room for 17 elements.
-        const list = new Array<unknown>(count);
-        for (let i = 0; i < count; i++) list[i] = this.value(place);
+        const list: unknown[] = [];
+        for (let i = 0; i < count; i++) list.push(this.value(place));
         return list;
       }
       case Tag.True:

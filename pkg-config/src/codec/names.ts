@@ -79,7 +79,7 @@ export class NameTable {
     const inside = place.inside;
     for (let i = 0; i < inside.length; i++) {
       const candidate = inside[i]!;
-      if (candidate.bytes.length === length && sameBytes(candidate.bytes, bytes, from, 0)) return candidate;
+      if (candidate.bytes.length === length && sameBytes(candidate.bytes, bytes, from)) return candidate;
     }
     return undefined;
   }
@@ -96,9 +96,9 @@ export class NameTable {
   }
 }
 
-/** Whether `name` stands at `from`, given that its first `matched` bytes do. */
-export function sameBytes(name: Uint8Array, bytes: Uint8Array, from: number, matched: number): boolean {
-  for (let i = matched; i < name.length; i++) {
+/** Whether `name` stands at `from`. */
+export function sameBytes(name: Uint8Array, bytes: Uint8Array, from: number): boolean {
+  for (let i = 0; i < name.length; i++) {
     if (name[i] !== bytes[from + i]) return false;
   }
   return true;
