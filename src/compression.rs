@@ -33,17 +33,17 @@ impl Compressor {
     }
 }
 
-/// Restores an input that had `plain_bytes`.
+/// Restores an input that had `plain_bytes`, in place of the content of `plain`.
 ///
 /// # Errors
 /// [`FieldError::Malformed`]. An implausible length is rejected before anything is allocated.
 #[inline(never)]
-pub fn decompress(compressed: &[u8], plain_bytes: usize) -> Result<Vec<u8>, FieldError> {
+pub fn decompress(compressed: &[u8], plain_bytes: usize, plain: &mut Vec<u8>) -> Result<(), FieldError> {
     require(compressed.len() < plain_bytes && plain_bytes <= PLAIN_BYTES_MAX)?;
     require(plain_bytes <= compressed.len() * RATIO_MAX)?;
-    let mut plain = vec![0; plain_bytes];
-    require(decompress_into(compressed, &mut plain).is_ok_and(|length| length == plain_bytes))?;
-    Ok(plain)
+    plain.reserve_exact(plain_bytes.saturating_sub(plain.len()));
+    plain.resize(plain_bytes, 0);
+    require(decompress_into(compressed, plain).is_ok_and(|length| length == plain_bytes))
 }
 
 #[cfg(test)]
@@ -52,13 +52,14 @@ mod tests {
 
     #[test]
     fn input_reads_back_only_with_its_own_length() {
-        let mut compressor = Compressor::default();
+        let (mut compressor, mut found) = (Compressor::default(), Vec::new());
         for length in [100, PLAIN_BYTES_MAX, 4096] {
             let plain = vec![7; length];
             let compressed = compressor.compress(&plain).unwrap();
-            assert_eq!(decompress(compressed, length), Ok(plain));
+            assert!(decompress(compressed, length, &mut found).is_ok() && found == plain);
             for wrong in [0, length - 1, length + 1, usize::MAX] {
-                assert_eq!(decompress(compressed, wrong), Err(FieldError::Malformed));
+                assert_eq!(decompress(compressed, wrong, &mut found), Err(FieldError::Malformed));
+                assert!(found.capacity() <= PLAIN_BYTES_MAX);
             }
         }
     }

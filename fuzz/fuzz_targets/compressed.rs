@@ -7,23 +7,22 @@ use snowglobe::fields::{Decoder, Encoder};
 use snowglobe::store::compressed;
 
 fuzz_target!(|data: &[u8]| {
-    let mut input = Decoder(data);
-    if let Ok(length) = input.uint()
-        && let Ok(plain) = decompress(input.0, length as usize)
-    {
-        assert!(plain.len() as u64 == length && plain.capacity() <= PLAIN_BYTES_MAX);
+    let (mut input, mut output) = (Decoder(data), Vec::new());
+    if let Ok(length) = input.uint() {
+        assert!(decompress(input.0, length as usize, &mut output).is_err() || output.len() as u64 == length);
+        assert!(output.capacity() <= PLAIN_BYTES_MAX);
     }
     let _ = compressed::expand(data, &mut |records| {
-        assert!(records.len() <= PLAIN_BYTES_MAX.max(data.len()));
+        assert!(records.len() <= compressed::plain_bytes(data));
         Ok(())
     });
 
     let plain = data.repeat(3);
     if let Some(mut block) = Compressor::default().compress(&plain).map(Vec::from) {
-        assert_eq!(decompress(&block, plain.len()).as_ref(), Ok(&plain));
+        assert!(decompress(&block, plain.len(), &mut output).is_ok() && output == plain);
         let at = data.iter().map(|byte| usize::from(*byte)).sum::<usize>() % block.len();
         block[at] ^= data[0];
-        assert!(decompress(&block, plain.len()).map_or(true, |damaged| damaged.len() == plain.len()));
+        assert!(decompress(&block, plain.len(), &mut output).is_err() || output.len() == plain.len());
     }
 
     let (mut records, mut found) = (Encoder::default(), Vec::new());
@@ -33,9 +32,9 @@ fuzz_target!(|data: &[u8]| {
     }
     let mut batch = records.0.clone();
     compressed::compress(&mut batch, 0);
-    let length = compressed::expand(&batch, &mut |records| {
+    let expanded = compressed::expand(&batch, &mut |records| {
         found.extend_from_slice(records);
         Ok(())
     });
-    assert_eq!((length, found), (Ok(records.0.len()), records.0));
+    assert_eq!((expanded, found), (Ok(()), records.0));
 });

@@ -86,7 +86,14 @@ fuzz_target!(|data: &[u8]| {
     for fields in [tier_fields, &[]] {
         let _ = runs.read_tier(Decoder(&[&tier, fields].concat()), &mut pool);
     }
-    load(&pager, &segment, || runs.get(last, |_| ()));
+    let stored = segment.clone();
+    pager.set_direct_reader(Box::new(move |_, offset, target| {
+        let bytes = stored.get(offset as usize..offset as usize + target.len());
+        bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
+    }));
+    pager.begin_request();
+    load(&pager, &segment, || runs.get(last, || true, |_| ()));
+    pager.end_request();
     load(&pager, &segment, || runs.sums_from(last));
     for is_forward in [true, false] {
         let mut scan = runs.scan(&KeyRange::all(), is_forward, 100);

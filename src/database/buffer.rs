@@ -18,7 +18,7 @@ const VALUES_PER_TREE: u64 = 2;
 /// The buffer grows to at most this size, and to these shares of the cache, the stored data and the memory limit.
 const GROWN_BYTES_MAX: u64 = 16 << 20;
 const CACHE_SHARE: u64 = 2;
-const STORED_SHARE: u64 = 16;
+const STORED_SHARE: u64 = 12;
 const MEMORY_SHARE: u64 = 64;
 const OVERRUN_FACTOR: u64 = 3;
 
@@ -65,7 +65,7 @@ impl Buffer {
     pub fn resize(&mut self, region: &Region, journal: &Journal) {
         let pager = paging::pager(region.cluster()).filter(|_| self.may_grow);
         let grown = (pager.map_or(0, |pager| pager.cache.capacity() as u64) / CACHE_SHARE)
-            .min(journal.inventory.listed_bytes() / STORED_SHARE)
+            .min(journal.inventory.listed_plain_bytes() / STORED_SHARE)
             .min(region.executor.memory().limit_bytes() / MEMORY_SHARE)
             .min(GROWN_BYTES_MAX / self.divisor);
         let mut limit = JOURNAL_BYTES.max(JOURNAL_PER_CATALOG * journal.catalogue_bytes as u64);

@@ -22,6 +22,8 @@ use crate::store::{Corrupt, value};
 const OVERDUE_FACTOR: u64 = 2;
 /// Once this share of the limit is committed during a checkpoint, another one is likely to follow.
 const BUSY_SHARE: u64 = 4;
+/// After so many trims without a load, the reserve returns what that has added.
+const SETTLING_TRIMS: u8 = 4;
 /// How long a flush waits for a read that it can do without.
 const PATIENCE_MS: u64 = 1_000;
 /// A full storage has a tree rewritten if this share of it is obsolete.
@@ -123,6 +125,10 @@ pub(super) struct Maintenance {
     buffer: Buffer,
     /// Whether a batch of this owner has taken it past its limit.
     is_grown: bool,
+    /// The bytes committed since a trim became due.
+    bytes_since_trim: u64,
+    /// The consecutive trims that have found few.
+    idle_trims: u8,
     current: Option<RootId>,
     /// The retained root before it. `Some(None)` stands for the journal alone, before the first one.
     spare: Option<Option<RootId>>,
@@ -162,6 +168,8 @@ impl Maintenance {
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
             is_grown: false,
+            bytes_since_trim: 0,
+            idle_trims: 0,
             current: options.root,
             spare: None,
             running: None,
@@ -238,8 +246,20 @@ impl Maintenance {
         self.retry_root();
     }
 
-    pub fn request_trim(&mut self) {
-        self.is_checkpoint_requested |= self.is_grown || self.has_ended_merges();
+    /// Under sustained writes, it only asks for the next trim: the buffer is going to fill anyway.
+    pub fn request_trim(&mut self, region: &Region, out: &mut Outbox) {
+        let is_busy = self
+            .buffer
+            .load(BUSY_SHARE * std::mem::take(&mut self.bytes_since_trim), 0)
+            > 0;
+        self.idle_trims = if is_busy { 0 } else { self.idle_trims.saturating_add(1) };
+        let is_deferred = self.is_grown && is_busy;
+        self.is_checkpoint_requested |= !is_deferred && (self.is_grown || self.has_ended_merges());
+        if self.idle_trims >= SETTLING_TRIMS {
+            self.space.settle(region);
+        } else if is_deferred || self.space.is_oversized(region) {
+            out.emit(Event::TrimDue);
+        }
     }
 
     /// Whether merges have ended after the last checkpoint was sealed.
@@ -271,6 +291,7 @@ impl Maintenance {
     /// Takes a batch that had `bytes` before compression.
     pub fn note_batch(&mut self, bytes: u64, saved_bytes: u64, tally: Tally) {
         self.buffer.add_batch(bytes, saved_bytes);
+        self.bytes_since_trim += bytes;
         self.merger.note_batch(bytes);
         self.space.note_batch(bytes, saved_bytes, tally);
     }
@@ -329,7 +350,7 @@ impl Maintenance {
             self.start(contents, batch, added, Mode::Routine, purpose)?;
         }
         if !self.is_grown && self.buffer.exceeds(1) && !self.buffer.is_full() {
-            self.is_grown = true;
+            (self.is_grown, self.bytes_since_trim, self.idle_trims) = (true, 0, 0);
             out.emit(Event::TrimDue);
         }
         Ok(())
@@ -616,7 +637,7 @@ impl Maintenance {
                 (self.merger).add_flush(
                     trees,
                     running.goal,
-                    inventory.listed_bytes(),
+                    inventory.listed_plain_bytes(),
                     self.buffer.capacity,
                     running.batch_bytes,
                 );
@@ -770,6 +791,8 @@ impl Maintenance {
         }
         if is_compacted || self.is_closing {
             self.space.settle(contents.region);
+        } else if self.options.has_timers && self.space.is_oversized(contents.region) {
+            out.emit(Event::TrimDue);
         }
         out.emit(Event::Checkpointed { job, is_unfinished });
     }

@@ -387,7 +387,8 @@ impl Merger {
                 }
                 merge.apply(runs, tier);
                 debt.bytes = debt.bytes.saturating_sub(bytes);
-                self.uninstalled += stored_bytes;
+                // Unless space is scarce, the limit also bounds the memory of a resident database.
+                self.uninstalled += if self.room.is_some() { stored_bytes } else { bytes };
                 self.is_cut_short |= debt.bytes == 0;
                 if tier <= debt.failed_tier {
                     debt.backoff = Backoff::default();

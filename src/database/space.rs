@@ -90,6 +90,8 @@ pub(super) struct Space {
     ceiling: Option<u64>,
     segment_bytes: u64,
     stored: u64,
+    /// The same before compression.
+    plain: u64,
     catalog: u64,
     /// The flushed size of the overlays.
     rows: u64,
@@ -124,6 +126,7 @@ impl Space {
     fn measure(&mut self, journal: &Journal, journal_bytes: u64) {
         (self.stored, self.catalog) = (journal.inventory.listed_bytes(), journal.catalogue_bytes as u64);
         (self.rows, self.journal) = (journal.unflushed_bytes(), journal_bytes);
+        self.plain = journal.inventory.listed_plain_bytes();
         let largest = (journal.inventory.largest_bytes()).max((self.stored / SEGMENT_SHARE).min(self.segment_bytes));
         self.merge_room = largest + largest / 4 + self.stored / MERGE_SHARE;
     }
@@ -164,6 +167,11 @@ impl Space {
     /// Lets new work release the reserve, even if that was of no use before.
     pub fn allow_reclaiming(&mut self) {
         self.may_reclaim = true;
+    }
+
+    /// Whether [`Space::settle`] would free much.
+    pub fn is_oversized(&self, region: &Region) -> bool {
+        self.held > self.target(region) / 4 * 5 + self.segment_bytes / 2
     }
 
     /// Returns what a burst of writes has added to the reserve.
@@ -249,7 +257,7 @@ impl Space {
         if self.is_exempt(region, coming) {
             return 0;
         }
-        let backfill = u64::from(paging::is_building(region.cluster())) * self.stored.min(2 * self.segment_bytes);
+        let backfill = u64::from(paging::is_building(region.cluster())) * self.plain.min(2 * self.segment_bytes);
         self.need(region) + coming + backfill + self.headroom() + self.unflushed(region) / 4
     }
 

@@ -244,7 +244,7 @@ impl Writer {
             // A process that has only read must not take the database over for it.
             Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),
-            Job::Trim => self.maintenance.request_trim(),
+            Job::Trim => self.maintenance.request_trim(contents.region, &mut self.out),
             Job::Close => self.maintenance.close(contents.region),
             Job::Unload => self.unload(contents)?,
         }

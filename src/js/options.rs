@@ -181,8 +181,8 @@ impl EngineOptions {
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
             memory: Rc::clone(memory) as Rc<dyn HostMemory>,
             // The databases of an isolate share one cache.
-            compresses: self.compresses == Some(true),
             cache: (self.cache_bytes).map(|bytes| super::paging::cache(bytes as usize, self.budget.is_some())),
+            compresses: self.compresses == Some(true),
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),
                 goes_on: self.clock.goes_on.unwrap_or(true),

@@ -128,9 +128,9 @@ impl ReplayJob {
         while bytes < REPLAYED_BYTES
             && let Some(batch) = contents.pop_front()
         {
-            check_room(&self.memory, batch.content.len())?;
+            check_room(&self.memory, batch.plain_bytes())?;
             self.replay.batch(&batch).map_err(corrupt)?;
-            bytes += batch.content.len();
+            bytes += batch.plain_bytes();
         }
         let is_last = contents.is_empty();
         self.ordered = Some((contents, last));

@@ -169,6 +169,18 @@ impl Inventory {
         listed.map(|known| u64::from(known.location.bytes)).sum()
     }
 
+    /// The same before compression.
+    pub fn listed_plain_bytes(&self) -> u64 {
+        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        let bytes = |known: &Known| {
+            known
+                .segment
+                .upgrade()
+                .map_or(known.location.bytes, |segment| segment.bytes)
+        };
+        listed.map(|known| u64::from(bytes(known))).sum()
+    }
+
     /// The total length of the values.
     pub fn bytes(&self) -> u64 {
         self.entries.values().map(|known| u64::from(known.location.bytes)).sum()

@@ -183,11 +183,9 @@ impl Replay {
         let mut apply = |records: &[u8]| records::read(records, batch.encoding, &mut |record| self.apply(record));
         match batch.encoding {
             Encoding::Positional => apply(&batch.content)?,
-            Encoding::Tagged => {
-                let plain_bytes = compressed::expand(&batch.content, &mut apply)?;
-                self.journal.saved_bytes += plain_bytes.saturating_sub(batch.content.len()) as u64;
-            }
+            Encoding::Tagged => compressed::expand(&batch.content, &mut apply)?,
         }
+        self.journal.saved_bytes += (batch.plain_bytes() - batch.content.len()) as u64;
         let second = self.batch_time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
             table.end_second(second);

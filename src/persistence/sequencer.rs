@@ -1,7 +1,7 @@
 //! Orders the stored commit batches for replay, and discards those of fenced writers.
 
 use crate::store::value::Encoding;
-use crate::store::{Corrupt, group};
+use crate::store::{Corrupt, compressed, group};
 
 /// The records of a commit batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,6 +13,14 @@ pub struct Batch {
 }
 
 impl Batch {
+    /// Its length before compression.
+    pub fn plain_bytes(&self) -> usize {
+        match self.encoding {
+            Encoding::Positional => self.content.len(),
+            Encoding::Tagged => compressed::plain_bytes(&self.content),
+        }
+    }
+
     /// A batch in the encoding that this release writes.
     pub fn new(content: Vec<u8>) -> Batch {
         let encoding = Encoding::Tagged;

@@ -7,13 +7,13 @@
 //! field 4 := varint                in a TTL index: no entry expires before this second
 //! ```
 
-use super::cache::RowCache;
+use super::cache::{Lookup, RowCache};
 use super::{Build, BuildProgress, Derivation, Hashes, Row, TableSnapshot};
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::job::Backoff;
 use crate::ordered::OrderedMap;
 use crate::runs::{Pager, Runs, Segment, SegmentPool, Sums, Unread};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, LazyCell, RefCell};
 use std::rc::Rc;
 
 const TIER: u64 = 1;
@@ -121,15 +121,18 @@ impl Base {
 
     /// The row with this key.
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Row>, Unread> {
-        if let Some(row) = self.cached.borrow().get(key, &self.pager) {
-            return Ok(Some(row));
-        }
+        let is_vacant = match self.cached.borrow().get(key, &self.pager) {
+            Lookup::Hit(row) => return Ok(Some(row)),
+            Lookup::Vacant => true,
+            Lookup::Collision => false,
+        };
         let runs = self.runs()?;
-        let row = runs.get(key, |value| Row::decode(key, value))?.transpose()?;
-        if let Some(row) = &row
-            && !self.pager.is_resident()
-            && self.pager.cache.wants_row(|| runs.bytes())
-        {
+        let caches =
+            LazyCell::new(|| is_vacant && !self.pager.is_resident() && self.pager.cache.wants_row(|| runs.bytes()));
+        let row = runs
+            .get(key, || *caches, |value| Row::decode(key, value))?
+            .transpose()?;
+        if let Some(row) = row.as_ref().filter(|_| *caches) {
             self.cached.borrow().add(row, &self.pager);
         }
         Ok(row)

@@ -21,6 +21,13 @@ type Index = RefCell<HashTable<(u32, Weak<Entry>)>>;
 #[derive(Debug, Default)]
 pub(super) struct RowCache(Rc<Index>);
 
+pub(super) enum Lookup {
+    Hit(Row),
+    Vacant,
+    /// Another key has the same hash. Its row stays, because a reader may have pinned it.
+    Collision,
+}
+
 #[derive(Debug)]
 struct Entry {
     row: Row,
@@ -62,28 +69,26 @@ fn widened(hash: u32) -> u64 {
 }
 
 impl RowCache {
-    fn find(&self, hash: u32) -> Option<Rc<Entry>> {
-        self.0
-            .borrow()
-            .find(widened(hash), |(own, _)| *own == hash)?
-            .1
-            .upgrade()
-    }
-
-    /// The row with this key. It is pinned for the running reader, as a block would be.
-    pub fn get(&self, key: &[u8], pager: &Pager) -> Option<Row> {
-        let entry = (self.find(hash(key))).filter(|entry| bytes::equal(entry.row.key(), key))?;
-        let row = entry.row.clone();
-        pager.use_row(entry, true);
-        Some(row)
-    }
-
-    /// Adds a row that the running reader has decoded. After a collision it does nothing, because the other row may be pinned.
-    pub fn add(&self, row: &Row, pager: &Pager) {
-        let hash = hash(row.key());
-        if self.find(hash).is_none() {
-            pager.use_row(self.insert(row, hash, Usage::default(), pager), false);
+    /// Looks up a key. Its row is pinned for the running reader, as a block would be.
+    pub fn get(&self, key: &[u8], pager: &Pager) -> Lookup {
+        let (hash, index) = (hash(key), self.0.borrow());
+        let found = index.find(widened(hash), |(own, _)| *own == hash);
+        match found.and_then(|(_, entry)| entry.upgrade()) {
+            None => Lookup::Vacant,
+            Some(entry) if !bytes::equal(entry.row.key(), key) => Lookup::Collision,
+            Some(entry) => {
+                let row = entry.row.clone();
+                pager.use_row(entry, true);
+                Lookup::Hit(row)
+            }
         }
+    }
+
+    /// Adds and pins a row, after [`Lookup::Vacant`].
+    pub fn add(&self, row: &Row, pager: &Pager) {
+        let entry = self.insert(row, hash(row.key()), Usage::default());
+        pager.cache.insert_row(entry.clone(), false);
+        pager.use_row(entry, false);
     }
 
     /// Applies the overlay of `image`. Its rows are likely to be read again, if the tree is read by key at all.
@@ -95,13 +100,15 @@ impl RowCache {
             let hash = hash(change.row.key());
             let usage = self.remove(hash).unwrap_or_default();
             if let Some(row) = change.after {
-                self.insert(row, hash, usage, pager);
+                // Otherwise a load would evict the hot rows.
+                let is_on_probation = change.before.is_none();
+                pager.cache.insert_row(self.insert(row, hash, usage), is_on_probation);
             }
         }
     }
 
     #[inline(never)]
-    fn insert(&self, row: &Row, hash: u32, usage: Usage, pager: &Pager) -> Rc<Entry> {
+    fn insert(&self, row: &Row, hash: u32, usage: Usage) -> Rc<Entry> {
         let entry = Rc::new(Entry {
             row: row.clone(),
             hash,
@@ -110,7 +117,6 @@ impl RowCache {
         });
         let indexed = (hash, Rc::downgrade(&entry));
         (self.0.borrow_mut()).insert_unique(widened(hash), indexed, |(own, _)| widened(*own));
-        pager.cache.insert_row(entry.clone());
         entry
     }
 

@@ -20,7 +20,7 @@ const ENTRIES_MAX: usize = 8 * 1024;
 
 /// Appends an entry to a block whose last key is `previous`.
 pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
-    let shared = previous.iter().zip(entry.key).take_while(|(a, b)| a == b).count();
+    let shared = common_length(previous, entry.key);
     out.uint(shared as u64);
     out.bytes(entry.key.get(shared..).unwrap_or_default());
     out.uint(entry.value.map_or(0, |_| HAS_VALUE) | entry.replaced.map_or(0, |_| REPLACES));
@@ -33,13 +33,48 @@ pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
     }
 }
 
+/// Reads an entry with only the suffix of its key, after the length that it shares with the previous key.
+#[inline]
+fn read_entry<'b>(input: &mut Decoder<'b>) -> Result<(usize, Entry<'b>), FieldError> {
+    let (shared, key, flags) = (input.u32()? as usize, input.bytes()?, input.uint()?);
+    require(flags <= HAS_VALUE | REPLACES)?;
+    let mut value = None;
+    if flags & HAS_VALUE != 0 {
+        let (size, bytes) = (input.u32()?, input.bytes()?);
+        value = Some(Value { bytes, size });
+    }
+    let replaced = (flags & REPLACES != 0).then(|| input.u32()).transpose()?;
+    Ok((shared, Entry { key, value, replaced }))
+}
+
+fn common_length(one: &[u8], two: &[u8]) -> usize {
+    one.iter().zip(two).take_while(|(a, b)| a == b).count()
+}
+
+/// Searches an encoded block in place. `None` if it has no value for `key`, or is malformed.
+pub fn find<'b>(block: &'b [u8], key: &[u8]) -> Option<Value<'b>> {
+    // The length that the previous key shares with `key`.
+    let (mut input, mut matched) = (Decoder(block), 0);
+    loop {
+        let (shared, entry) = read_entry(&mut input).ok()?;
+        if shared <= matched {
+            matched = shared + common_length(entry.key, key.get(shared..)?);
+            if matched == key.len() && matched == shared + entry.key.len() {
+                return entry.value;
+            }
+        }
+    }
+}
+
 /// A block in memory. Its keys are expanded for binary search; its values stay in place.
 #[derive(Debug)]
 pub struct Block {
-    bytes: Box<[u8]>,
+    pub bytes: Box<[u8]>,
     keys: Vec<u8>,
     slots: Vec<Slot>,
     pub usage: Usage,
+    /// Its compressed form, if a merge has read it.
+    pub compressed: Option<Box<[u8]>>,
 }
 
 #[derive(Debug)]
@@ -58,26 +93,29 @@ impl Block {
     /// Decodes a block whose last key must be `last`.
     pub fn read(bytes: Vec<u8>, last: &[u8]) -> Result<Block, FieldError> {
         // Enough for most blocks, so that a miss does not reallocate.
-        let (mut keys, mut slots) = (Vec::with_capacity(256), Vec::<Slot>::with_capacity(8));
+        let (mut keys, mut slots) = (Vec::with_capacity(224), Vec::<Slot>::with_capacity(8));
         let mut input = Decoder(&bytes);
         let mut previous = 0..0;
         while !input.0.is_empty() {
-            let (shared, suffix) = (input.u32()? as usize, input.bytes()?);
+            let (
+                shared,
+                Entry {
+                    key: suffix,
+                    value,
+                    replaced,
+                },
+            ) = read_entry(&mut input)?;
+            require(slots.len() < ENTRIES_MAX)?;
             require(shared <= previous.len() && keys.len() + shared + suffix.len() <= KEYS_BYTES_MAX)?;
             let start = keys.len() as u32;
             keys.extend_from_within(previous.start as usize..previous.start as usize + shared);
             keys.extend_from_slice(suffix);
             let key = start..keys.len() as u32;
             require(slots.is_empty() || bytes::compare(slice(&keys, &previous), slice(&keys, &key)).is_lt())?;
-            let flags = input.uint()?;
-            require(flags <= HAS_VALUE | REPLACES && slots.len() < ENTRIES_MAX)?;
-            let mut value = None;
-            if flags & HAS_VALUE != 0 {
-                let (size, length) = (input.u32()?, input.bytes()?.len());
-                let end = bytes.len() - input.0.len();
-                value = Some(((end - length) as u32..end as u32, size));
-            }
-            let replaced = (flags & REPLACES != 0).then(|| input.u32()).transpose()?;
+            let value = value.map(|value| {
+                let start = value.bytes.as_ptr().addr() - bytes.as_ptr().addr();
+                (start as u32..(start + value.bytes.len()) as u32, value.size)
+            });
             previous = key.clone();
             slots.push(Slot { key, value, replaced });
         }
@@ -87,6 +125,7 @@ impl Block {
             keys,
             slots,
             usage: Usage::default(),
+            compressed: None,
         })
     }
 

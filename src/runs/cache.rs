@@ -180,20 +180,22 @@ impl Cache {
     }
 
     /// Adds a row.
-    pub fn insert_row(&self, row: Rc<dyn CachedRow>) {
-        self.insert(Weak::new(), Cached::Row(row));
+    pub fn insert_row(&self, row: Rc<dyn CachedRow>, is_on_probation: bool) {
+        self.enqueue(is_on_probation, Weak::new(), Cached::Row(row));
+    }
+
+    pub(super) fn insert(&self, segment: Weak<Segment>, cached: Cached) {
+        self.enqueue(matches!(cached, Cached::Block(_)), segment, cached);
     }
 
     #[inline(never)]
-    pub(super) fn insert(&self, segment: Weak<Segment>, cached: Cached) {
+    fn enqueue(&self, is_on_probation: bool, segment: Weak<Segment>, cached: Cached) {
         let bytes = cached.bytes() + size_of::<Slot>();
         let slot = Slot { cached, segment, bytes };
         self.head_bytes.update(|total| total + slot.head_bytes());
         (self.clock).update(|clock| clock.wrapping_add(bytes.div_ceil(TICK_BYTES) as u32));
-        match slot.cached {
-            Cached::Block(_) => self.probation.push(slot),
-            Cached::Head(_) | Cached::Row(_) => self.main.push(slot),
-        }
+        let queue = if is_on_probation { &self.probation } else { &self.main };
+        queue.push(slot);
     }
 
     /// Records a read. At most one in each round counts as a hit.

@@ -9,8 +9,8 @@
 //! ```
 
 use super::block::Block;
+use super::prefixes::Prefixes;
 use super::{Sums, Usage, filter};
-use crate::bytes;
 use crate::compression::{PLAIN_BYTES_MAX, decompress};
 use crate::fields::{self, Decoder, Encoder, FieldError, require};
 use std::cell::{Cell, RefCell};
@@ -31,6 +31,7 @@ pub const HASH_BYTES: usize = 8;
 pub struct Head {
     bytes: Box<[u8]>,
     pub blocks: Vec<BlockHandle>,
+    prefixes: Prefixes,
     hash_filter: Range<usize>,
     key_filter: Range<usize>,
     pub usage: Usage,
@@ -49,6 +50,21 @@ pub struct BlockHandle {
     last: Range<u32>,
     /// Alive while the cache or a reader holds the block.
     pub block: RefCell<Weak<Block>>,
+}
+
+impl BlockHandle {
+    pub fn is_compressed(&self) -> bool {
+        self.plain_bytes as usize != self.range.len()
+    }
+
+    /// Puts the uncompressed form of its stored bytes in `plain`.
+    pub fn expand(&self, stored: &[u8], plain: &mut Vec<u8>) -> Result<(), FieldError> {
+        if self.is_compressed() {
+            return decompress(stored, self.plain_bytes as usize, plain);
+        }
+        stored.clone_into(plain);
+        Ok(())
+    }
 }
 
 /// The filter hashes of a key.
@@ -106,6 +122,7 @@ impl Head {
         let mut head = Head {
             bytes: bytes.into(),
             blocks: Vec::new(),
+            prefixes: Prefixes::default(),
             hash_filter: 0..0,
             key_filter: 0..0,
             usage: Usage::default(),
@@ -136,6 +153,7 @@ impl Head {
             let (checksum, last) = (input.u32()?, input.bytes()?);
             require(previous.is_none_or(|previous| self.last(previous) < last))?;
             let key_end = end - input.0.len();
+            self.prefixes.push(last);
             self.blocks.push(BlockHandle {
                 plain_bytes: range.end - start,
                 last_read: Cell::new(0),
@@ -167,15 +185,16 @@ impl Head {
 
     /// Decodes the stored bytes of a block.
     pub fn read_block(&self, block: &BlockHandle, stored: &[u8]) -> Result<Block, FieldError> {
-        let plain = match block.plain_bytes as usize {
-            length if length == stored.len() => stored.to_vec(),
-            length => decompress(stored, length)?,
-        };
+        let mut plain = Vec::new();
+        block.expand(stored, &mut plain)?;
         Block::read(plain, self.last(block))
     }
 
     pub fn memory_bytes(&self) -> usize {
-        size_of::<Head>() + self.bytes.len() + self.blocks.len() * size_of::<BlockHandle>()
+        size_of::<Head>()
+            + self.bytes.len()
+            + self.prefixes.memory_bytes()
+            + self.blocks.len() * size_of::<BlockHandle>()
     }
 
     fn slice(&self, range: &Range<usize>) -> &[u8] {
@@ -200,7 +219,7 @@ impl Head {
 
     /// The block that would hold `key`.
     pub fn position(&self, key: &[u8]) -> usize {
-        self.partition_point(|last| bytes::compare(last, key).is_lt())
+        (self.prefixes).position(key, |at| Some(self.last(self.blocks.get(at)?)))
     }
 
     /// False if no key of the segment has this partition hash.

@@ -106,8 +106,20 @@ impl Merge {
     /// # Errors
     /// [`Unread`]. After a miss, the call can be repeated.
     pub fn run(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
+        self.writer.pager.is_merging.set(true);
+        let result = self.copy(slice);
+        self.writer.pager.is_merging.set(false);
+        result
+    }
+
+    fn copy(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
         while self.budget_bytes > 0 && !slice.is_over(&self.writer.pager) {
-            if let Some(entry) = self.scan.next_entry()? {
+            if self.writer.accepts_block()
+                && let Some(block) = self.scan.next_block()?
+            {
+                slice.0 += block.bytes.len() + block.len() * ENTRY_COST_BYTES;
+                self.output = self.writer.add_block(&block);
+            } else if let Some(entry) = self.scan.next_entry()? {
                 slice.add(&entry);
                 self.output = self.writer.add(&entry);
                 let read = entry.key.len() + entry.replaced.unwrap_or(0) as usize;

@@ -21,6 +21,7 @@ mod location;
 mod log;
 mod merge;
 mod pager;
+mod prefixes;
 mod round;
 mod run;
 mod scan;

@@ -15,6 +15,12 @@ use std::rc::Rc;
 /// The uncompressed bytes that one request may read directly. Longer reads take rounds, which read ahead, bound the memory and yield to the host.
 const DIRECT_BYTES: usize = 256 * 1024;
 
+/// Longer buffers are not kept for the next direct read.
+const BUFFER_BYTES_MAX: usize = 32 * 1024;
+
+/// Takes the bytes of a direct read, and a spare buffer. Returns whether they are intact.
+type DirectUser<'u> = dyn FnMut(&[u8], &mut Vec<u8>) -> bool + 'u;
+
 /// Fills a buffer with the bytes of a segment from an offset on. If it returns false, the read is left to a round.
 pub type DirectReader = Box<dyn Fn(Location, u32, &mut [u8]) -> bool>;
 
@@ -29,6 +35,9 @@ pub struct Pager {
     direct: OnceCell<DirectReader>,
     /// What the current request may still read directly.
     direct_bytes: Cell<usize>,
+    buffers: Cell<[Vec<u8>; 2]>,
+    /// Whether the running reader is a merge.
+    pub(super) is_merging: Cell<bool>,
     pub(super) attempt: RefCell<Attempt>,
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
@@ -77,6 +86,8 @@ impl Pager {
             violation: Cell::new(None),
             direct: OnceCell::new(),
             direct_bytes: Cell::new(0),
+            buffers: Cell::default(),
+            is_merging: Cell::new(false),
             attempt: RefCell::default(),
             stats: Cell::default(),
             backlog: Cell::new(0),
@@ -140,16 +151,20 @@ impl Pager {
         location: Location,
         range: &Range<u32>,
         plain_bytes: u32,
-        install: &mut dyn FnMut(&[u8]) -> bool,
+        take: &mut DirectUser<'_>,
     ) {
         let left = self.direct_bytes.take().checked_sub(plain_bytes as usize);
         let (Some(left), Some(read)) = (left, self.direct.get()) else {
             return;
         };
-        let mut bytes = vec![0; range.len()];
-        if read(location, range.start, &mut bytes) && install(&bytes) {
+        let [mut bytes, mut spare] = self.buffers.take();
+        bytes.resize(range.len(), 0);
+        if read(location, range.start, &mut bytes) && take(&bytes, &mut spare) {
             self.direct_bytes.set(left);
             self.count_read(range);
+        }
+        if plain_bytes as usize <= BUFFER_BYTES_MAX {
+            self.buffers.set([bytes, spare]);
         }
     }
 
@@ -197,6 +212,7 @@ impl Pager {
             location,
             range,
             plain_bytes,
+            is_merge: self.is_merging.get(),
         });
         Unread::Miss
     }

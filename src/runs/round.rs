@@ -24,6 +24,8 @@ pub struct Read {
     pub range: Range<u32>,
     /// Its length before compression.
     pub(super) plain_bytes: u32,
+    /// A merge reads past the cache.
+    pub(super) is_merge: bool,
 }
 
 /// The pager's record of the reader that is running.
@@ -148,7 +150,7 @@ impl Round {
         if !is_shared {
             self.pager.count_read(&read.range);
         }
-        let install = |segment: Rc<Segment>| segment.supply(read.range.clone(), bytes, &mut self.pinned.borrow_mut());
+        let install = |segment: Rc<Segment>| segment.supply(read, bytes, &mut self.pinned.borrow_mut());
         let damaged = read.segment.upgrade().map(install).unwrap_or_default();
         let is_intact = damaged.is_empty();
         let failed = damaged.into_iter().map(|range| Read { range, ..read.clone() });

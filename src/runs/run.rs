@@ -1,7 +1,7 @@
 //! A run: segments with ascending keys.
 
+use super::prefixes::Prefixes;
 use super::{Segment, SegmentPool, Sums, Unread};
-use crate::bytes;
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
@@ -13,7 +13,8 @@ pub(super) const PLAIN_LENGTHS: u64 = 7;
 /// A sorted run. Clones share their segments.
 #[derive(Clone, Debug, Default)]
 pub struct Run {
-    segments: Option<Rc<Vec<Rc<Segment>>>>,
+    /// With the prefixes of their last keys.
+    segments: Option<Rc<(Vec<Rc<Segment>>, Prefixes)>>,
     sums: Sums,
     bytes: u64,
 }
@@ -29,7 +30,7 @@ impl FromIterator<Rc<Segment>> for Run {
 impl Run {
     /// Its segments, in key order.
     pub fn segments(&self) -> &[Rc<Segment>] {
-        self.segments.as_deref().map_or(&[], Vec::as_slice)
+        self.segments.as_deref().map_or(&[], |(segments, _)| segments)
     }
 
     /// Whether it has no entries.
@@ -51,7 +52,9 @@ impl Run {
     pub fn push(&mut self, segment: Rc<Segment>) {
         self.sums = self.sums + segment.sums;
         self.bytes += u64::from(segment.bytes);
-        Rc::make_mut(self.segments.get_or_insert_default()).push(segment);
+        let (segments, prefixes) = Rc::make_mut(self.segments.get_or_insert_default());
+        prefixes.push(segment.last.as_bytes());
+        segments.push(segment);
     }
 
     /// The number of leading segments whose last keys satisfy `is_before`.
@@ -62,7 +65,9 @@ impl Run {
 
     /// The segment that would hold `key`.
     pub(super) fn position(&self, key: &[u8]) -> usize {
-        self.segments_before(|last| bytes::compare(last, key).is_lt())
+        self.segments.as_deref().map_or(0, |(segments, prefixes)| {
+            prefixes.position(key, |at| Some(segments.get(at)?.last.as_bytes()))
+        })
     }
 
     /// The run without the leading segments whose last keys satisfy `is_before`.

@@ -10,6 +10,9 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::rc::Rc;
 
+/// The most blocks that a direct read adds to the one that is needed.
+const DIRECT_AHEAD_BLOCKS: usize = 3;
+
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
 pub struct Scan {
@@ -47,6 +50,8 @@ struct Cursor {
     blocks: VecDeque<(Rc<Block>, Range<usize>)>,
     /// The number of blocks that the last miss has requested.
     requested: usize,
+    /// The number of blocks so far. Direct reads grow with it.
+    taken: usize,
     /// Whether its first entry was returned last.
     is_consumed: bool,
 }
@@ -107,11 +112,8 @@ impl Scan {
             .sum()
     }
 
-    /// The next key's newest value, with the size that its oldest entry replaces; `None` at the end.
-    ///
-    /// # Errors
-    /// [`Unread`]. The call can be repeated.
-    pub fn next_entry(&mut self) -> Result<Option<Entry<'_>>, Unread> {
+    /// Moves every cursor to its next entry, and drops those that have none.
+    fn fill(&mut self) -> Result<(), Unread> {
         let is_forward = self.is_forward;
         let gaps = &mut self.gaps;
         let filled = read_all(
@@ -124,6 +126,35 @@ impl Scan {
         }
         filled?;
         self.cursors.retain(|cursor| !cursor.blocks.is_empty());
+        Ok(())
+    }
+
+    /// In a merge: passes a whole compressed block, if that comes next and no other run has a key within it.
+    pub(super) fn next_block(&mut self) -> Result<Option<Rc<Block>>, Unread> {
+        self.fill()?;
+        let next = self.cursors.iter().position(|own| {
+            own.blocks.front().is_some_and(|(block, unread)| {
+                let others = self.cursors.iter().filter(|other| other.age != own.age);
+                let is_later = |entry: Entry<'_>| bytes::compare(entry.key, block.key(unread.end - 1)).is_gt();
+                unread.len() == block.len()
+                    && block.compressed.is_some()
+                    && others.filter_map(|other| other.entry(true)).all(is_later)
+            })
+        });
+        Ok(next.and_then(|at| {
+            let (block, unread) = self.cursors.get_mut(at)?.blocks.pop_front()?;
+            block.key(unread.end - 1).clone_into(&mut self.last);
+            Some(block)
+        }))
+    }
+
+    /// The next key's newest value, with the size that its oldest entry replaces; `None` at the end.
+    ///
+    /// # Errors
+    /// [`Unread`]. The call can be repeated.
+    pub fn next_entry(&mut self) -> Result<Option<Entry<'_>>, Unread> {
+        self.fill()?;
+        let is_forward = self.is_forward;
         let first = if is_forward { Ordering::Less } else { Ordering::Greater };
         let keys = self
             .cursors
@@ -256,6 +287,7 @@ impl Cursor {
             range,
             blocks: VecDeque::new(),
             requested: 0,
+            taken: 0,
             is_consumed: false,
         }
     }
@@ -328,8 +360,9 @@ impl Cursor {
 
     /// Moves the keys of the next block from `range` to `blocks`.
     fn take_block(&mut self, is_forward: bool) -> Result<(), Unread> {
-        let mut taken = None;
+        let (mut taken, more) = (None, self.taken.div_ceil(4).min(DIRECT_AHEAD_BLOCKS));
         self.pass_block(is_forward, &mut |segment, head, at, range| {
+            segment.read_ahead_directly(head, at, more, is_forward);
             let block = segment.block(head, at)?;
             segment.note_read(head, at, &block);
             let end = (range.to.as_ref()).map_or(block.len(), |to| block.position(to.as_bytes()));
@@ -337,6 +370,7 @@ impl Cursor {
             taken = (!unread.is_empty()).then_some((block, unread));
             Ok(())
         })?;
+        self.taken += usize::from(taken.is_some());
         taken.into_iter().for_each(|block| self.blocks.push_back(block));
         Ok(())
     }

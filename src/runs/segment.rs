@@ -1,9 +1,9 @@
 //! A segment: a head and blocks, written once. It is created in memory, and gets a location when a checkpoint stores it.
 
-use super::block::Block;
+use super::block::{self, Block};
 use super::cache::Cached;
 use super::head::Head;
-use super::{Location, Pager, SegmentName, Sums, Unread, read_all};
+use super::{Location, Pager, Read, SegmentName, Sums, Unread, Value, read_all};
 use crate::checksum::crc32c;
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use crate::ordered::OrderedMap;
@@ -14,6 +14,8 @@ use std::rc::{Rc, Weak};
 
 /// A segment up to this share of the target size is read whole, which saves the round trip between its head and its blocks.
 const SMALL_SHARE: usize = 32;
+/// Larger blocks are not worth reading on speculation.
+const DIRECT_AHEAD_BYTES: u32 = 32 * 1024;
 /// No compressed segment expands further. It is part of the storage format.
 const EXPANDED_BYTES_MAX: u32 = 32 << 20;
 
@@ -52,23 +54,25 @@ impl Segment {
     pub(super) fn new(
         pager: &Rc<Pager>,
         head: &[u8],
-        blocks: &[u8],
+        blocks: &[Vec<u8>],
         plain_bytes: usize,
         last: &[u8],
         sums: Sums,
     ) -> Rc<Segment> {
+        let pieces: Vec<&[u8]> = std::iter::once(head).chain(blocks.iter().map(Vec::as_slice)).collect();
+        let encoded = pieces.concat();
         Rc::new(Segment {
             pager: Rc::clone(pager),
             last: OrderedBytes::new(last),
             sums,
             bytes: (head.len() + plain_bytes) as u32,
-            stored_bytes: (head.len() + blocks.len()) as u32,
+            stored_bytes: encoded.len() as u32,
             head_bytes: head.len() as u32,
             head_checksum: crc32c(&[head]),
             location: Cell::new(None),
             head: RefCell::default(),
             is_copying: Cell::new(false),
-            encoded: RefCell::new(Some([head, blocks].concat())),
+            encoded: RefCell::new(Some(encoded)),
             kept: RefCell::default(),
         })
     }
@@ -101,7 +105,7 @@ impl Segment {
         let fits = |bytes| pager.cache.bytes() + bytes <= pager.cache.capacity() && pager.has_room(bytes);
         let is_whole = pager.is_resident() || fits(self.bytes as usize);
         let (end, mut pinned) = (if is_whole { self.stored_bytes } else { self.head_bytes }, Vec::new());
-        let damaged = self.install(0..end, &encoded, &mut pinned);
+        let damaged = self.install(0..end, &encoded, false, &mut pinned);
         pager.ensure(damaged.is_empty(), "a segment that was just written is well formed");
         self.keep_if_resident(&Loaded { _pinned: pinned });
     }
@@ -126,11 +130,12 @@ impl Segment {
     #[inline(never)]
     fn load_now(self: &Rc<Self>, range: &Range<u32>, plain_bytes: u32) -> Vec<Cached> {
         let mut pinned = Vec::new();
-        let mut install = |bytes: &[u8]| self.install(range.clone(), bytes, &mut pinned).is_empty();
+        let mut install = |bytes: &[u8]| self.install(range.clone(), bytes, false, &mut pinned).is_empty();
         if let Some(encoded) = &*self.encoded.borrow() {
             install(encoded.get(range.start as usize..).unwrap_or_default());
         } else if let Some(location) = self.location() {
-            self.pager.read_directly(location, range, plain_bytes, &mut install);
+            self.pager
+                .read_directly(location, range, plain_bytes, &mut |bytes, _| install(bytes));
         }
         pinned
     }
@@ -168,6 +173,41 @@ impl Segment {
         cache.touch(&block.usage, false);
         self.pager.pin(Cached::Block(Rc::clone(&block)));
         Ok(block)
+    }
+
+    /// Passes the value of `key` to `read`, straight from a direct read of its block. If the block has none, it is cached as usual.
+    #[inline(never)]
+    pub(super) fn find_directly(self: &Rc<Self>, head: &Head, at: usize, key: &[u8], read: &mut dyn FnMut(Value<'_>)) {
+        let handle = head
+            .blocks
+            .get(at)
+            .filter(|handle| handle.block.borrow().strong_count() == 0);
+        let Some((handle, location)) = handle.zip(self.location()) else {
+            return;
+        };
+        (self.pager).read_directly(location, &handle.range, handle.plain_bytes, &mut |stored, plain| {
+            let is_intact = crc32c(&[stored]) == handle.checksum && handle.expand(stored, plain).is_ok();
+            is_intact && block::find(plain, key).map(&mut *read).is_some()
+                || self
+                    .install(handle.range.clone(), stored, false, &mut Vec::new())
+                    .is_empty()
+        });
+    }
+
+    /// If a scan's next block is not in memory, reads it and `more` of the following ones in one direct read.
+    pub(super) fn read_ahead_directly(self: &Rc<Self>, head: &Head, at: usize, more: usize, is_forward: bool) {
+        let range = if is_forward {
+            at..head.blocks.len().min(at + 1 + more)
+        } else {
+            at.saturating_sub(more)..at + 1
+        };
+        if self.location().is_some()
+            && let Some(blocks @ [first, .., last]) = head.blocks.get(range)
+            && blocks.iter().all(|handle| handle.block.borrow().strong_count() == 0)
+            && let plain_bytes @ ..=DIRECT_AHEAD_BYTES = blocks.iter().map(|handle| handle.plain_bytes).sum()
+        {
+            self.load_now(&(first.range.start..last.range.end), plain_bytes);
+        }
     }
 
     /// Records a read that no cached row can replace. Only those keep a block in a full cache.
@@ -220,16 +260,12 @@ impl Segment {
     }
 
     /// Takes the result of a round's read, as [`Segment::install`] does.
-    pub(super) fn supply(
-        self: &Rc<Self>,
-        range: Range<u32>,
-        bytes: &[u8],
-        pinned: &mut Vec<Cached>,
-    ) -> Vec<Range<u32>> {
-        let damaged = self.install(range.clone(), bytes, pinned);
+    pub(super) fn supply(self: &Rc<Self>, read: &Read, bytes: &[u8], pinned: &mut Vec<Cached>) -> Vec<Range<u32>> {
+        let range = read.range.clone();
+        let damaged = self.install(range.clone(), bytes, read.is_merge, pinned);
         if range == (0..self.stored_bytes) && self.is_copying.get() {
             // The cache may have hidden damage from that check.
-            let is_intact = |copy: Rc<Segment>| copy.install(range.clone(), bytes, &mut Vec::new()).is_empty();
+            let is_intact = |copy: Rc<Segment>| copy.install(range.clone(), bytes, true, &mut Vec::new()).is_empty();
             if !self.uncached().is_some_and(is_intact) {
                 return vec![range];
             }
@@ -240,7 +276,13 @@ impl Segment {
 
     /// Verifies, decodes, caches and pins the bytes of `range`. Returns the ranges that are missing or damaged.
     #[inline(never)]
-    fn install(self: &Rc<Self>, range: Range<u32>, bytes: &[u8], pinned: &mut Vec<Cached>) -> Vec<Range<u32>> {
+    fn install(
+        self: &Rc<Self>,
+        range: Range<u32>,
+        bytes: &[u8],
+        is_merge: bool,
+        pinned: &mut Vec<Cached>,
+    ) -> Vec<Range<u32>> {
         let verified = |part: &Range<u32>, checksum: u32| {
             let part = bytes.get(part.start.checked_sub(range.start)? as usize..(part.end - range.start) as usize)?;
             (crc32c(&[part]) == checksum).then_some(part)
@@ -277,14 +319,16 @@ impl Segment {
                 pinned.push(Cached::Block(block));
                 continue;
             }
-            let block = verified(&handle.range, handle.checksum);
-            let Some(block) = block.and_then(|block| head.read_block(handle, block).ok()).map(Rc::new) else {
+            let stored = verified(&handle.range, handle.checksum);
+            let Some(mut block) = stored.and_then(|stored| head.read_block(handle, stored).ok()) else {
                 damaged.push(handle.range.clone());
                 continue;
             };
+            block.compressed = stored.filter(|_| is_merge && handle.is_compressed()).map(Box::from);
+            let block = Rc::new(block);
             handle.block.replace(Rc::downgrade(&block));
             pinned.push(Cached::Block(Rc::clone(&block)));
-            if may_evict || !self.pager.is_resident() && cache.bytes() < cache.capacity() {
+            if !is_merge && (may_evict || !self.pager.is_resident() && cache.bytes() < cache.capacity()) {
                 cache.insert(Rc::downgrade(self), Cached::Block(block));
             }
         }

@@ -122,7 +122,7 @@ impl Store {
     }
 
     fn get(&self, runs: &Runs, key: &[u8]) -> Result<Option<Vec<u8>>, Unread> {
-        self.read(|| runs.get(key, |value| value.bytes.to_vec()))
+        self.read(|| runs.get(key, || false, |value| value.bytes.to_vec()))
     }
 }
 
@@ -204,6 +204,32 @@ fn reads_match_a_map_during_merges_and_after_restarts() {
             model.len() as i64,
             "a full merge leaves no obsolete entry"
         );
+    }
+}
+
+#[test]
+fn a_search_in_place_finds_exactly_the_values_of_a_block() {
+    for seed in 0..SEEDS {
+        let random = &mut Rand32::new(seed);
+        let model: Model = (0..150).map(|_| (key(random), value(random))).collect();
+        let (mut encoded, mut previous) = (Encoder::default(), &[][..]);
+        for (key, bytes) in &model {
+            let value = (!bytes.is_empty()).then_some(Value { bytes, size: 0 });
+            block::write_entry(
+                &Entry {
+                    key,
+                    value,
+                    replaced: Some(1),
+                },
+                previous,
+                &mut encoded,
+            );
+            previous = key;
+        }
+        for key in (0..300).map(|_| key(random)) {
+            let expected = model.get(&key).map(Vec::as_slice).filter(|bytes| !bytes.is_empty());
+            assert_eq!(block::find(&encoded.0, &key).map(|value| value.bytes), expected);
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The runs of one tree, and the policy that decides which of them are merged.
 //!
-//! Compaction is size-tiered: four adjacent runs of one size class become one. All runs are merged when a sixth of their content is
+//! Compaction is size-tiered: four adjacent runs of one size class become one. All runs are merged when a share of their content is
 //! obsolete, which bounds the stored size. A merge is incremental, and its position is stored, so it survives a restart.
 
 use super::head::KeyHashes;
@@ -15,6 +15,8 @@ use std::rc::Rc;
 pub(super) const FANOUT: usize = 4;
 /// All runs are merged once one in so many entries or bytes is obsolete.
 const OBSOLETE_SHARE: i64 = 6;
+/// The same if compression saves at least this share. Those merges cost more CPU time, and free less space.
+const COMPRESSED_OBSOLETE_SHARE: i64 = 4;
 
 const RUN: u64 = 1;
 const INPUT: u64 = 3;
@@ -140,11 +142,16 @@ impl Runs {
         }
     }
 
-    /// Calls `read` with the value of a key, if it has one.
+    /// Calls `read` with the value of a key, if it has one. If the caller `caches` the result, the block need not stay in memory.
     ///
     /// # Errors
     /// [`Unread`]
-    pub fn get<T>(&self, key: &[u8], read: impl FnOnce(Value<'_>) -> T) -> Result<Option<T>, Unread> {
+    pub fn get<T>(
+        &self,
+        key: &[u8],
+        caches: impl Fn() -> bool,
+        read: impl Fn(Value<'_>) -> T,
+    ) -> Result<Option<T>, Unread> {
         let (hashes, mut unread) = (KeyHashes::of(key), None);
         for run in self.tiers.iter().rev().flat_map(|tier| tier.runs_for(key).iter().rev()) {
             let Some(segment) = run.segments().get(run.position(key)) else {
@@ -158,6 +165,13 @@ impl Runs {
                 continue;
             }
             let (at, is_batch) = (head.position(key), segment.pager.has_requests());
+            if unread.is_none() && caches() {
+                let mut found = None;
+                segment.find_directly(&head, at, key, &mut |value| found = Some(read(value)));
+                if found.is_some() {
+                    return Ok(found);
+                }
+            }
             let block = segment.block(&head, at);
             // Among many keys, some filter has a false positive, which would cost them all another round.
             if is_batch && matches!(block, Err(Unread::Miss)) {
@@ -227,7 +241,15 @@ impl Runs {
     pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
         let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
         let idle = merging.map_or(0, |at| at + 1);
-        let is_due = is_forced || self.is_obsolete(OBSOLETE_SHARE);
+        let is_compressed = || {
+            let saved = self
+                .segments()
+                .map(|segment| i64::from(segment.bytes - segment.stored_bytes));
+            saved.sum::<i64>() >= self.bytes().cast_signed() / COMPRESSED_OBSOLETE_SHARE
+        };
+        let is_due = is_forced
+            || self.is_obsolete(COMPRESSED_OBSOLETE_SHARE)
+            || self.is_obsolete(OBSOLETE_SHARE) && !is_compressed();
         let start = if merging.is_none() && is_due && self.tiers.len() > 1 {
             Some(0)
         } else {

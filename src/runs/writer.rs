@@ -1,7 +1,8 @@
 //! Encodes and compresses the segments of a run, without the cache.
 
+use super::block::{self, Block};
 use super::head::{self, KeyHashes};
-use super::{Entry, Pager, Segment, Sums, block};
+use super::{Entry, Pager, Segment, Sums};
 use crate::bytes;
 use crate::compression::Compressor;
 use crate::fields::Encoder;
@@ -18,20 +19,35 @@ pub struct RunWriter {
     last: Vec<u8>,
     pub(super) block_bytes: usize,
     block: Encoder,
-    block_sums: Sums,
     compressor: Compressor,
     segment: PartialSegment,
 }
 
 #[derive(Debug, Default)]
 struct PartialSegment {
-    blocks: Vec<u8>,
+    /// In pieces, because a growing buffer would be copied, and could end at twice the size.
+    blocks: Vec<Vec<u8>>,
+    block_sums: Sums,
+    stored_bytes: usize,
     plain_bytes: usize,
     handles: Encoder,
     plain_lengths: Encoder,
     sums: Sums,
     hashes: Vec<u64>,
     keys: Vec<u64>,
+}
+
+impl PartialSegment {
+    #[inline(never)]
+    fn end_block(&mut self, plain: &[u8], compressed: Option<&[u8]>, last: &[u8]) {
+        let (stored, sums) = (compressed.unwrap_or(plain), std::mem::take(&mut self.block_sums));
+        head::write_handle(stored, last, sums, &mut self.handles);
+        self.plain_lengths.uint(compressed.map_or(0, |_| plain.len() as u64));
+        self.blocks.push(stored.to_vec());
+        self.stored_bytes += stored.len();
+        self.plain_bytes += plain.len();
+        self.sums = self.sums + sums;
+    }
 }
 
 impl RunWriter {
@@ -42,7 +58,6 @@ impl RunWriter {
             has_filters,
             last: Vec::new(),
             block: Encoder::default(),
-            block_sums: Sums::default(),
             block_bytes: pager.cache.sizes.block_bytes,
             compressor: Compressor::default(),
             segment: PartialSegment::default(),
@@ -59,47 +74,66 @@ impl RunWriter {
         if entry.value.is_none() && entry.replaced.is_none() {
             return None;
         }
-        if !self.last.is_empty() && bytes::compare(&self.last, entry.key).is_ge() {
-            self.pager.ensure(false, "the keys of a run ascend");
-            return None;
-        }
-        if self.has_filters {
-            let KeyHashes { partition, whole } = KeyHashes::of(entry.key);
-            if self.segment.hashes.last() != Some(&partition) {
-                self.segment.hashes.push(partition);
-            }
-            self.segment.keys.push(whole);
-        }
         let previous: &[u8] = if self.block.0.is_empty() { &[] } else { &self.last };
         block::write_entry(entry, previous, &mut self.block);
-        self.block_sums = self.block_sums + entry.sums();
-        self.last.clear();
-        self.last.extend_from_slice(entry.key);
+        self.count(entry);
         if self.block.0.len() < self.block_bytes {
             return None;
         }
         self.end_block();
-        let (segment, pager) = (&self.segment, &self.pager);
-        let is_full = segment.plain_bytes >= pager.cache.sizes.segment_bytes
-            || segment.handles.0.len() + segment.blocks.len() >= pager.segment_bytes.get();
-        is_full.then(|| self.finish())?
+        self.finish_if_full()
+    }
+
+    /// Whether [`RunWriter::add_block`] would leave no short block before it, and none of the wrong kind.
+    pub(super) fn accepts_block(&self) -> bool {
+        let is_usual = self.pager.compresses.get() && self.block_bytes == self.pager.cache.sizes.block_bytes;
+        is_usual && !(1..self.block_bytes / 2).contains(&self.block.0.len())
+    }
+
+    /// Appends a block of another run, without compressing it again. Returns a segment if this has completed one.
+    pub(super) fn add_block(&mut self, block: &Block) -> Option<Rc<Segment>> {
+        self.end_block();
+        (0..)
+            .map_while(|at| block.entry(at))
+            .for_each(|entry| self.count(&entry));
+        self.segment
+            .end_block(&block.bytes, block.compressed.as_deref(), &self.last);
+        self.finish_if_full()
+    }
+
+    /// Adds an entry to the filters and the sums.
+    fn count(&mut self, entry: &Entry<'_>) {
+        let (segment, ascends) = (&mut self.segment, bytes::compare(&self.last, entry.key).is_lt());
+        self.pager
+            .ensure(ascends || self.last.is_empty(), "the keys of a run ascend");
+        if self.has_filters {
+            let KeyHashes { partition, whole } = KeyHashes::of(entry.key);
+            if segment.hashes.last() != Some(&partition) {
+                segment.hashes.push(partition);
+            }
+            segment.keys.push(whole);
+        }
+        segment.block_sums = segment.block_sums + entry.sums();
+        self.last.clear();
+        self.last.extend_from_slice(entry.key);
     }
 
     #[inline(never)]
     fn end_block(&mut self) {
-        let (plain, segment) = (&self.block.0, &mut self.segment);
-        if plain.is_empty() {
-            return;
+        let plain = &mut self.block.0;
+        if !plain.is_empty() {
+            let compresses = self.pager.compresses.get() && plain.len() >= self.block_bytes / SHORT_BLOCK_SHARE;
+            let compressed = compresses.then(|| self.compressor.compress(plain)).flatten();
+            self.segment.end_block(plain, compressed, &self.last);
+            plain.clear();
         }
-        let compresses = self.pager.compresses.get() && plain.len() >= self.block_bytes / SHORT_BLOCK_SHARE;
-        let compressed = compresses.then(|| self.compressor.compress(plain)).flatten();
-        let stored = compressed.unwrap_or(plain);
-        head::write_handle(stored, &self.last, self.block_sums, &mut segment.handles);
-        segment.plain_lengths.uint(compressed.map_or(0, |_| plain.len() as u64));
-        segment.blocks.extend_from_slice(stored);
-        segment.plain_bytes += plain.len();
-        segment.sums = segment.sums + std::mem::take(&mut self.block_sums);
-        self.block.0.clear();
+    }
+
+    fn finish_if_full(&mut self) -> Option<Rc<Segment>> {
+        let (segment, pager) = (&self.segment, &self.pager);
+        let is_full = segment.plain_bytes >= pager.cache.sizes.segment_bytes
+            || segment.handles.0.len() + segment.stored_bytes >= pager.segment_bytes.get();
+        is_full.then(|| self.finish())?
     }
 
     /// Completes the current segment, unless it is empty.

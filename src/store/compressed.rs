@@ -8,7 +8,7 @@
 
 use super::Corrupt;
 use super::records::{COMPRESSED, OPENED, tag_of};
-use crate::compression::{Compressor, decompress};
+use crate::compression::{Compressor, PLAIN_BYTES_MAX, decompress};
 use crate::fields::{Decoder, Encoder};
 
 /// A shorter chunk would save little. This also ensures that a compressed record is shorter than its content.
@@ -57,25 +57,36 @@ fn first_chunk(records: &[u8]) -> Option<&[u8]> {
     records.get(..length).filter(|_| length > 0)
 }
 
-/// Passes the uncompressed records of a batch to `take`, some at a time. Returns their length.
+/// The length of a batch before compression.
+pub fn plain_bytes(batch: &[u8]) -> usize {
+    let (mut input, mut rest, mut total) = (Decoder(batch), batch.len(), batch.len());
+    while let Ok(Some((tag, mut content))) = input.field() {
+        let stored = std::mem::replace(&mut rest, input.0.len()) - input.0.len();
+        if tag == tag_of(COMPRESSED) {
+            let plain = PLAIN_BYTES_MAX.min(content.u32().unwrap_or(0) as usize);
+            total = total.saturating_add(plain.saturating_sub(stored));
+        }
+    }
+    total
+}
+
+/// Passes the uncompressed records of a batch to `take`, some at a time.
 ///
 /// # Errors
 /// [`Corrupt::Undecodable`], and those of `take`.
-pub fn expand(mut batch: &[u8], take: &mut dyn FnMut(&[u8]) -> Result<(), Corrupt>) -> Result<usize, Corrupt> {
-    let (mut input, mut total) = (Decoder(batch), 0_usize);
+pub fn expand(mut batch: &[u8], take: &mut dyn FnMut(&[u8]) -> Result<(), Corrupt>) -> Result<(), Corrupt> {
+    let (mut input, mut plain) = (Decoder(batch), Vec::new());
     while let Some((tag, mut content)) = input.field()? {
-        let expanded;
-        let records = if tag == tag_of(COMPRESSED) {
+        if tag == tag_of(COMPRESSED) {
             let length = content.u32()?;
-            expanded = decompress(content.0, length as usize)?;
-            &expanded
+            decompress(content.0, length as usize, &mut plain)?;
+            take(&plain)?;
         } else {
-            batch.get(..batch.len() - input.0.len()).unwrap_or_default()
-        };
-        take(records)?;
-        (batch, total) = (input.0, total.saturating_add(records.len()));
+            take(batch.get(..batch.len() - input.0.len()).unwrap_or_default())?;
+        }
+        batch = input.0;
     }
-    Ok(total)
+    Ok(())
 }
 
 #[cfg(test)]
@@ -100,11 +111,12 @@ mod tests {
             let (mut batch, mut found) = ([b"room", &plain[..]].concat(), Vec::new());
             compress(&mut batch, 4);
             let batch = batch.strip_prefix(b"room").unwrap();
-            let length = expand(batch, &mut |records| {
+            let expanded = expand(batch, &mut |records| {
                 found.extend_from_slice(records);
                 Ok(())
             });
-            assert!(found == plain && length == Ok(plain.len()) && batch.len() < plain.len());
+            assert!(expanded.is_ok() && found == plain && batch.len() < plain.len());
+            assert_eq!(plain_bytes(batch), plain.len());
             assert_eq!(opened_after(batch, Encoding::Tagged), Some(seed));
         }
     }
