@@ -17,6 +17,9 @@ use crate::value::key::{KeyRange, PartitionHash};
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
+/// A batch of large items takes several rounds, so that its blocks are not all in memory beside its items.
+const ROUND_BYTES_MAX: u64 = 4 << 20;
+
 /// A read request, with the state that it sees and its progress.
 #[derive(Debug)]
 pub(super) enum SnapshotRead {
@@ -81,8 +84,12 @@ impl SnapshotRead {
             SnapshotRead::Item(lookup) => Some(lookup.run()?.map(|()| Outcome::Got(lookup.item.take()))),
             SnapshotRead::Items(lookups) => {
                 // It continues after a miss, so that all blocks load in one round.
-                if let Some(error) = lookups.iter_mut().find_map(|lookup| lookup.run()?.err()) {
-                    return Some(Err(error));
+                for lookup in lookups.iter_mut() {
+                    match lookup.run() {
+                        Some(Err(error)) => return Some(Err(error)),
+                        None if lookup.fills_round() => return None,
+                        Some(Ok(())) | None => {}
+                    }
                 }
                 let is_done = lookups.iter().all(|lookup| lookup.unread.is_none());
                 let items = lookups.iter_mut().map(|lookup| lookup.item.take());
@@ -129,6 +136,11 @@ impl Lookup {
             unread: Some((get.clone(), leader.rows().clone())),
             item: None,
         })
+    }
+
+    fn fills_round(&self) -> bool {
+        let base = self.unread.as_ref().and_then(|(_, rows)| rows.base());
+        base.is_some_and(|base| base.pager.requested_bytes() > ROUND_BYTES_MAX)
     }
 
     fn run(&mut self) -> Option<Result<(), Error>> {

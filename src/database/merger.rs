@@ -324,6 +324,7 @@ impl Merger {
             let is_old = (segment.location()).is_some_and(|location| location.name.checkpoint < room.first_checkpoint);
             is_old && u64::from(segment.stored_bytes) > room.bytes / UNINSTALLED_SHARE
         };
+        merge.keep_compression();
         let bytes = merge.cut(&is_large).unwrap_or(0);
         if self.uninstalled > 0 && self.uninstalled + bytes > room.bytes / 2 {
             (self.merge, self.is_cut_short) = (None, true);

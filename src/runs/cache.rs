@@ -234,18 +234,20 @@ impl Cache {
 
     #[inline(never)]
     fn evict_to(&self, bytes: usize) {
-        let mut unseen = self.probation.len();
+        // The next eviction takes what is spared on probation. The main queue must not pay for it.
+        let (mut unseen, mut spared) = (self.probation.len(), 0);
         for _ in 0..usize::from(HITS_MAX + 2) * (unseen + self.main.len()) {
-            if self.bytes() <= bytes {
+            if self.bytes() - spared <= bytes {
                 return;
             }
-            let is_probation = unseen > 0 && self.probation.bytes.get() > bytes / PROBATION_SHARE;
+            let is_probation = unseen > 0 && self.probation.bytes.get() - spared > bytes / PROBATION_SHARE;
             let queue = if is_probation { &self.probation } else { &self.main };
             let Some(slot) = queue.pop() else { return };
             unseen -= usize::from(is_probation);
             let Usage { round, hits } = slot.cached.usage();
             // Each head saves a round trip for a whole segment, so they may keep half of the cache.
             if *round == self.round || slot.head_bytes() > 0 && self.head_bytes.get() <= bytes / 2 {
+                spared += usize::from(is_probation) * slot.bytes;
                 queue.push(slot);
             } else if hits.replace(hits.get().saturating_sub(1)) > 0 {
                 self.main.push(slot);

@@ -66,6 +66,13 @@ impl Merge {
         })
     }
 
+    /// Compresses the output if an input is compressed and unencrypted. A full storage has no room to expand that.
+    pub fn keep_compression(&mut self) {
+        self.writer.compresses |= self.tier.inputs.iter().flat_map(Run::segments).any(|segment| {
+            (segment.location()).is_some_and(|location| !location.is_encrypted && location.bytes < segment.bytes)
+        });
+    }
+
     /// An input segment is freed only once it is consumed, so a merge needs room for one of each input. If one `is_large`, this makes
     /// the step cut it into smaller ones instead, and returns its stored size.
     pub fn cut(&mut self, is_large: &dyn Fn(&Segment) -> bool) -> Option<u64> {

@@ -222,6 +222,13 @@ impl Pager {
         !self.attempt.borrow().requested.is_empty()
     }
 
+    /// The uncompressed length of those for blocks. Heads are left out, because many keys miss the same one.
+    pub fn requested_bytes(&self) -> u64 {
+        let attempt = self.attempt.borrow();
+        let blocks = attempt.requested.iter().filter(|read| read.range.start > 0);
+        blocks.map(|read| u64::from(read.plain_bytes)).sum()
+    }
+
     /// The uncompressed length of the last one.
     pub fn last_request_bytes(&self) -> usize {
         self.attempt

@@ -5,7 +5,6 @@ use super::head::{HASH_BYTES, Head, KeyHashes};
 use super::{Entry, Run, Segment, Sums, Unread, read_all};
 use crate::bytes;
 use crate::value::key::{KeyRange, OrderedBytes};
-use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::rc::Rc;
@@ -16,8 +15,11 @@ const DIRECT_AHEAD_BLOCKS: usize = 3;
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
 pub struct Scan {
-    /// Newest first.
-    cursors: Vec<Cursor>,
+    /// By their next keys, and newest first at equal ones. One run usually has many keys in a row, which then cost two comparisons each.
+    #[allow(clippy::vec_box, reason = "sorting moves them")]
+    cursors: Vec<Box<Cursor>>,
+    /// The number of leading cursors that have to advance, and then find their place.
+    unsorted: usize,
     is_forward: bool,
     /// A miss requests about so many bytes, of all runs together.
     pub ahead_bytes: usize,
@@ -61,7 +63,8 @@ impl Scan {
     pub(super) fn new(runs: Vec<(Run, KeyRange)>, is_forward: bool, ahead_bytes: usize) -> Scan {
         let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor::new(run, age, range));
         Scan {
-            cursors: cursors.collect(),
+            unsorted: cursors.len(),
+            cursors: cursors.map(Box::new).collect(),
             is_forward,
             ahead_bytes,
             last: Vec::new(),
@@ -114,37 +117,44 @@ impl Scan {
 
     /// Moves every cursor to its next entry, and drops those that have none.
     fn fill(&mut self) -> Result<(), Unread> {
-        let is_forward = self.is_forward;
-        let gaps = &mut self.gaps;
-        let filled = read_all(
-            self.cursors
-                .iter_mut()
-                .map(|cursor| cursor.advance(is_forward, gaps.as_mut())),
-        );
+        let unsorted = self.cursors.iter_mut().take(self.unsorted);
+        let filled = read_all(unsorted.map(|cursor| cursor.advance(self.is_forward, self.gaps.as_mut())));
         if filled == Err(Unread::Miss) {
             self.read_ahead();
+            self.unsorted = self.cursors.len();
         }
         filled?;
-        self.cursors.retain(|cursor| !cursor.blocks.is_empty());
+        for mut at in (0..std::mem::take(&mut self.unsorted)).rev() {
+            if self.cursors.get(at).is_some_and(|cursor| cursor.blocks.is_empty()) {
+                self.cursors.remove(at);
+                continue;
+            }
+            while let Some([own, next, ..]) = self.cursors.get_mut(at..)
+                && next.precedes(own, self.is_forward)
+            {
+                std::mem::swap(own, next);
+                at += 1;
+            }
+        }
         Ok(())
     }
 
     /// In a merge: passes a whole compressed block, if that comes next and no other run has a key within it.
     pub(super) fn next_block(&mut self) -> Result<Option<Rc<Block>>, Unread> {
         self.fill()?;
-        let next = self.cursors.iter().position(|own| {
-            own.blocks.front().is_some_and(|(block, unread)| {
-                let others = self.cursors.iter().filter(|other| other.age != own.age);
-                let is_later = |entry: Entry<'_>| bytes::compare(entry.key, block.key(unread.end - 1)).is_gt();
-                unread.len() == block.len()
-                    && block.compressed.is_some()
-                    && others.filter_map(|other| other.entry(true)).all(is_later)
-            })
+        let [first, others @ ..] = self.cursors.as_mut_slice() else {
+            return Ok(None);
+        };
+        let taken = first.blocks.pop_front_if(|(block, unread)| {
+            let next = others.first().map(|next| next.key(true));
+            unread.len() == block.len()
+                && block.compressed.is_some()
+                && next.is_none_or(|next| block.key(unread.end - 1) < next)
         });
-        Ok(next.and_then(|at| {
-            let (block, unread) = self.cursors.get_mut(at)?.blocks.pop_front()?;
+        Ok(taken.map(|(block, unread)| {
             block.key(unread.end - 1).clone_into(&mut self.last);
-            Some(block)
+            self.unsorted = 1;
+            block
         }))
     }
 
@@ -154,28 +164,24 @@ impl Scan {
     /// [`Unread`]. The call can be repeated.
     pub fn next_entry(&mut self) -> Result<Option<Entry<'_>>, Unread> {
         self.fill()?;
-        let is_forward = self.is_forward;
-        let first = if is_forward { Ordering::Less } else { Ordering::Greater };
-        let keys = self
-            .cursors
-            .iter()
-            .filter_map(|cursor| Some(cursor.entry(is_forward)?.key));
-        let Some(key) = keys.reduce(|best, key| if bytes::compare(key, best) == first { key } else { best }) else {
+        let [first, others @ ..] = self.cursors.as_mut_slice() else {
+            return Ok(None);
+        };
+        (first.is_consumed, self.unsorted) = (true, 1);
+        let Some(mut entry) = first.entry(self.is_forward) else {
             return Ok(None);
         };
         self.last.clear();
-        self.last.extend_from_slice(key);
-        for cursor in &mut self.cursors {
-            cursor.is_consumed = cursor
-                .entry(is_forward)
-                .is_some_and(|entry| bytes::equal(entry.key, &self.last));
+        self.last.extend_from_slice(entry.key);
+        for older in others
+            .iter_mut()
+            .take_while(|other| bytes::equal(other.key(self.is_forward), entry.key))
+        {
+            entry.replaced = older.entry(self.is_forward).and_then(|older| older.replaced);
+            older.is_consumed = true;
+            self.unsorted += 1;
         }
-        let consumed = self.cursors.iter().filter(|cursor| cursor.is_consumed);
-        let entries = consumed.filter_map(|cursor| cursor.entry(is_forward));
-        Ok(entries.reduce(|newer, older| Entry {
-            replaced: older.replaced,
-            ..newer
-        }))
+        Ok(Some(entry))
     }
 
     /// Requests blocks in the order in which the scan needs them, so that all runs last until the same key, however unevenly their keys
@@ -295,6 +301,18 @@ impl Cursor {
     fn entry(&self, is_forward: bool) -> Option<Entry<'_>> {
         let (block, unread) = self.blocks.front()?;
         block.entry(if is_forward { unread.start } else { unread.end - 1 })
+    }
+
+    fn key(&self, is_forward: bool) -> &[u8] {
+        (self.blocks.front()).map_or(&[], |(block, unread)| {
+            block.key(if is_forward { unread.start } else { unread.end - 1 })
+        })
+    }
+
+    fn precedes(&self, other: &Cursor, is_forward: bool) -> bool {
+        let order = bytes::compare(self.key(is_forward), other.key(is_forward));
+        let order = if is_forward { order } else { order.reverse() };
+        order.then(self.age.cmp(&other.age)).is_lt()
     }
 
     /// Moves to the next entry. Afterwards, `blocks` is empty only at the end.

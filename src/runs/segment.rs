@@ -212,7 +212,7 @@ impl Segment {
 
     /// Records a read that no cached row can replace. Only those keep a block in a full cache.
     pub(super) fn note_read(&self, head: &Head, at: usize, block: &Block) {
-        if let Some(handle) = head.blocks.get(at) {
+        if let Some(handle) = head.blocks.get(at).filter(|_| !self.pager.is_merging.get()) {
             self.pager.cache.note_block_read(&block.usage, &handle.last_read);
         }
     }

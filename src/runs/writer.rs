@@ -18,6 +18,7 @@ pub struct RunWriter {
     has_filters: bool,
     last: Vec<u8>,
     pub(super) block_bytes: usize,
+    pub(super) compresses: bool,
     block: Encoder,
     compressor: Compressor,
     segment: PartialSegment,
@@ -57,6 +58,7 @@ impl RunWriter {
             pager: Rc::clone(pager),
             has_filters,
             last: Vec::new(),
+            compresses: pager.compresses.get(),
             block: Encoder::default(),
             block_bytes: pager.cache.sizes.block_bytes,
             compressor: Compressor::default(),
@@ -86,7 +88,7 @@ impl RunWriter {
 
     /// Whether [`RunWriter::add_block`] would leave no short block before it, and none of the wrong kind.
     pub(super) fn accepts_block(&self) -> bool {
-        let is_usual = self.pager.compresses.get() && self.block_bytes == self.pager.cache.sizes.block_bytes;
+        let is_usual = self.compresses && self.block_bytes == self.pager.cache.sizes.block_bytes;
         is_usual && !(1..self.block_bytes / 2).contains(&self.block.0.len())
     }
 
@@ -122,7 +124,7 @@ impl RunWriter {
     fn end_block(&mut self) {
         let plain = &mut self.block.0;
         if !plain.is_empty() {
-            let compresses = self.pager.compresses.get() && plain.len() >= self.block_bytes / SHORT_BLOCK_SHARE;
+            let compresses = self.compresses && plain.len() >= self.block_bytes / SHORT_BLOCK_SHARE;
             let compressed = compresses.then(|| self.compressor.compress(plain)).flatten();
             self.segment.end_block(plain, compressed, &self.last);
             plain.clear();

@@ -320,9 +320,7 @@ export async function salvageDatabase(from: Settings, to: Settings): Promise<Sal
     const format = formatOf(await engineModule());
     const corrections = new Corrections(from.name);
     // A resident database would load its segments in each trial recovery.
-    const settings = { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined };
-    const compression = storedEngineOptions(to).compresses;
-    const source = await Source.open(format, { ...settings, compression }, corrections);
+    const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined }, corrections);
     const report = await storeReadable(format, source, to).finally(() => source.close());
     // The damaged segments are garbage only for the next owner.
     const copy = withSession(await openAlone(to), to);
