@@ -1,7 +1,6 @@
 // Runs the Worker of the edge benchmark in workerd processes, with SQLite-backed objects on disk, and reads their CPU time.
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,7 +26,7 @@ function cpuMicroseconds(pid) {
 
 /** Calls `use` with a function that starts a process, and stops all of them afterwards. */
 export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CLASSES } = {}) {
-  const { Miniflare } = createRequire(RUNTIMES)('miniflare');
+  const { Miniflare } = await import('../tests/runtimes/miniflare.mjs');
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const started = [];
   try {

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { Miniflare } from 'miniflare';
 import { connect } from 'snowglobe/cloudflare/client';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { startServer } from '../support/server.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
 
 const read = (name) => readFile(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
 const page = await read('cloudflare');

@@ -6,10 +6,10 @@ import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Miniflare } from 'miniflare';
 import { ALL, attribute, KEYS_ONLY, key } from '../support/definitions.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
 
 const MB = 2 ** 20;
 const DAY_MS = 86_400_000;

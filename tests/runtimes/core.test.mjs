@@ -52,7 +52,7 @@ describe('snowglobe/core', () => {
       }
       export default { fetch: (request, { SHOP }) => SHOP.get(SHOP.idFromName('one')).fetch(request) };`,
     );
-    const { Miniflare } = await import('miniflare');
+    const { Miniflare } = await import('./miniflare.mjs');
     const miniflare = new Miniflare({
       modules: await bundleWorker(entry, packed.project),
       cf: false,

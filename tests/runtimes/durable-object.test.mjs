@@ -5,10 +5,10 @@ import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Miniflare } from 'miniflare';
 import { movieSample } from '../support/movie-sample.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
 const MB = 2 ** 20;

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { Miniflare } from 'miniflare';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
 
 let packed;
 let options;

@@ -79,7 +79,7 @@ describe('workerd', () => {
   let modules;
   let Miniflare;
   before(async () => {
-    ({ Miniflare } = await import('miniflare'));
+    ({ Miniflare } = await import('./miniflare.mjs'));
     packed = await packedProject();
     const entry = join(packed.project, 'worker.mjs');
     await writeFile(entry, WORKER);

@@ -20,10 +20,11 @@ export async function cloudflareProject() {
   await symlink(inRoot('node_modules', 'typescript', 'bin', 'tsc'), join(modules, '.bin', 'tsc'));
 
   // The tools contact no other host, and see none of the user's accounts.
-  const isInherited = ([name]) => !/^(?:AWS_|CLOUDFLARE_|NODE_OPTIONS$|NODE_TEST_CONTEXT$)/.test(name);
+  const isInherited = ([name]) => !/^(?:AWS_|CLOUDFLARE_|NODE_TEST_CONTEXT$)/.test(name);
   const environment = {
     ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
     PATH: [join(modules, '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
+    NODE_OPTIONS: `--require ${JSON.stringify(inRoot('tests', 'support', 'workerd-flags.cjs'))}`,
     NO_COLOR: '1',
     CI: 'true',
     XDG_CONFIG_HOME: join(project, '.config'),

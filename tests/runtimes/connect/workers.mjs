@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { Miniflare } from 'miniflare';
+import { Miniflare } from '../miniflare.mjs';
 
 export const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -45,6 +45,7 @@ export const worker = (modules, classes, more) => ({
 
 /** The title of the last test that has started inside workerd. */
 let latestTest;
+const started = [];
 
 function onOutput(chunk) {
   for (const [, title] of String(chunk).matchAll(/^test: (.*)/gm)) latestTest = title;
@@ -56,7 +57,9 @@ export function startWorkerd(options) {
   const handleRuntimeStdio = (...streams) => {
     for (const stream of streams) stream.on('data', onOutput);
   };
-  return new Miniflare({ cf: false, handleRuntimeStdio, ...options });
+  const workerd = new Miniflare({ cf: false, handleRuntimeStdio, ...options });
+  started.push(workerd);
+  return workerd;
 }
 
 /** Returns the JSON of a response. The Workers report an exception as a 500 with its stack. */
@@ -75,14 +78,18 @@ export const nodeTest = {
 /** Below the timeout of a test file, which would not say where workerd hangs. Long runs, such as `SEEDS=20`, are not in CI. */
 const HANG_MS = 600_000;
 
-async function failOnHang() {
-  await sleep(HANG_MS, undefined, { ref: false });
+async function failOnHang(signal) {
+  await sleep(HANG_MS, undefined, { ref: false, signal });
+  // Later tests would wait for the same process. This kills it, and rejects for one that has been disposed of.
+  for (const workerd of started.splice(0)) workerd.dispose().catch(() => {});
   assert.fail(`workerd has not finished the test "${latestTest}"`);
 }
 
 /** Reports the results of `runTests()` as subtests of `t`. A test whose title ends in a key of `expected` must fail with that message. */
 export async function report(t, response, expected = {}) {
-  const results = await Promise.race([json(response), ...(process.env.CI ? [failOnHang()] : [])]);
+  const finished = new AbortController();
+  const watchdogs = process.env.CI ? [failOnHang(finished.signal)] : [];
+  const results = await Promise.race([json(response), ...watchdogs]).finally(() => finished.abort());
   assert.notEqual(results.length, 0);
   for (const { title, failure } of results) {
     const [, message] = Object.entries(expected).find(([end]) => title.endsWith(end)) ?? [];

@@ -1,0 +1,26 @@
+// Makes Miniflare start workerd with V8's `--single-threaded-gc`. Load it before Miniflare, or with `--require` for wrangler and Vitest.
+//
+// Without the flag, workerd can spin forever on Linux. After each callback it runs V8's tasks until none is left, and the sweeper's task reposts
+// itself until a background thread has swept. That thread can be waiting for a collection in another isolate, which needs the main thread.
+// With two cores, it is the only one. This hangs in the test of oversized requests if the flag is removed:
+//
+//   MINIFLARE_WORKERD_V8_FLAGS=--stress-concurrent-allocation node --test tests/runtimes/connect/rpc.test.mjs
+//
+// The pinned Miniflare has no option for V8's flags, so its source is patched as it is loaded.
+
+const assert = require('node:assert/strict');
+const Module = require('node:module');
+
+const MINIFLARE = /[\\/]miniflare[\\/]dist[\\/]src[\\/]index\.js$/;
+const ANCHOR = 'function serializeConfig(config) {';
+const flags = ['--single-threaded-gc', ...(process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [])];
+
+function withFlags(source) {
+  assert.ok(source.includes(ANCHOR), 'Miniflare has changed: pass the V8 flags in another way');
+  return source.replace(ANCHOR, `${ANCHOR} config.v8Flags = ${JSON.stringify(flags)};`);
+}
+
+const compile = Module.prototype._compile;
+Module.prototype._compile = function (source, filename, ...rest) {
+  return compile.call(this, MINIFLARE.test(filename) ? withFlags(source) : source, filename, ...rest);
+};
