@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ALL, attribute, KEYS_ONLY, key } from '../support/definitions.mjs';
+import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
@@ -60,8 +61,10 @@ let modules;
 let shared;
 before(async () => {
   packed = await packedProject();
-  await cp(new URL('workerd/tenant.mjs', import.meta.url), join(packed.project, 'tenant.mjs'));
-  modules = await bundleWorker(join(packed.project, 'tenant.mjs'), packed.project);
+  for (const path of ['workerd/tenant.mjs', '../support/incompressible.mjs']) {
+    await cp(new URL(path, import.meta.url), join(packed.project, 'runtimes', path));
+  }
+  modules = await bundleWorker(join(packed.project, 'runtimes', 'workerd', 'tenant.mjs'), packed.project);
   shared = await start();
 });
 after(async () => {
@@ -828,7 +831,7 @@ Resources:
       await put(shop, 1);
       await put(shop, 2, { ttl: inSeconds(10) });
       // The held handler keeps the object alive.
-      const text = 'x'.repeat(300_000);
+      const text = incompressibleString(300_000);
       for (let other = 0; await shop.isInMemory(); other += 1) {
         assert.ok(other < 100, 'the engine is never freed');
         await isolate.object(`other ${other}`).fill(0, 25, { text });

@@ -5,6 +5,7 @@ import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { incompressibleString } from '../support/incompressible.mjs';
 import { movieSample } from '../support/movie-sample.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
@@ -20,10 +21,10 @@ let packed;
 let modules;
 before(async () => {
   packed = await packedProject();
-  for (const path of ['workerd', 'movie-workload.mjs']) {
-    await cp(new URL(path, import.meta.url), join(packed.project, path), { recursive: true });
+  for (const path of ['workerd', 'movie-workload.mjs', '../support/incompressible.mjs']) {
+    await cp(new URL(path, import.meta.url), join(packed.project, 'runtimes', path), { recursive: true });
   }
-  modules = await bundleWorker(join(packed.project, 'workerd', 'shop.mjs'), packed.project);
+  modules = await bundleWorker(join(packed.project, 'runtimes', 'workerd', 'shop.mjs'), packed.project);
 });
 after(() => packed.remove());
 
@@ -154,7 +155,7 @@ describe('memory', () => {
       await neighbour.create(0, { ...LIMIT, cacheBytes: 64 * MB });
       for (let n = 0; await shop.isInMemory(); n += 1) {
         assert.ok(n < 200, 'the engine was not freed');
-        await neighbour.request('put', { Item: { id: n, text: 'x'.repeat(300_000) } });
+        await neighbour.request('put', { Item: { id: n, text: incompressibleString(300_000) } });
       }
       await shop.fill(11, 12);
       assert.equal(await shop.open(), instance);
@@ -164,7 +165,7 @@ describe('memory', () => {
 
   test('a database that is larger than the default budget stays within it', async (t) => {
     const shop = (await isolate(t))();
-    const text = 'x'.repeat(390_000);
+    const text = incompressibleString(390_000);
     await shop.create(0);
     for (let id = 0; id < 200; id += 1) await shop.request('put', { Item: { id, text } });
     await evict(shop);

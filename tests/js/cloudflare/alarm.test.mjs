@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { SimulatedObject, sleep, time } from './simulated-object.mjs';
 
 const MINUTE_MS = 60_000;
@@ -325,7 +326,11 @@ for (const isBusy of [true, false]) {
 /** Writes 6,000 items of 1 KB, nearly all of which end up in segments. */
 async function fill(object, attributes) {
   for (let first = 0; first < 6_000; first += 1_000) {
-    const items = Array.from({ length: 1_000 }, (_, at) => ({ id: first + at, text: 'x'.repeat(1_000), ...attributes }));
+    const items = Array.from({ length: 1_000 }, (_, at) => ({
+      id: first + at,
+      text: incompressibleString(1_000),
+      ...attributes,
+    }));
     await object.request(({ instance }) => Promise.all(items.map((Item) => instance.doc.put({ TableName, Item }))));
   }
   assert.ok([...object.disk.values.keys()].some((name) => name.includes('/segment/')));

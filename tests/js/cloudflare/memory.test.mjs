@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { load } from '../support/compiled.mjs';
 import { itemOf, PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
 const MB = 2 ** 20;
 const ISOLATE_BYTES = 128 * MB;
 const template = { ...PLAIN, StreamSpecification: undefined };
-const text = 'x'.repeat(400_000);
+const text = incompressibleString(400_000);
 const puts = (ids) => ids.map((id) => ({ PutRequest: { Item: itemOf(id, { text }) } }));
 
 const { memory } = await (await load('engine/engine.js')).engineModule();

@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { itemOf, PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
 const template = { ...PLAIN, StreamSpecification: undefined };
-const text = 'x'.repeat(400_000);
+const text = incompressibleString(400_000);
 const put = (doc, id) =>
   doc.put({ TableName, Item: itemOf(id, { text }) }).then(
     () => 'ok',

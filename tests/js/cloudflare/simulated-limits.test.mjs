@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { currentBuild } from './simulated-isolate.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { itemOf, Shop, TableName } from './spread-support.mjs';
@@ -97,7 +98,10 @@ test('an isolate that exceeds its memory is replaced, with all its objects', asy
   await shop.inside(shop.object('neighbour'), () => {});
   const { memory } = await currentBuild.engineModule();
   shop.limits.memoryBytes = memory.buffer.byteLength + 100_000;
-  await assert.rejects(shop.wait(shop.doc.put({ TableName, Item: itemOf(2, { text: 'x'.repeat(300_000) }) })), /memory limit/);
+  await assert.rejects(
+    shop.wait(shop.doc.put({ TableName, Item: itemOf(2, { text: incompressibleString(300_000) }) })),
+    /memory limit/,
+  );
   assert.deepEqual(shop.exceeded, ['memoryBytes', 'memoryBytes']);
   assert.notEqual((await currentBuild.engineModule()).memory, memory);
   assert.deepEqual(await shop.items(), [itemOf(1)]);

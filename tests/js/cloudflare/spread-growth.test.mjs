@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MANY, payment } from '../../released/tokens.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
 const compact = (shop) => shop.inside(shop.root, (host) => host.instance.db.compact());
@@ -43,7 +44,7 @@ const template = { ...PLAIN, StreamSpecification: { StreamEnabled: true, StreamV
 /** Each write adds 40 KB of records, and the objects restart after each round. */
 async function overwrite(shop, ids, rounds) {
   for (const round of range(0, rounds)) {
-    for (const [at, id] of ids.entries()) await shop.put([id], { round, at, text: 'x'.repeat(20_000) });
+    for (const [at, id] of ids.entries()) await shop.put([id], { round, at, text: incompressibleString(20_000) });
     await shop.settledShards();
   }
   return shop.wait(shop.db.shards());

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { ALL, include, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { load } from '../support/compiled.mjs';
 import { time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, TableName } from './spread-support.mjs';
@@ -103,7 +104,7 @@ async function assertFinished(shop) {
 }
 
 test('the constructor does not wait for a backfill', async () => {
-  const shop = await filledShop(30_000, (id) => itemOf(id, { text: 'x'.repeat(380) }));
+  const shop = await filledShop(30_000, (id) => itemOf(id, { text: incompressibleString(380, id) }));
   await shop.deploy({ template: INDEXED });
   // The whole backfill takes several times as long.
   shop.limits.blockedMs = 500;

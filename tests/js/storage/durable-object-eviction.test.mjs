@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
@@ -114,7 +115,7 @@ for (const hasSqlite of [true, false]) {
     test('requests that wait for a reload keep their order and their input', async () => {
       const { db, doc, ids } = await create(newHost());
       await evict();
-      const Item = { id: 1, text: 'x'.repeat(300_000) };
+      const Item = { id: 1, text: incompressibleString(300_000) };
       const writes = [doc.put({ TableName, Item })];
       Item.id = 2;
       writes.push(doc.put({ TableName, Item }), doc.delete({ TableName, Key: { id: 2 } }));
@@ -381,7 +382,7 @@ test('a trap fails all requests that have waited for a reload', async (t) => {
 
 test('a damaged database is an error of open(), and leaves no engine behind', async () => {
   const { db, host, put } = await create(hostStorage());
-  for (const id of [1, 2]) await put(id, { text: 'x'.repeat(10_000) });
+  for (const id of [1, 2]) await put(id, { text: incompressibleString(10_000) });
   await db.close();
   host.data.delete([...host.data.keys()].filter((key) => key.includes('/journal/')).sort()[1]);
   await create(hostStorage());

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, isRoot } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
@@ -40,7 +41,7 @@ async function fill(storage, items, bytes) {
   const db = await Snowglobe.open({ storage });
   await db.createTable(ID_TABLE);
   const doc = db.documentClient();
-  for (let id = 0; id < items; id += 1) await doc.put({ TableName, Item: { id, text: 'x'.repeat(bytes) } });
+  for (let id = 0; id < items; id += 1) await doc.put({ TableName, Item: { id, text: incompressibleString(bytes) } });
   await db.close();
 }
 
@@ -90,7 +91,7 @@ async function writeInObject(data, puts, bytes) {
   const application = { options: {}, template: { Tables: [ID_TABLE] }, stream: {}, initialised: Promise.resolve() };
   const host = await ObjectHost.start({ storage: hostStorage(data), getWebSockets: () => [] }, application);
   const { db, doc } = host.instance;
-  for (let put = 0; put < puts; put += 1) await doc.put({ TableName, Item: { id: 1, put, text: 'x'.repeat(bytes) } });
+  for (let put = 0; put < puts; put += 1) await doc.put({ TableName, Item: { id: 1, put, text: incompressibleString(bytes) } });
   await db.close();
 }
 

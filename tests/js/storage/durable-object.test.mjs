@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { movieTable } from '../../support/movies.mjs';
 
 /** A store in memory that notes the sizes of its lists, and the rows that are written: the host charges for each. */
@@ -57,11 +58,11 @@ for (const [itemBytes, average] of [
     const db = await Snowglobe.open({ storage: new DurableObjectStorage(objects) });
     await db.createTable(movieTable);
     const doc = db.documentClient();
-    const plot = 'x'.repeat(itemBytes);
     const puts = 4_000;
     const reserveMarker = () => objects.kept.get('snowglobe/reserve/00000000');
     const before = objects.rows;
     for (let n = 0; n < puts; n += 1) {
+      const plot = incompressibleString(itemBytes);
       const [rows, reserve] = [objects.rows, reserveMarker()];
       await doc.put({ TableName: movieTable.TableName, Item: { year: n % 1_000, title: 'Rush', n, plot } });
       if (n < 240) await new Promise(setImmediate);

@@ -8,6 +8,7 @@ import * as snowglobe from 'snowglobe';
 import { connect } from 'snowglobe/cloudflare';
 import { FRAMES_V1 } from '../../js/cloudflare/frames-v1.mjs';
 import { generator, randomItem } from '../../js/support/random.mjs';
+import { incompressibleBytes } from '../../support/incompressible.mjs';
 import { keyed } from './tables.mjs';
 
 const TableName = 'Orders';
@@ -18,7 +19,11 @@ function open(namespace = env.SHOP) {
   const doc = connection.documentClient();
   const stub = () => namespace.get(namespace.idFromName(name));
   const read = async (id) => (await doc.get({ TableName, Key: { id } })).Item;
-  const reset = () => assert.rejects(async () => stub().reset(), /reset by the test/);
+  const reset = async () => {
+    await assert.rejects(async () => stub().reset(), /reset by the test/);
+    // As between tests: see node-test.mjs.
+    await scheduler.wait(1);
+  };
   return { name, connection, doc, stub, read, reset };
 }
 
@@ -272,8 +277,6 @@ test('a malformed message gets a named error, and never traps the engine', async
     }
   }
   assert.equal(await object.engineTag(), tag);
-  // As between tests: see node-test.mjs.
-  await scheduler.wait(1);
   await reset();
   assert.deepEqual(await read('precious'), { id: 'precious', n: 1 });
 });
@@ -296,7 +299,7 @@ test('an oversized request gets a named error', async () => {
 /** Writes items of 390 KB until one is rejected. */
 async function fill(doc) {
   for (let stored = 0; stored < 400; stored += 1) {
-    const error = await doc.put({ TableName, Item: { id: `${stored}`, data: new Uint8Array(390_000) } }).then(
+    const error = await doc.put({ TableName, Item: { id: `${stored}`, data: incompressibleBytes(390_000) } }).then(
       () => {},
       (error) => error,
     );

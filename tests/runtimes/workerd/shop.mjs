@@ -3,10 +3,10 @@
 import './timers.mjs';
 import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { runMovies, verifyMovies } from '../movie-workload.mjs';
 
 const TableName = 'Orders';
-const TEXT = 'x'.repeat(380);
 
 /** By object id, for the object's next instance. */
 const latestOptions = new Map();
@@ -53,7 +53,7 @@ export class Shop extends DurableObject {
     for (let first = from; first < to; first += 25) {
       const ids = Array.from({ length: Math.min(25, to - first) }, (_, n) => first + n);
       await this.doc.batchWrite({
-        RequestItems: { [TableName]: ids.map((id) => ({ PutRequest: { Item: { id, text: TEXT } } })) },
+        RequestItems: { [TableName]: ids.map((id) => ({ PutRequest: { Item: { id, text: incompressibleString(380, id) } } })) },
       });
     }
   }

@@ -4,9 +4,9 @@
 import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { incompressibleString } from '../../support/incompressible.mjs';
 
 const TableName = 'Orders';
-const TEXT = 'x'.repeat(380);
 
 const messages = [];
 console.error = console.warn = (...parts) => messages.push(parts.join(' '));
@@ -129,7 +129,9 @@ export class Tenant extends SnowglobeObject {
   async fill(from, to, more) {
     for (let first = from; first < to; first += 25) {
       const ids = Array.from({ length: Math.min(25, to - first) }, (_, n) => first + n);
-      const requests = ids.map((id) => ({ PutRequest: { Item: { id, group: id % 7, text: TEXT, ...more } } }));
+      const requests = ids.map((id) => ({
+        PutRequest: { Item: { id, group: id % 7, text: incompressibleString(380, id), ...more } },
+      }));
       await this.doc.batchWrite({ RequestItems: { [TableName]: requests } });
     }
   }
