@@ -3,22 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+import { wasmMemoryBytes } from '../support/wasm-memory.mjs';
 
 const memoryLimitBytes = 64 * MB;
 const INDEXED = {
   AttributeDefinitions: [attribute('id', 'N'), attribute('group', 'N')],
   GlobalSecondaryIndexes: [{ IndexName: 'ByGroup', KeySchema: [key('group')], Projection: ALL }],
 };
-
-/** The memory of the module, which the package does not expose. */
-let memory;
-const { get } = Object.getOwnPropertyDescriptor(WebAssembly.Memory.prototype, 'buffer');
-Object.defineProperty(WebAssembly.Memory.prototype, 'buffer', {
-  get() {
-    memory = this;
-    return get.call(this);
-  },
-});
 
 for (const [name, options] of [
   ['real clock', {}],
@@ -41,6 +32,6 @@ for (const [name, options] of [
     await Promise.all(range(100).map(update));
     await Promise.all(range(100).map((id) => remove('Things', id)));
     assert.deepEqual(await ids('Things'), range(2_000, 1_000));
-    assert.ok(memory.buffer.byteLength <= memoryLimitBytes, `${memory.buffer.byteLength / MB} MB`);
+    assert.ok(wasmMemoryBytes() <= memoryLimitBytes, `${wasmMemoryBytes() / MB} MB`);
   });
 }
