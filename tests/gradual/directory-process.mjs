@@ -4,7 +4,7 @@ import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
-import { importRelease } from './releases.mjs';
+import { COMPATIBLE, importRelease } from './releases.mjs';
 
 const [release, directory, container] = process.argv.slice(2);
 
@@ -19,7 +19,11 @@ if (container !== undefined) {
 let db;
 const commands = {
   async open() {
-    db = await (await importRelease(release)).Snowglobe.open({ storage: { directory }, template: NOTES });
+    db = await (await importRelease(release)).Snowglobe.open({
+      ...COMPATIBLE[release],
+      storage: { directory },
+      template: NOTES,
+    });
     db.on('storage', () => {});
   },
   put: (id) => put(db, id),

@@ -7,6 +7,9 @@ import { packageRoot } from '../support/package.mjs';
 
 export const PACKAGES = { old: releasedPackage, new: packageRoot };
 
+/** The previous release cannot read compressed data, and does not know the option. */
+export const COMPATIBLE = { old: {}, new: { compression: false } };
+
 /** An upgrade and a rollback. */
 export const ORDERS = [
   ['old', 'new'],
@@ -19,7 +22,7 @@ export const importRelease = (release) => import(pathToFileURL(entryOf(release, 
 
 /** Opens a database until the test ends. */
 export async function open(t, release, options) {
-  const db = await (await importRelease(release)).Snowglobe.open(options);
+  const db = await (await importRelease(release)).Snowglobe.open({ ...COMPATIBLE[release], ...options });
   // Without a handler, being fenced is logged.
   db.on('storage', () => {});
   t.after(() => db.close().catch(() => {}));

@@ -1,4 +1,4 @@
-// Each release opens what the other has stored, so a deployment can be rolled back.
+// Each release opens what the other has stored, so a deployment can be rolled back until it enables compression.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { Store } from '../js/shared/store.mjs';
+import { LAYOUTS } from '../js/support/layouts.mjs';
 import { change, ENCRYPTION_KEY, fill, OPTIONS, read, remember, rememberMore } from '../released/program.mjs';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
@@ -70,6 +71,50 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
       const db = await open(t, 'old', { ...options, version: 2, upgrade: () => assert.fail('it is upgraded') });
       assert.deepEqual([await db.version(), await ids(db)], [2, ['from 1', 'half']]);
     });
+  });
+}
+
+const COMPRESSIBLE = { text: 'x'.repeat(5_000) };
+const COMPRESSED_STATES = {
+  'a journal': (db) => put(db, 'new', COMPRESSIBLE),
+  'a journal after a checkpoint': (db) => db.compact().then(() => put(db, 'new', COMPRESSIBLE)),
+  'a checkpoint': (db) => put(db, 'new', COMPRESSIBLE).then(() => db.compact()),
+};
+
+for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
+  for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
+    test(`${layout}: old rejects compressed data in ${state}, and changes nothing`, async (t) => {
+      const store = new Store();
+      const db = await open(t, 'new', { storage: adapterOf(store), template: NOTES, compression: true });
+      await write(db);
+      const crashed = new Store(new Map(store.values));
+      await db.close();
+      for (const left of [crashed, store]) {
+        const before = new Map(left.values);
+        await assert.rejects(open(t, 'old', { storage: adapterOf(left), template: NOTES }), { reason: 'newer' });
+        assert.deepEqual(left.values, before);
+      }
+    });
+  }
+
+  test(`${layout}: old opens an encrypted database of new, whatever its option`, async (t) => {
+    const options = { storage: adapterOf(new Store()), template: NOTES, encryptionKey: ENCRYPTION_KEY };
+    const db = await open(t, 'new', { ...options, compression: true });
+    await COMPRESSED_STATES['a checkpoint'](db);
+    await put(db, 'newer', COMPRESSIBLE);
+    await db.close();
+    assert.deepEqual(await ids(await open(t, 'old', options)), ['new', 'newer']);
+  });
+}
+
+for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
+  test(`a running instance of old stops writing to a shared store with compressed data in ${state}`, async (t) => {
+    const store = new Store();
+    const old = await open(t, 'old', { storage: store.adapter(), template: NOTES });
+    await put(old, 'before');
+    await write(await open(t, 'new', { storage: store.adapter(), compression: true }));
+    await assert.rejects(put(old, 'after'), (error) => error.cause?.reason === 'newer');
+    assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), ['before', 'new']);
   });
 }
 

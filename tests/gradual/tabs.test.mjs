@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { indexedNotes } from '../support/life-cycle.mjs';
-import { ORDERS, PACKAGES } from './releases.mjs';
+import { COMPATIBLE, ORDERS, PACKAGES } from './releases.mjs';
 
 const root = await mkdtemp(join(tmpdir(), 'snowglobe-gradual-'));
 for (const [release, path] of Object.entries(PACKAGES)) await symlink(path, join(root, release), 'junction');
 after(() => rm(root, { recursive: true, force: true }));
 
 /** Runs in a page. An upgrade of an existing database writes an item. */
-async function load(release, template) {
+async function load(release, template, options) {
   const { TableName } = template;
   globalThis.Snowglobe = (await import(`/${release}/dist/entries/browser.js`)).Snowglobe;
   globalThis.put = (id, to = db) => to.documentClient().put({ TableName, Item: { id, tag: 'x' } });
@@ -28,7 +28,7 @@ async function load(release, template) {
       if (from > 0) await put(failure ?? `${from} to ${version}`, db);
       if (failure) throw new Error(failure);
     };
-    const db = await Snowglobe.open({ template, version, upgrade });
+    const db = await Snowglobe.open({ ...options, template, version, upgrade });
     Object.assign(globalThis, { db, doc: db.documentClient(), events: [] });
     db.on('versionchange', (event) => events.push(event));
   };
@@ -59,7 +59,7 @@ inEachBrowser('tabs of two releases', (browser) => {
     const tabs = [];
     for (const release of releases) {
       const tab = await browser.open(address);
-      await tab.evaluate(load, release, TEMPLATE);
+      await tab.evaluate(load, release, TEMPLATE, COMPATIBLE[release]);
       await tab.evaluate(() => openAt(1));
       tabs.push(tab);
     }

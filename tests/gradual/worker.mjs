@@ -7,7 +7,7 @@ import * as oldRelease from 'old-release';
 
 const RELEASES = { old: oldRelease, new: newRelease };
 
-/** `template`, `spread`, and `releases`: that of the root, and those that further objects get in turn. */
+/** `template`, `spread`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
 const config = {};
 /** The release of each object by its id, in the order of their creation. */
 const assigned = new Map();
@@ -17,6 +17,7 @@ console.error = console.warn = (...parts) => logged.push(parts.join(' '));
 
 function classOf(release) {
   return class extends RELEASES[release].SnowglobeObject {
+    static options = config.options[release];
     static template = config.template;
     static spread = config.spread;
 
