@@ -43,6 +43,7 @@ export async function audit(world) {
     world.check(problems.length === 0, `verify() in ${region} finds ${JSON.stringify(problems)}`);
   }
   if (world.isAlwaysEncrypted) world.check(!world.deployment.contains(PLAINTEXT), 'an encrypted database has stored plaintext');
+  world.compression.audit();
   await world.deployment.audit(instance);
   return instance;
 }

@@ -48,13 +48,21 @@ const FEATURES_BY_CAPABILITY = {
   freshReads: { freshReads: 1 },
 };
 
+/** These follow from the seed's number. They are not drawn, so that the canaries can run without them on the same seeds. */
+export const PERIODIC_FEATURES = {
+  readFaults: (seed) => seed % 3 === 1,
+  compressible: (seed) => seed % 5 < 3,
+  compressionChanges: (seed) => seed % 7 > 3,
+  uncompressed: (seed) => seed % 10 === 2,
+};
+
 /**
  * `callOrder` replaces the workload by that of order/. Simulated latency would reorder its requests, and global tables make a database resident.
  */
 const CALL_ORDER = { latency: false, regions: false, observers: false };
 
 /**
- * The scenarios of unattended/. Of every 16 seeds, those in `seeds` have one. They are not drawn, so that the canaries can run without them.
+ * The scenarios of unattended/ and hot-rows.mjs. Of every 16 seeds, those in `seeds` have one. They are not drawn either.
  */
 export const SCENARIOS = {
   // History retains deleted items. The others write at an opening, or in a handler that retries until it succeeds.
@@ -62,6 +70,8 @@ export const SCENARIOS = {
   // The secrets must be visible in the storage.
   longSleeps: { seeds: [7, 12], excludes: ['history', 'encryption', 'encryptionKey'] },
   bursts: { seeds: [5], excludes: ['history'] },
+  // Global tables make a database resident.
+  hotRows: { seeds: [0, 9], excludes: ['regions'] },
 };
 /** A scenario brings its own load. */
 const LOADS = ['checkpoints', 'manyItems', 'steadyWrites', 'shortOpenings'];
@@ -94,18 +104,22 @@ export function configOf(
   seed,
   { next, pick },
   { capabilities, features, optInFeatures, optInScenarios },
-  { callOrder, readFaults, ...selected },
+  { callOrder, ...selected },
 ) {
   const scenario = scenarioOf(seed, { callOrder, ...selected }, optInScenarios);
   const excluded = scenario ? [...LOADS, ...SCENARIOS[scenario].excludes] : [];
   const forced = { ...Object.fromEntries(excluded.map((name) => [name, false])), ...selected, ...(callOrder && CALL_ORDER) };
   rejectUnknown('capability', capabilities, CAPABILITIES);
   const shares = Object.assign({}, FEATURES, ...capabilities.map((name) => FEATURES_BY_CAPABILITY[name]), features);
-  rejectUnknown('feature', Object.keys(selected), [...Object.keys(shares), ...optInFeatures, ...Object.keys(SCENARIOS)]);
+  rejectUnknown('feature', Object.keys(selected), [
+    ...Object.keys({ ...shares, ...PERIODIC_FEATURES, ...SCENARIOS }),
+    ...optInFeatures,
+  ]);
   const enabled = Object.keys(shares).filter((name) => next() < Number(forced[name] ?? shares[name]));
   enabled.push(...optInFeatures.filter((name) => forced[name]));
+  enabled.push(...Object.keys(PERIODIC_FEATURES).filter((name) => forced[name] ?? PERIODIC_FEATURES[name](seed)));
   const has = Object.fromEntries(enabled.map((name) => [name, true]));
-  Object.assign(has, { callOrder, readFaults }, scenario && { [scenario]: true });
+  Object.assign(has, { callOrder }, scenario && { [scenario]: true });
   const count = pick([2, 3, 3]);
   const divisor = pick([16, 64, 200]);
   const regions = REGIONS.slice(0, has.regions ? count : 1);

@@ -27,7 +27,7 @@ export class Deployment {
   /** The scenarios that only `MODEL_WITH` selects. */
   static optInScenarios = [];
   /** What the seeds of the main workload must reach. */
-  static scenarioCoverage = ['rejections for space', 'erasures'];
+  static scenarioCoverage = ['rejections for space', 'erasures', 'refreshed row caches', 'compressed storages'];
   /** What it supports beyond tables, items, transactions, GSIs, TTL and the Streams API. config.mjs lists the names. */
   static capabilities = [];
   /** The share of seeds that have a feature, as `world.has.NAME`. Adds to the features in config.mjs, or overrides them. */
@@ -98,6 +98,10 @@ export class Deployment {
 
   verify(db, _instance) {
     return db.verify();
+  }
+
+  storageStats(db) {
+    return db.storageStats();
   }
 
   close(db, _instance) {

@@ -21,7 +21,14 @@ export class DiskDeployment extends Deployment {
     super(world);
     const { has, config, random } = world;
     const isLarge =
-      has.checkpoints || has.manyItems || has.steadyWrites || has.shortOpenings || has.callOrder || has.quotas || has.bursts;
+      has.checkpoints ||
+      has.manyItems ||
+      has.steadyWrites ||
+      has.shortOpenings ||
+      has.callOrder ||
+      has.quotas ||
+      has.bursts ||
+      has.hotRows;
     Object.assign(config, {
       hasLock,
       hasAppend: world.chance(0.6),
@@ -32,6 +39,8 @@ export class DiskDeployment extends Deployment {
     has.readers = has.salvage = !has.regions;
     // History keeps every replaced item, so storage grows with what is written.
     has.history &&= !has.steadyWrites && !has.shortOpenings;
+    // Compression would hide any growth.
+    has.compressible &&= !has.steadyWrites && !has.shortOpenings;
     // With relaxed durability a former owner acknowledges writes that it cannot store. Two processes would each have a witness of their own.
     if (!hasLock && !has.relaxed && !has.strong) this.maxInstances = 3;
     this.steps = { ...GROWTH_STEPS, ...interruptionSteps(has, this.maxInstances > 1) };

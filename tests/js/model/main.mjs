@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { SCENARIOS } from './config.mjs';
+import { PERIODIC_FEATURES, SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { countOvertaking, runSeed } from './run.mjs';
@@ -25,7 +25,7 @@ const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
 for (const canary of Object.values(canaries)) {
   for (const list of ['with', 'without']) canary[list] = [...(common?.[list] ?? []), ...(canary[list] ?? [])];
-  canary.without.push('readFaults', ...Object.keys(SCENARIOS));
+  canary.without.push(...Object.keys(PERIODIC_FEATURES), ...Object.keys(SCENARIOS));
 }
 const patchErrors = installPatches(canaries, MODEL_BUILD);
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);

@@ -6,6 +6,8 @@ import { tick } from './register.mjs';
 /** Every item contains this, and an encrypted storage must not. */
 export const PLAINTEXT = 'plaintext-marker';
 export const INDEX = 'byGroup';
+/** Few, so that requests conflict. */
+export const KEYS = Array.from({ length: 10 }, (_, at) => `k${at}`);
 export const CONFLICTS = ['TransactionConflictException', 'TransactionCanceledException', 'ReplicatedWriteConflictException'];
 const NOT_FOUND = 'ResourceNotFoundException';
 /** A token is valid for ten minutes. */
@@ -21,9 +23,8 @@ export class Client {
     return this.instance.isReady && this.instance.databases.has(this.region);
   }
 
-  /** One of a few keys, so that requests conflict. */
   key() {
-    return `k${this.world.random.below(10)}`;
+    return this.world.random.pick(KEYS);
   }
 
   keys(count) {
@@ -33,7 +34,7 @@ export class Client {
   item(id, bytes = this.world.random.pick([0, 0, 0, 700])) {
     const { world } = this;
     const label = world.label();
-    const item = { id, label, padding: `${PLAINTEXT} ${label}`.padEnd(bytes, '.') };
+    const item = { id, label, padding: world.compression.pad(`${PLAINTEXT} ${label}`, bytes) };
     if (world.chance(0.8)) item.category = `c${world.random.below(3)}`;
     if (this.table.hasTtl && world.chance(0.2)) item.expires = Math.floor(host.now / 1000) + world.random.pick([1, 4, 120]);
     return item;
@@ -133,8 +134,7 @@ export class Client {
     if (outcome.isDone) this.#conclude(outcome, versions);
   }
 
-  async get(ConsistentRead = this.world.chance(0.75)) {
-    const id = this.key();
+  async get(ConsistentRead = this.world.chance(0.75), id = this.key()) {
     const start = tick();
     // A stale read may precede the table's creation.
     const mayBeAbsent = !ConsistentRead && (this.instance.needsReopening || this.table.isAdministered);

@@ -3,6 +3,7 @@
 import { Administrator } from './administrator.mjs';
 import { audit } from './audit.mjs';
 import { host } from './host.mjs';
+import { HotRows } from './hot-rows.mjs';
 import { observe } from './observers.mjs';
 import { CallOrder } from './order/workload.mjs';
 import { switches } from './patches.mjs';
@@ -70,8 +71,12 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
 
 async function play(world) {
   const { has, random } = world;
+  const hotRows = has.hotRows && new HotRows(world);
   await begin(world);
-  if (has.quotas) {
+  if (hotRows) {
+    await hotRows.prepare();
+    await takeSteps(world, SCENARIO_STEP_COUNT, hotRows.steps);
+  } else if (has.quotas) {
     const quota = new Quota(world);
     await takeSteps(world, random.below(6));
     await quota.impose();

@@ -1,8 +1,10 @@
 // One run: the deployment, the instances that use it, the model, and the life cycle of opening, closing and crashing.
 
 import { generator } from '../support/random.mjs';
+import { Compression } from './compression.mjs';
 import { configOf } from './config.mjs';
 import { host } from './host.mjs';
+import { CACHE_SIZES } from './hot-rows.mjs';
 import { Instance } from './instance.mjs';
 import { Ledger } from './ledger.mjs';
 import { noteHandled, observe } from './observers.mjs';
@@ -66,12 +68,12 @@ export class World {
   constructor(Deployment, seed, forced) {
     this.seed = seed;
     this.random = generator(Math.imul(seed + 1, 0x9e3779b1));
-    // Not drawn, so that the canaries can run without it on the same seeds.
-    this.config = configOf(seed, this.random, Deployment, { readFaults: seed % 3 === 1, ...forced });
+    this.config = configOf(seed, this.random, Deployment, forced);
     this.has = this.config.has;
     this.can = Object.fromEntries(Deployment.capabilities.map((name) => [name, true]));
     this.ledger = new Ledger(this);
     this.deployment = new Deployment(this);
+    this.compression = new Compression(this);
   }
 
   /** A random instance that can be sent a request, if there is one. */
@@ -209,6 +211,8 @@ export class World {
       seed: this.seed,
       durability: has.relaxed ? 'relaxed' : 'strict',
       ...((has.smallCache || has.readFaults) && { cacheBytes: random.pick([0, 30_000]) }),
+      ...(has.hotRows && { cacheBytes: random.pick(CACHE_SIZES) }),
+      ...this.compression.options(),
       ...(has.bursts && this.deployment.canLimitMemory && { memoryLimitBytes: random.pick(MEMORY_LIMITS) }),
       ...(latencyMs && { cluster: { network: { latencyMs } } }),
       ...(this.history && { history: this.history }),

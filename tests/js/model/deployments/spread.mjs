@@ -43,7 +43,7 @@ export default class Spread extends ObjectDeployment {
     super(world);
     const { has, random, config } = world;
     config.splitBytes = has.checkpoints || has.manyItems || has.bursts ? 900_000 : random.pick([3_000, 6_000]);
-    if (has.quotas) config.splitBytes = 100_000;
+    if (has.quotas || has.hotRows) config.splitBytes = 100_000;
     this.namespace.members.splitBytes = config.splitBytes;
   }
 
@@ -51,8 +51,8 @@ export default class Spread extends ObjectDeployment {
     const { has, config } = this.world;
     const isNew = this.world.tables.length === 0;
     const db = await super.open(instance, options);
-    const padding = '.'.repeat(config.splitBytes / 10);
     for (let id = 0; isNew && has.startsSplit && id < 20; id += 1) {
+      const padding = this.world.compression.pad('', config.splitBytes / 10);
       await db.documentClient().put({ TableName: CHANGE_LOG, Item: { id: `p${id}`, padding } });
     }
     return db;

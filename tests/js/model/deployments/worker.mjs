@@ -12,7 +12,7 @@ export default class Worker extends SharedDeployment {
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
   /** Waiting requests poll, which makes these expensive. */
   static optInScenarios = ['quotas', 'bursts'];
-  static scenarioCoverage = ['erasures'];
+  static scenarioCoverage = super.scenarioCoverage.filter((situation) => situation !== 'rejections for space');
 
   /** docs/scaling.md has this limit. */
   awaitedCalls = ['fork', 'snapshot'];

@@ -125,6 +125,10 @@ export class ObjectDeployment extends Deployment {
     return this.#callDatabase('verify');
   }
 
+  storageStats() {
+    return this.#callDatabase('storageStats');
+  }
+
   /** A connection holds no resources. */
   close() {}
 

@@ -8,7 +8,7 @@ import { ALL, attribute, KEYS_ONLY, key } from '../../../support/definitions.mjs
 const COLLECTIONS = 8;
 const COLLECTION_SIZE = 6;
 /** An item collection spans several blocks. */
-const PADDING = 'x'.repeat(2_000);
+const PADDING_BYTES = 2_000;
 const COLOURS = ['red', 'green', 'blue'];
 
 export const range = (count) => Array.from({ length: count }, (_, at) => at);
@@ -153,7 +153,12 @@ export class Calls {
   }
 
   #item(Key) {
-    return { ...Key, label: this.#world.label(), colour: this.#colour(), padding: PADDING };
+    return {
+      ...Key,
+      label: this.#world.label(),
+      colour: this.#colour(),
+      padding: this.#world.compression.pad('', PADDING_BYTES),
+    };
   }
 
   #condition() {

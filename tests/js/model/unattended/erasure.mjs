@@ -1,5 +1,6 @@
 // Deleted data leaves the storage by its deadline, although the database gets no more writes.
 
+import { incompressibleString } from '../../../support/incompressible.mjs';
 import { host } from '../host.mjs';
 import { definitionOf } from '../schema.mjs';
 
@@ -10,21 +11,22 @@ const CLEANUP_REQUESTS_MAX = 200;
 const TABLES = ['Dropped', 'Deleted', 'Overwritten'];
 const Key = { id: 'secret' };
 
-const secretOf = (table) => `the secret of ${table}.`;
+const secretOf = (table) => incompressibleString(64, table);
+/** The end of a stored value may cut one part in two, and compression may join either end of a secret to its surroundings. */
+const partsOf = (secret) => [secret.slice(8, 32), secret.slice(32, 56)];
 
 /** To be called after an audit. */
 export async function checkErasure(world, instance) {
   const { deployment, random, config } = world;
   const [db, doc] = [instance.db(config.regions[0]), instance.doc(config.regions[0])];
-  const isStored = (table) => deployment.contains(secretOf(table));
+  const isStored = (table) => partsOf(secretOf(table)).some((part) => deployment.contains(part));
   const expectErased = (table, when) => world.check(!isStored(table), `the secret of ${table} is still stored ${when}`);
   const put = (TableName, Item) => instance.must(`put into ${TableName}`, () => doc.put({ TableName, Item }));
 
   for (const table of TABLES) {
     await instance.must(`create ${table}`, () => db.createTable(definitionOf(table, { index: world.chance(0.5) })));
-    // The end of a stored value may cut one copy in two.
-    await put(table, { ...Key, category: 'c0', text: secretOf(table).repeat(2) });
-    await put(table, { id: 'kept', padding: '.'.repeat(random.pick([0, 2_000])) });
+    await put(table, { ...Key, category: 'c0', text: secretOf(table) });
+    await put(table, { id: 'kept', padding: world.compression.pad('', random.pick([0, 2_000])) });
   }
   if (world.can.compact && world.chance(0.6)) await instance.must('compact', () => deployment.compact(db, instance));
   await world.flush(instance);

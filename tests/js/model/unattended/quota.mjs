@@ -41,7 +41,7 @@ export class Quota {
     const world = this.#world;
     const { deployment, random } = world;
     deployment.prepareQuota();
-    await this.#add(await recover(world), INITIAL_BYTES);
+    await world.compression.withIncompressibleItems(async () => this.#add(await recover(world), INITIAL_BYTES));
     await world.flush(world.pickInstance());
     if (world.chance(0.3)) await world.closeAll();
     await host.sleep(PAUSE_MS);
@@ -49,13 +49,13 @@ export class Quota {
     world.log(`the quota leaves ${freeBytes} bytes free`);
     world.quota = this;
     deployment.limitSpace(freeBytes);
-    if (world.chance(0.7)) await this.#add(await recover(world), FILL_BYTES_MAX);
+    if (world.chance(0.7)) await this.#fill();
   }
 
   /** Checks liveness, and then removes the quota. */
   async lift() {
     const world = this.#world;
-    await this.#add(await recover(world), FILL_BYTES_MAX);
+    await this.#fill();
     await this.#readAll();
     const instance = world.pickInstance();
     await (world.chance(0.6) ? this.#deleteAll(instance) : this.#drop(instance));
@@ -68,6 +68,14 @@ export class Quota {
     await host.sleep(PAUSE_MS);
     await recover(world);
     world.quota = undefined;
+  }
+
+  /** Compressible items alone would take too long. */
+  async #fill() {
+    const world = this.#world;
+    const instance = await recover(world);
+    if (world.has.compressible) await this.#add(instance, INITIAL_BYTES);
+    await world.compression.withIncompressibleItems(() => this.#add(instance, FILL_BYTES_MAX));
   }
 
   /** Puts new items, a few at a time. Returns false as soon as one fails. */
