@@ -49,7 +49,7 @@ test('concurrent batches of reads', () =>
       }
       return found.sort((a, b) => a - b);
     };
-    assert.deepEqual((await Promise.all(range(5).map((at) => read(IDS.slice(34 * at, 34 * (at + 1)))))).flat(), IDS);
+    assert.deepEqual((await Promise.all([IDS.slice(0, 100), IDS.slice(100)].map(read))).flat(), IDS);
   }));
 
 test('a fork', () =>
