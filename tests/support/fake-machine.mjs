@@ -1,7 +1,7 @@
 // Machines and processes on a fake volume. A process is the `FolderHost` of pkg-config/src/storage/folder-host.ts. It enforces these rules:
 //
 // - `stat` is cached for 30 s (Microsoft, "Use mountOptions settings in Azure Files": actimeo=30). Opening or changing a file refreshes its
-//   attributes (Linux, nfs(5), "Close-to-open cache consistency").
+//   attributes (Linux, nfs(5), "Close-to-open cache consistency"). A local volume has no such cache.
 // - Process ids are reused (POSIX, "Process ID Reuse"), and only Linux has a boot id and /proc (proc(5)).
 // - On Windows, a locked file cannot be read or written through any other handle, even by the same process (Microsoft, "LockFileEx").
 
@@ -21,8 +21,8 @@ export class Machine {
   #attributes = new Map();
 
   /** `wait()` is the latency of a call. */
-  constructor(volume, { name, platform = 'linux', wait }) {
-    Object.assign(this, { volume, name, platform, wait });
+  constructor(volume, { name, platform = 'linux', isLocal = false, wait }) {
+    Object.assign(this, { volume, name, platform, isLocal, wait });
   }
 
   /** Starts a process with the lowest free id. With `thread`, the database runs in that worker thread. */
@@ -40,7 +40,7 @@ export class Machine {
 
   stat(path) {
     const cached = this.#attributes.get(path);
-    if (cached?.until > performance.now()) return cached.stat;
+    if (!this.isLocal && cached?.until > performance.now()) return cached.stat;
     return this.refresh(path, this.volume.get(path));
   }
 
@@ -61,6 +61,8 @@ class Process {
   descriptors = new Map();
   /** Called with the name and path of each asynchronous call, before it takes effect. It may throw, delay, suspend or kill. */
   onCall = () => {};
+  /** The same for each synchronous write or flush. It may throw or kill. */
+  onBlockingCall = () => {};
   #suspension;
   #resume;
 
@@ -77,6 +79,7 @@ class Process {
     };
     this.mayBeRunning = (other) => isDeno || machine.processes.has(other);
     this.writesThrough = isLinux && !isDeno;
+    this.isLocal = machine.isLocal && isLinux && !isDeno;
     this.deno = isDeno ? { version: { deno: '2.7.0' }, open: async (path) => this.#denoFile(path) } : undefined;
     this.files = this.#files();
     this.syncFiles = this.#syncFiles();
@@ -262,18 +265,38 @@ class Process {
 
   #syncFiles() {
     const { machine } = this;
+    const flush = (fd) => machine.volume.flush(this.#descriptor(fd).inode);
+    const write = (...args) => this.#write(...args);
+    const blocking =
+      (name, effect) =>
+      (fd, ...args) => {
+        this.onBlockingCall(name, this.#descriptor(fd).path);
+        return effect(fd, ...args);
+      };
+    const withCallback =
+      (name, effect) =>
+      (fd, ...args) => {
+        const done = args.pop();
+        this.#call(name, this.#descriptor(fd).path, () => effect(fd, ...args)).then((result) => done(null, result), done);
+      };
     return {
       openSync: (path, mode) => this.#open(path, mode),
       closeSync: (fd) => this.#close(fd),
       readSync: (...args) => this.#read(...args),
-      writeSync: (...args) => this.#write(...args),
-      fstatSync: (fd) => this.#descriptor(fd).stat,
+      writeSync: blocking('write', write),
+      fdatasyncSync: blocking('datasync', flush),
+      fstatSync: (fd) => (machine.isLocal ? this.#descriptor(fd).inode.stat() : this.#descriptor(fd).stat),
+      lstatSync: (path) => machine.stat(path),
+      readlinkSync: (link) => {
+        const { path, inode } = this.#descriptor(Number(posix.basename(link)));
+        return machine.volume.find(path) === inode ? path : `${path} (deleted)`;
+      },
       statSync: (path, options) =>
         options?.throwIfNoEntry === false && !machine.volume.find(path) ? undefined : machine.stat(path),
-      write: (fd, ...args) => {
-        const done = args.pop();
-        this.#call('write', this.#descriptor(fd).path, () => this.#write(fd, ...args)).then((count) => done(null, count), done);
-      },
+      write: withCallback('write', write),
+      fsync: withCallback('sync', flush),
+      fdatasync: withCallback('datasync', flush),
+      ftruncate: withCallback('truncate', (fd, size) => void Object.assign(this.#descriptor(fd).inode, { size })),
     };
   }
 

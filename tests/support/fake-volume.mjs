@@ -44,7 +44,7 @@ class Inode {
 
   stat() {
     const { ino, nlink, size, mtimeMs, children } = this;
-    return { dev: 1, ino, nlink, size, mtimeMs, isDirectory: () => children !== undefined };
+    return { dev: 1, ino, nlink, size, mtimeMs, ctimeMs: mtimeMs, isDirectory: () => children !== undefined };
   }
 }
 

@@ -40,7 +40,7 @@ const BEHIND_MS = 1_000;
 /** A failed commit is retried after this time. */
 const RETRY_MS = 5_000;
 /** A journal that has outgrown its limit gets a checkpoint after this time. */
-const TRIM_MS = 500;
+const TRIM_MS = 300;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 
@@ -508,7 +508,7 @@ export class Persistence<Engine extends StoredEngine> {
   }
 }
 
-const isTaken = (error: unknown): boolean => reasonOf(error) === 'taken';
+const isTaken = (error: unknown): boolean => error instanceof StorageError && error.reason === 'taken';
 
 function rethrowIfTaken(error: unknown): void {
   if (isTaken(error)) throw error;

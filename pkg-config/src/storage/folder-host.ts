@@ -36,10 +36,12 @@ export interface FolderHost {
   /** Whether this is Node under its permission model, where newer releases forbid `fsync`. */
   readonly isConfined: boolean;
   /**
-   * Whether appends use `O_DSYNC`, which takes one turn of the thread pool instead of two. Deno and Bun do not promise it, and on macOS such
+   * Whether writes use `O_DSYNC`, which takes one turn of the thread pool instead of two. Deno and Bun do not promise it, and on macOS such
    * a write may still be in the drive's cache.
    */
   readonly writesThrough: boolean;
+  /** Whether the directory is on a local file system of Linux, where `stat` is never stale. See {@link hostOf}. */
+  readonly isLocal?: boolean;
   /** False only if it is certain that no process has this id. */
   mayBeRunning(pid: number): boolean;
 }
@@ -77,6 +79,23 @@ export async function realHost(): Promise<FolderHost> {
     }
   };
   return { files, syncFiles, paths, identity, deno, isConfined, writesThrough, mayBeRunning };
+}
+
+/** The magic numbers of statfs(2) for ext4, XFS, Btrfs, F2FS, ZFS, tmpfs and OverlayFS. */
+const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1, 0x01021994, 0x794c7630];
+
+/** The real host, with `isLocal` set for these folders. */
+export function hostOf(host: FolderHost, folders: readonly string[]): FolderHost {
+  // Deno would prompt for a permission.
+  if (host.deno !== undefined || host.isConfined || process.platform !== 'linux') return host;
+  try {
+    return {
+      ...host,
+      isLocal: folders.every((folder) => LOCAL_FILE_SYSTEMS.includes(host.syncFiles.statfsSync(folder).type >>> 0)),
+    };
+  } catch {
+    return host;
+  }
 }
 
 async function readSystemId(files: FolderHost['files']): Promise<string> {

@@ -3,12 +3,14 @@
 import type { Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { failed } from '../base/deferred.js';
-import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../base/host-timers.js';
 import { SharedCheck } from '../base/shared-check.js';
 import { ignoreFull, StorageError, storageError } from '../base/storage-error.js';
 import { ENTRIES } from './file-names.js';
 import { type Holder, isLockedBySystem, readLock, whyHeld } from './folder-holder.js';
 import { codeOf, type DenoFile, type DenoLike, type FolderHost, ignoreAbsent, isAbsent, isSameFile } from './folder-host.js';
+import { LEASE_MS, Lease } from './folder-lease.js';
+import { LosableLock } from './folder-loss.js';
 import { hex } from './keys.js';
 import type { RevocableLock } from './revocable-lock.js';
 
@@ -18,16 +20,15 @@ const BEAT_MS = 2_000;
 /** The counter has a fixed width, so that a reader finds valid JSON even during a heartbeat. */
 const BEAT_DIGITS = 12;
 
-/** In a burst of reads, one check is valid for this long. A new owner waits as long before it writes. */
-const LEASE_MS = 1;
-/** The reads of a lease: earlier ones are no burst yet, and the limit ends a lease whose clock stands still. */
-const LEASED_READS = { first: 3, last: 1_000 };
 /** So many asynchronous checks take longer than a lease on any machine. */
 const LEASE_CHECKS_MAX = 200;
 
 /** After so many slow checks in a row, as on a network file system, checks use the thread pool until the next heartbeat. */
 const SLOW_CHECKS = 3;
 const SLOW_MS = 0.5;
+
+/** Changes of a file get different timestamps if they are so far apart. Linux ticks at least every 10 ms. */
+const TICK_MS = 25;
 
 /** An attempt is repeated only if the lock has changed meanwhile, or the file system's cache contradicts itself. */
 const ATTEMPTS_MAX = 100;
@@ -49,7 +50,7 @@ export const newToken = (): string => Array.from(crypto.getRandomValues(new Uint
 /** The lock interface of an open directory. */
 export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;
 
-export class FolderLock implements RevocableLock {
+export class FolderLock extends LosableLock implements RevocableLock {
   readonly token = newToken();
   /** The lock file and the folder of entries stay open, so that no copy of them can get their inode numbers. */
   readonly #descriptors: number[] = [];
@@ -69,19 +70,17 @@ export class FolderLock implements RevocableLock {
 
   readonly #createdAt = elapsedMs();
   readonly #checks = new SharedCheck(() => this.#checkAndBeat());
-  /** When the last synchronous check began. The monotonic clock may stop while the machine sleeps. */
-  #lease = { elapsed: Number.NEGATIVE_INFINITY, date: 0 };
-  #burstReads = 0;
+  readonly #lease = new Lease();
   #slowChecks = 0;
-  /** Set once the lock is lost or released. */
-  #ended: StorageError | undefined;
-  readonly #listeners = new Set<(error: StorageError) => void>();
+  /** The file's change time, and when it was first seen. It is settled once the content was verified a tick after that. */
+  #change = { ctimeMs: 0, seenAt: 0, isSettled: false };
 
   private constructor(
     private readonly host: FolderHost,
     private readonly root: string,
     private readonly path: string,
   ) {
+    super();
     this.#entriesPath = host.paths.join(root, ENTRIES);
   }
 
@@ -125,7 +124,7 @@ export class FolderLock implements RevocableLock {
       await lock.#initialize(fd);
       return lock;
     } catch (error) {
-      if (lock.#ended !== undefined) return undefined;
+      if (lock.ended !== undefined) return undefined;
       lock.#closeFiles();
       await host.files.unlink(path).catch(() => {});
       throw error;
@@ -175,7 +174,7 @@ export class FolderLock implements RevocableLock {
   }
 
   #scheduleBeat(): void {
-    if (this.#ended !== undefined) return;
+    if (this.ended !== undefined) return;
     this.#timer = backgroundTimeout(() => {
       const next = () => this.#scheduleBeat();
       this.#isBeatDue = true;
@@ -185,32 +184,36 @@ export class FolderLock implements RevocableLock {
 
   /** Checks that the lock is held. Returns undefined if it could confirm that synchronously. Rejects with `taken` if it is lost. */
   confirm(): Promise<void> | undefined {
-    this.#burstReads = 0;
+    this.#lease.endBurst();
     return this.#check();
   }
 
   #check(): Promise<void> | undefined {
-    if (this.#ended !== undefined) return failed(this.#ended);
-    const began = { elapsed: elapsedMs(), date: Date.now() };
+    if (this.ended !== undefined) return failed(this.ended);
+    const began = elapsedMs();
+    const date = Date.now();
     // A loop of reads never yields to the timer.
-    const isOverdue = began.elapsed - this.#beatAt > 1.5 * BEAT_MS;
+    const isOverdue = began - this.#beatAt > 1.5 * BEAT_MS;
     this.#isBeatDue ||= isOverdue;
     if (isOverdue || this.#slowChecks >= SLOW_CHECKS) return this.#checks.run();
     try {
-      this.#checkSync();
+      if (!this.#isUnchanged()) this.#checkSync();
     } catch (error) {
       return failed(this.#failure(error));
     }
-    this.#lease = began;
-    this.#slowChecks = elapsedMs() - began.elapsed > SLOW_MS ? this.#slowChecks + 1 : 0;
+    this.#lease.renew(began, date);
+    this.#slowChecks = elapsedMs() - began > SLOW_MS ? this.#slowChecks + 1 : 0;
     return undefined;
   }
 
   confirmRead(): Promise<void> | undefined {
-    const { elapsed, date } = this.#lease;
-    const isRecent = elapsedMs() - elapsed < LEASE_MS && Date.now() - date <= LEASE_MS && this.#ended === undefined;
-    this.#burstReads = isRecent && this.#burstReads < LEASED_READS.last ? this.#burstReads + 1 : 0;
-    return this.#burstReads >= LEASED_READS.first ? undefined : this.#check();
+    return this.ended === undefined && this.#lease.covers() ? undefined : this.#check();
+  }
+
+  /** The check before an append. A successor seals the file, so a late one does no harm. */
+  confirmAppend(): Promise<void> | undefined {
+    this.#lease.endBurst();
+    return this.confirmRead();
   }
 
   /** Resolves once the read lease of a former owner has expired. It uses no timer, which a test runner may have faked. */
@@ -220,25 +223,36 @@ export class FolderLock implements RevocableLock {
     }
   }
 
-  /** Each check opens the file by its path: only that makes a network file system revalidate its caches. */
-  #checkSync(): void {
+  /** Whether the attributes prove that a full check would succeed again. */
+  #isUnchanged(): boolean {
+    if (!this.#change.isSettled) return false;
     const { syncFiles } = this.host;
+    const file = syncFiles.statSync(this.path);
+    const isSame = file.ctimeMs === this.#change.ctimeMs && isSameFile(file, this.#file);
+    return isSame && isSameFile(syncFiles.statSync(this.#entriesPath), this.#entries);
+  }
+
+  /** Opens the file by its path: only that makes a network file system revalidate its caches. */
+  #checkSync(): void {
+    const { isLocal, syncFiles } = this.host;
+    const began = elapsedMs();
     const fd = syncFiles.openSync(this.path, 'r');
     try {
       const length = syncFiles.readSync(fd, this.#buffer, 0, this.#buffer.length, 0);
-      this.#verify(
-        this.#buffer.subarray(0, length),
-        syncFiles.fstatSync(fd),
-        syncFiles.statSync(this.#entriesPath),
-        this.#isBeatDue,
-      );
+      const file = syncFiles.fstatSync(fd);
+      this.#verify(this.#buffer.subarray(0, length), file, syncFiles.statSync(this.#entriesPath), this.#isBeatDue);
+      const { ctimeMs } = file;
+      // Some file systems store whole seconds.
+      if (!isLocal || ctimeMs % 1000 === 0) return;
+      if (ctimeMs !== this.#change.ctimeMs) this.#change = { ctimeMs, seenAt: elapsedMs(), isSettled: false };
+      else this.#change.isSettled = began - this.#change.seenAt > TICK_MS;
     } finally {
       syncFiles.closeSync(fd);
     }
   }
 
   async #checkAndBeat(): Promise<void> {
-    if (this.#ended !== undefined) throw this.#ended;
+    if (this.ended !== undefined) throw this.ended;
     const { files } = this.host;
     const beats = this.#isBeatDue;
     const openToRead = () => files.open(this.path, 'r');
@@ -291,21 +305,12 @@ export class FolderLock implements RevocableLock {
     return storageError(named(this.root), error);
   }
 
-  onLost(listener: (error: StorageError) => void): () => void {
-    const ended = this.#ended;
-    if (ended !== undefined) hostMicrotask(() => listener(ended));
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
   /** Fences this owner for good. Returns the error of all later checks. */
   lose(why: string): StorageError {
-    if (this.#ended !== undefined) return this.#ended;
-    const error = takenError(this.root, why);
-    this.#ended = error;
+    if (this.ended !== undefined) return this.ended;
+    const error = this.end(takenError(this.root, why));
     clearHostTimeout(this.#timer);
     this.#closeFiles();
-    for (const listener of this.#listeners) hostMicrotask(() => listener(error));
     return error;
   }
 
@@ -324,7 +329,7 @@ export class FolderLock implements RevocableLock {
   }
 
   async release(): Promise<void> {
-    this.#listeners.clear();
+    this.listeners.clear();
     await this.#checks.settled;
     try {
       // Before the descriptors are closed: from then on, a contender may replace the file.
@@ -336,7 +341,7 @@ export class FolderLock implements RevocableLock {
 
   /** A check needs a descriptor, and the process may have none left. This one takes that of the folder, before other code can. */
   #isHeldOnRetry(): boolean {
-    if (this.#ended !== undefined) return false;
+    if (this.ended !== undefined) return false;
     this.#closeDescriptors(this.#descriptors.splice(1));
     try {
       this.#checkSync();

@@ -1,6 +1,5 @@
 // Stands in for the lock of a directory whose disk has no room for the lock file. It excludes nobody. Instead, it detects that another process
 // has changed the entries, and takes the real lock before anything is stored. See "A full disk" in docs/internals/storage.md.
-import { hostMicrotask } from '../base/host-timers.js';
 import { SharedCheck } from '../base/shared-check.js';
 import { fromStore, ignoreFull, isFull, type StorageError } from '../base/storage-error.js';
 import type { StorageOperation } from './adapter.js';
@@ -9,6 +8,7 @@ import { entryPath, listEntries } from './folder-entries.js';
 import { readLock } from './folder-holder.js';
 import { type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
 import { busyError, type DirectoryLock, FolderLock, LOCK, named, newToken, takenError } from './folder-lock.js';
+import { LosableLock } from './folder-loss.js';
 
 const CHANGED = 'another process has changed it while the disk had no room for a lock';
 
@@ -30,7 +30,7 @@ async function shrinkReserve(host: FolderHost, root: string): Promise<void> {
   for (const key of reserved.slice(0, 2)) await host.files.unlink(entryPath(host, root, key)).catch(ignoreAbsent);
 }
 
-export class PendingLock implements DirectoryLock {
+export class PendingLock extends LosableLock implements DirectoryLock {
   readonly token = newToken();
   /** Whether the real lock is held, and nothing had changed when it was taken. */
   isAcquired = false;
@@ -42,13 +42,13 @@ export class PendingLock implements DirectoryLock {
   readonly #deleted = new Set<string>();
   /** Names are enough for a read, because every owner of a database writes under keys of its own epoch. */
   readonly #checks = new SharedCheck(() => fromStore(named(this.root), this.#compareKeys()));
-  #ended: StorageError | undefined;
-  readonly #listeners = new Set<(error: StorageError) => void>();
 
   constructor(
     private readonly host: FolderHost,
     private readonly root: string,
-  ) {}
+  ) {
+    super();
+  }
 
   /** Notes the entries that recovery has left. */
   async watch(): Promise<void> {
@@ -73,16 +73,16 @@ export class PendingLock implements DirectoryLock {
   }
 
   async #acquire(recover: () => Promise<void>): Promise<void> {
-    if (this.#ended !== undefined) throw this.#ended;
+    if (this.ended !== undefined) throw this.ended;
     if (this.#lock === undefined) {
       this.#lock = await FolderLock.take(this.host, this.root);
-      this.#lock.onLost((error) => this.#end(error));
+      this.#lock.onLost((error) => this.end(error));
     }
     try {
       await recover();
       await this.#compareFiles();
     } finally {
-      if (this.#ended !== undefined) await this.#lock.release();
+      if (this.ended !== undefined) await this.#lock.release();
     }
     await this.#lock.outlastLease();
     this.isAcquired = true;
@@ -96,7 +96,7 @@ export class PendingLock implements DirectoryLock {
   }
 
   async #compareKeys(): Promise<void> {
-    if (this.#ended !== undefined) throw this.#ended;
+    if (this.ended !== undefined) throw this.ended;
     const versions = this.#versions;
     if (versions === undefined) return;
     const keys = new Set(await allKeys(this.host, this.root));
@@ -130,6 +130,10 @@ export class PendingLock implements DirectoryLock {
     return this.isAcquired ? this.#lock!.confirmRead() : this.#checks.run();
   }
 
+  confirmAppend(): Promise<void> | undefined {
+    return this.confirm();
+  }
+
   isHeld(): Promise<boolean> {
     return Promise.resolve(this.confirm()).then(
       () => true,
@@ -141,26 +145,13 @@ export class PendingLock implements DirectoryLock {
     return this.host.files.stat(this.host.paths.join(this.root, ENTRIES)).then(() => false, isAbsent);
   }
 
-  onLost(listener: (error: StorageError) => void): () => void {
-    const ended = this.#ended;
-    if (ended !== undefined) hostMicrotask(() => listener(ended));
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
   lose(why: string): StorageError {
-    return this.#end(this.isAcquired ? this.#lock!.lose(why) : takenError(this.root, why));
-  }
-
-  #end(error: StorageError): StorageError {
-    if (this.#ended === undefined) for (const listener of this.#listeners) hostMicrotask(() => listener(error));
-    this.#ended ??= error;
-    return this.#ended;
+    return this.end(this.isAcquired ? this.#lock!.lose(why) : takenError(this.root, why));
   }
 
   async release(): Promise<void> {
-    this.#listeners.clear();
-    this.#end(takenError(this.root, 'it was closed'));
+    this.listeners.clear();
+    this.end(takenError(this.root, 'it was closed'));
     await this.#lock?.release();
   }
 }

@@ -2,7 +2,7 @@
 // and the operation. So each owner has a staging folder, creates files by renaming them out of it, and deletes files by renaming them into
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
 import { ignoreFull } from '../base/storage-error.js';
-import { writeTo } from './append-file.js';
+import { isFolder, openFile, writeAll } from './folder-files.js';
 import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder } from './folder-host.js';
 import type { DirectoryLock } from './folder-lock.js';
 
@@ -102,7 +102,7 @@ export class Staging {
   remove(path: string): Promise<void> {
     const { files, paths } = this.host;
     return this.#withTemporary(async (temporary) => {
-      if ((await files.lstat(path).catch(ignoreAbsent))?.isDirectory()) return;
+      if (await isFolder(this.host, path)) return;
       try {
         await this.lock.confirm();
         await files.rename(path, temporary);
@@ -126,8 +126,8 @@ export class Staging {
     const { O_CREAT, O_WRONLY } = files.constants;
     return this.#withTemporary(async () => {
       // Truncating it would make ext4 write it to the disk each time.
-      const file = await files.open(paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
-      await writeTo(file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
+      const file = await openFile(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
+      await writeAll(this.host, file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
     });
   }
 
@@ -151,12 +151,12 @@ export class Staging {
   }
 
   async #writeDurably(path: string, bytes: Uint8Array): Promise<void> {
-    const { files, isConfined } = this.host;
+    const { files, writesThrough } = this.host;
     const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
-    const file = await files.open(path, isConfined ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
+    const file = await openFile(this.host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
     try {
-      await writeTo(file, bytes);
-      if (!isConfined && bytes.length > 0) await file.sync();
+      await writeAll(this.host, file, bytes);
+      if (!writesThrough && bytes.length > 0) await file.sync();
     } finally {
       await file.close();
     }

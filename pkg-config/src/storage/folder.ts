@@ -1,12 +1,13 @@
-import type { FileHandle } from 'node:fs/promises';
 import { Queue } from '../base/queue.js';
 import { fromStore, isFull, StorageError, storageError } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 import { AppendFile } from './append-file.js';
+import { AppendPace } from './append-pace.js';
 import { readInto } from './direct-read.js';
 import { ENTRIES, nameOf, textOf } from './file-names.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
-import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
+import { type OpenFile, openFile } from './folder-files.js';
+import { codeOf, type FolderHost, hostOf, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
 import { type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
@@ -40,7 +41,9 @@ export class Folder implements StorageAdapter {
   /** There is one file that grows, and one journal of batches. Neither waits for the other. */
   readonly #appends = new Queue();
   readonly #batches = new Queue();
+  readonly #pace = new AppendPace();
   #preallocates = true;
+  #simulated: FolderHost | undefined;
   /** Keys whose files end in zeros that could not be removed. */
   readonly #padded = new Set<string>();
 
@@ -63,16 +66,18 @@ export class Folder implements StorageAdapter {
     if (typeof directory !== 'string' || directory === '') {
       throw new TypeError('DirectoryStorage.open() expects a directory path');
     }
-    const host = simulated ?? (await realHost());
+    let host = simulated ?? (await realHost());
     const { paths } = host;
     const root = paths.resolve(directory);
     await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
       const { reason } = storageError(root, cause);
       throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
     });
+    if (simulated === undefined) host = hostOf(host, [root, paths.join(root, ENTRIES)]);
     const lock = await fromStore(named(root), takeOrDefer(host, root));
     const storage = new Folder(host, root, lock);
     storage.#preallocates = preallocates;
+    storage.#simulated = simulated;
     try {
       await storage.#confirmed(storage.#recover());
       await (lock instanceof PendingLock ? storage.#confirmed(lock.watch()) : lock.outlastLease());
@@ -85,7 +90,7 @@ export class Folder implements StorageAdapter {
 
   /** Opens the same directory again, once this is closed. */
   reopen(): Promise<Folder> {
-    return Folder.open(this.#root, this.#preallocates, this.#host);
+    return Folder.open(this.#root, this.#preallocates, this.#simulated);
   }
 
   get [revocableLock](): DirectoryLock {
@@ -179,10 +184,12 @@ export class Folder implements StorageAdapter {
   async #grow(key: string, bytes: Uint8Array): Promise<void> {
     try {
       if (this.#pending !== undefined) await this.#pending.acquire([{ key, value: bytes }], () => this.#recover());
-      await this.#lock.confirm();
+      const confirming = this.#lock.confirmAppend();
+      if (confirming !== undefined) await confirming;
       const file = this.#growing?.key === key ? this.#growing.file : undefined;
       if (file?.isIntact() === false) throw this.#lock.lose('its journal was deleted or replaced');
-      await (file?.append(bytes) ?? this.#beginGrowing(key, bytes));
+      if (file === undefined) await this.#beginGrowing(key, bytes);
+      else await this.#pace.run(bytes.length, (blocks) => file.append(bytes, blocks));
     } catch (error) {
       if (isFull(error)) await this.#endGrowing().catch(() => {});
       await this.#lock.confirm();
@@ -195,9 +202,8 @@ export class Folder implements StorageAdapter {
     await this.#endGrowing();
     const place = this.#place(key);
     if (this.#padded.has(key)) throw new Error(`${place} could not be truncated`);
-    const { syncFiles, writesThrough } = this.#host;
-    const { O_DSYNC, O_SYNC, O_WRONLY } = this.#files.constants;
-    const open = () => this.#files.open(place, O_WRONLY | (writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
+    const { O_DSYNC, O_RDWR, O_SYNC } = this.#files.constants;
+    const open = () => openFile(this.#host, place, O_RDWR | (this.#host.writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
     await this.#staging.announceAppends(key);
     let isNew = false;
     const handle = await open().catch(async (error) => {
@@ -206,13 +212,12 @@ export class Folder implements StorageAdapter {
       isNew = true;
       return open();
     });
-    const file = new AppendFile(syncFiles, handle, place, { writesThrough, preallocates: this.#preallocates });
+    const file = new AppendFile(this.#host, handle, place, this.#preallocates);
     this.#growing = { key, file };
     try {
       // The file may be a successor's.
       await this.#lock.confirm();
-      await file.append(bytes);
-      await this.#flushFolder(this.#paths.dirname(place));
+      await Promise.all([file.append(bytes), this.#flushFolder(this.#paths.dirname(place))]);
     } catch (error) {
       // The file's name is not durable yet, so the next append must come here again.
       await this.#endGrowing().catch(() => {});
@@ -370,9 +375,9 @@ export class Folder implements StorageAdapter {
   /** A rename is only durable once its folder is. Some systems refuse to open folders, and need no flush; nor does one that is gone. */
   async #flushFolder(folder: string): Promise<void> {
     if (this.#host.isConfined) return;
-    let handle: FileHandle | undefined;
+    let handle: OpenFile | undefined;
     try {
-      handle = await this.#files.open(folder, 'r');
+      handle = await openFile(this.#host, folder, 'r');
       await handle.sync();
     } catch (error) {
       if (!['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'ENOENT'].includes(codeOf(error))) throw error;

@@ -1,0 +1,156 @@
+// The system calls of a directory's commits and checks, on a simulated machine in virtual time.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Machine } from '../../support/fake-machine.mjs';
+import { systemError, Volume } from '../../support/fake-volume.mjs';
+import { host } from '../model/host.mjs';
+import { load } from '../support/compiled.mjs';
+
+// Imported after the virtual timers are installed.
+const { Folder } = await load('storage/folder.js');
+const { lockOf } = await load('storage/revocable-lock.js');
+
+const [ROOT, LOCK, LOG] = ['/data', '/data/LOCK', '/data/entries/db/log'];
+const TAKEN = { reason: 'taken' };
+const ones = (length) => new Uint8Array(length).fill(1);
+
+async function repeat(count, step) {
+  for (let done = 0; done < count; done += 1) await step();
+}
+
+/** Runs a scenario on a local volume, after `appends` appends of one byte. */
+function simulate({ platform, callMs = 0.1, appends = 300 }, scenario) {
+  host.reset(0);
+  const volume = new Volume();
+  const machine = new Machine(volume, { name: 'a', platform, isLocal: true, wait: () => host.sleep(callMs) });
+  const owner = machine.spawn();
+  let calls = [];
+  owner.onCall = (name) => void calls.push(name);
+  for (const [name, call] of Object.entries(owner.syncFiles).filter(([name]) => name.endsWith('Sync'))) {
+    owner.syncFiles[name] = (...args) => {
+      calls.push(name);
+      return call(...args);
+    };
+  }
+  const callsOf = async (work, pattern = /./) => {
+    calls = [];
+    await work();
+    return calls.filter((name) => pattern.test(name));
+  };
+  const run = async () => {
+    // The lock's timestamp must not be a whole second, and must be older than a tick.
+    await host.sleep(5);
+    const storage = await Folder.open(ROOT, true, owner);
+    await host.sleep(50);
+    const append = (length = 1) => storage.append('db/log', ones(length));
+    await repeat(appends, append);
+    const openAgain = () => Folder.open(ROOT, true, machine.spawn());
+    await scenario({ volume, machine, owner, storage, lock: lockOf(storage), append, callsOf, openAgain });
+  };
+  return host.until(run());
+}
+
+test('a commit of a lone writer is one blocking write, and a check of the journal and the lock', () =>
+  simulate({}, async ({ append, callsOf }) => {
+    assert.deepEqual(await callsOf(append), ['readlinkSync', 'readSync', 'writeSync', 'statSync', 'statSync']);
+  }));
+
+test('a file takes three calls through the thread pool, and a new journal five', () =>
+  simulate({}, async ({ storage, callsOf }) => {
+    const hopsOf = (work) => callsOf(work, /(?<!Sync)$/);
+    assert.deepEqual(await hopsOf(() => storage.put('db/segment', ones(9))), ['write', 'rename', 'sync']);
+    assert.deepEqual(await hopsOf(() => storage.delete('db/segment')), ['rename', 'unlink', 'rmdir']);
+    assert.deepEqual(await hopsOf(() => storage.append('db/next', ones(9))), ['truncate', 'write', 'rename', 'write', 'sync']);
+  }));
+
+test('a blocking append lets the event loop turn', () =>
+  simulate({}, async ({ append }) => {
+    let hasTurned = false;
+    setImmediate(() => (hasTurned = true));
+    await append();
+    assert.ok(hasTurned);
+  }));
+
+test('appends to a slow disk never block', () =>
+  simulate({ callMs: 2, appends: 1 }, async ({ append, callsOf }) => {
+    assert.deepEqual(await callsOf(() => repeat(100, append), /writeSync/), []);
+  }));
+
+test('appends stop blocking after a stall, and resume later', () =>
+  simulate({}, async ({ owner, append, callsOf }) => {
+    owner.onBlockingCall = () => (host.elapsed += 50);
+    assert.equal((await callsOf(() => repeat(200, append), /writeSync/)).length, 1);
+    owner.onBlockingCall = () => {};
+    await repeat(100, append);
+    assert.deepEqual(await callsOf(append, /write/), ['writeSync']);
+  }));
+
+test('appends rarely block while the process has other work', () =>
+  simulate({}, async ({ append, callsOf }) => {
+    const appendBesideWork = () => {
+      setImmediate(() => (host.elapsed += 0.3));
+      return append();
+    };
+    assert.ok((await callsOf(() => repeat(100, appendBesideWork), /writeSync/)).length < 15);
+  }));
+
+test('large appends neither block nor preallocate', () =>
+  simulate({ appends: 0 }, async ({ volume, append, callsOf }) => {
+    assert.deepEqual(await callsOf(() => repeat(50, () => append(20_000)), /writeSync/), []);
+    assert.equal(volume.get(LOG).size, 50 * 20_000);
+  }));
+
+for (const [platform, flush] of Object.entries({ linux: 'write', darwin: 'datasync' })) {
+  test(`blocking appends survive a power failure: ${platform}`, () =>
+    simulate({ platform }, async ({ volume, machine, openAgain }) => {
+      machine.reboot();
+      volume.losePower({ below: () => 0 });
+      assert.deepEqual((await (await openAgain()).get('db/log')).filter(Boolean), ones(300));
+    }));
+
+  test(`a blocking append is rejected if its flush fails, or the lock is lost during it: ${platform}`, () =>
+    simulate({ platform }, async ({ volume, owner, append }) => {
+      owner.onBlockingCall = (name) => {
+        if (name === flush) throw systemError('EIO');
+      };
+      await assert.rejects(append(), { reason: 'failed' });
+      owner.onBlockingCall = (name) => name === flush && volume.remove(LOCK);
+      await assert.rejects(append(), TAKEN);
+    }));
+}
+
+test('sustained reads take one check per lease, and none is confirmed once a successor is open', () =>
+  simulate({}, async ({ volume, lock, callsOf, openAgain }) => {
+    const read = () => {
+      host.elapsed += 0.02;
+      assert.equal(lock.confirmRead(), undefined);
+    };
+    assert.deepEqual(await callsOf(() => repeat(525, read)), new Array(2 * 10).fill('statSync'));
+    volume.remove(LOCK);
+    await openAgain();
+    await assert.rejects(async () => lock.confirmRead(), TAKEN);
+  }));
+
+function replace(volume, path) {
+  const copy = volume.copy(path);
+  volume.remove(path);
+  volume.restore(copy);
+}
+
+const LOSSES = {
+  'a deleted lock': (volume) => volume.remove(LOCK),
+  'a replaced lock': (volume) => replace(volume, LOCK),
+  'an overwritten lock': (volume) => volume.get(LOCK).write(ones(4), 0),
+  'replaced entries': (volume) => replace(volume, `${ROOT}/entries`),
+};
+
+for (const [name, lose] of Object.entries(LOSSES)) {
+  test(`after a pause, a read checks attributes only, and the next one notices ${name}`, () =>
+    simulate({}, async ({ volume, lock, callsOf }) => {
+      await host.sleep(20);
+      assert.deepEqual(await callsOf(() => lock.confirmRead()), ['statSync', 'statSync']);
+      lose(volume);
+      await assert.rejects(async () => lock.confirmRead(), TAKEN);
+    }));
+}
