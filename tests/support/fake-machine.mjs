@@ -177,7 +177,7 @@ class Process {
     // In two parts, so that a power failure can tear it.
     inode.write(bytes.subarray(offset, offset + half), start);
     inode.write(bytes.subarray(offset + half, offset + length), start + half);
-    if (position === undefined) descriptor.position += length;
+    if (typeof position !== 'number') descriptor.position += length;
     if (descriptor.flags & O_DSYNC) this.machine.volume.flush(inode);
     descriptor.stat = this.machine.refresh(descriptor.path, inode);
     return length;
@@ -219,6 +219,14 @@ class Process {
     return found;
   }
 
+  #rmdir(path) {
+    this.#checkAlive();
+    const { volume } = this.machine;
+    if (volume.get(path).children.size > 0) throw systemError('ENOTEMPTY', path);
+    this.machine.forget(path);
+    volume.remove(path);
+  }
+
   #files() {
     const { machine } = this;
     const { volume } = machine;
@@ -247,10 +255,7 @@ class Process {
       link: (from, to) => volume.link(to, volume.get(from)),
       unlink,
       rm: (path) => volume.find(path) && unlink(path),
-      rmdir(path) {
-        if (volume.get(path).children.size > 0) throw systemError('ENOTEMPTY', path);
-        unlink(path);
-      },
+      rmdir: (path) => this.#rmdir(path),
       rename(from, to) {
         for (const path of [from, to]) machine.forget(path);
         volume.rename(from, to);
@@ -286,6 +291,7 @@ class Process {
       writeSync: blocking('write', write),
       fdatasyncSync: blocking('datasync', flush),
       fstatSync: (fd) => (machine.isLocal ? this.#descriptor(fd).inode.stat() : this.#descriptor(fd).stat),
+      rmdirSync: (path) => this.#rmdir(path),
       lstatSync: (path) => machine.stat(path),
       readlinkSync: (link) => {
         const { path, inode } = this.#descriptor(Number(posix.basename(link)));

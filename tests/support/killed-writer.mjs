@@ -69,5 +69,6 @@ if (process.argv[1] === import.meta.filename) {
   const db = await Snowglobe.open({ storage: { directory } });
   if ((await db.listTables({})).TableNames.length === 0) await db.createTable(TABLE);
   const doc = db.documentClient();
-  await Promise.all(Array.from({ length: WORKERS }, (_, worker) => work(doc, round, worker)));
+  // A lone writer's commits are synchronous if the disk is fast.
+  await Promise.all(Array.from({ length: round % 8 === 1 ? 1 : WORKERS }, (_, worker) => work(doc, round, worker)));
 }

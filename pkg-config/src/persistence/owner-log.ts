@@ -25,6 +25,9 @@ import { voids } from './recovery.js';
 import { Reserve } from './reserve.js';
 import { type ListedSegment, Segments } from './segments.js';
 
+/** Leaves one of Node's four threads for file operations to the commits. */
+const CONCURRENT_DELETES = 3;
+
 export class OwnerLog implements CommitLog {
   readonly fencing: Fencing;
   readonly segments: Segments;
@@ -135,11 +138,22 @@ export class OwnerLog implements CommitLog {
   async #delete(keys: string[]): Promise<void> {
     const { storage } = this;
     // A directory's batch takes three fsyncs. If a power failure undoes a plain deletion, the next owner repeats it.
-    if (this.#isRoutine && lockOf(storage) !== undefined) for (const key of keys.reverse()) await storage.delete(key);
+    if (this.#isRoutine && lockOf(storage) !== undefined) await this.#deleteEach([...keys]);
     else await this.#batches.run(() => storage.batch(keys.map((key) => ({ key }))));
     for (const key of keys) {
       this.#journal.keys.delete(key);
       this.#roots.delete(key);
+    }
+  }
+
+  /** Takes the keys from the end. The order matters for roots, and for leftovers until a catalog lists them. */
+  async #deleteEach(keys: string[]): Promise<void> {
+    while (keys.length > 0) {
+      const isOrdered = this.#rootKey === undefined || this.#roots.has(keys.at(-1)!);
+      const deletes = keys.splice(isOrdered ? -1 : -CONCURRENT_DELETES).map((key) => this.storage.delete(key));
+      // None may outlive a failure.
+      await Promise.allSettled(deletes);
+      await Promise.all(deletes);
     }
   }
 

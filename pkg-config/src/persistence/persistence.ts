@@ -213,7 +213,8 @@ export class Persistence<Engine extends StoredEngine> {
   #isBehind(): boolean {
     const now = elapsedMs();
     this.#behindSince = Math.min(this.#behindSince, now);
-    return now - this.#behindSince > BEHIND_MS;
+    // In a page that unloads, the wait would never end, and its remaining writes would be lost.
+    return now - this.#behindSince > BEHIND_MS && !this.#unload.isUnloaded;
   }
 
   #checkOwnership(): Promise<void> | undefined {

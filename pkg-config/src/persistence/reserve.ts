@@ -1,7 +1,7 @@
 // Holds space in a storage for the time when it is full. The values are random, so that no compression or deduplication frees it.
 
 import { hex } from '../storage/keys.js';
-import { getValue, type JournalStorage, storedKeys } from '../storage/values.js';
+import { getValue, type JournalStorage, putDeferred, storedKeys } from '../storage/values.js';
 import { reasonOf } from './driver.js';
 
 const PIECE_BYTES = 512 * 1024;
@@ -102,7 +102,8 @@ export class Reserve {
   /** Returns false if the storage is full. */
   async #put(number: number, value: Uint8Array): Promise<boolean> {
     try {
-      await this.storage.put(this.#key(number), value);
+      const key = this.#key(number);
+      await (number === 0 ? this.storage.put(key, value) : putDeferred(this.storage, key, value));
       return true;
     } catch (error) {
       if (reasonOf(error) === 'full') return false;

@@ -7,11 +7,13 @@ import type { DirectSource, Location } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { isDirect, readInto } from '../storage/direct-read.js';
 import { partKey, segmentKey, segmentName, segmentPrefix } from '../storage/keys.js';
-import { getValue, type RangeReader, rangeReader, storedKeys } from '../storage/values.js';
+import { getValue, putDeferred, type RangeReader, rangeReader, storedKeys } from '../storage/values.js';
 import type { StorageHealth } from './storage-health.js';
 
 /** A random read of this size costs little more than one of a single block, and Deno KV accepts it. */
 const PART_BYTES = 60 * 1024;
+/** For a single owner's custom adapter without a size limit. The built-in storages that bill for each value have one, or are shared. */
+const SMALL_PART_BYTES = 16 * 1024;
 /** Deno KV takes 800 KB in one batch. */
 const BATCH_BYTES = 8 * PART_BYTES;
 
@@ -50,7 +52,8 @@ export class Segments implements SegmentSource {
   ) {
     this.#readRange = rangeReader(storage);
     const { maxValueBytes = Number.POSITIVE_INFINITY } = storage;
-    const limit = Math.floor(this.#readRange === undefined ? Math.min(PART_BYTES, maxValueBytes) : maxValueBytes);
+    const part = storage.maxValueBytes === undefined && storage.create === undefined ? SMALL_PART_BYTES : PART_BYTES;
+    const limit = Math.floor(this.#readRange === undefined ? Math.min(part, maxValueBytes) : maxValueBytes);
     this.partBytes = limit < 2 ** 32 ? limit : 0;
   }
 
@@ -63,9 +66,9 @@ export class Segments implements SegmentSource {
   async write(location: Location, bytes: Uint8Array): Promise<void> {
     const partBytes = location[4] || bytes.length;
     const parts = this.keys(location).map((key, at) => ({ key, value: bytes.subarray(at * partBytes, (at + 1) * partBytes) }));
-    if (parts.length === 1) return this.storage.put(parts[0]!.key, bytes);
+    if (parts.length === 1) return putDeferred(this.storage, parts[0]!.key, bytes);
     while (parts.length > 0)
-      await this.storage.batch(parts.splice(0, Math.ceil(BATCH_BYTES / Math.max(partBytes, PART_BYTES))));
+      await this.storage.batch(parts.splice(0, Math.ceil(BATCH_BYTES / Math.max(partBytes, SMALL_PART_BYTES))));
   }
 
   async read(read: Float64Array): Promise<Uint8Array> {

@@ -23,6 +23,10 @@ export class UnloadWatcher {
     this.#listeners = [onPageLeft(unload), onPageRestored(restore)];
   }
 
+  get isUnloaded(): boolean {
+    return this.#isUnloaded;
+  }
+
   /** To be called after anything that may have changed the state. */
   touch(): void {
     this.#quietMicrotasks = 0;

@@ -4,6 +4,7 @@ import { type FolderHost, ignoreAbsent } from './folder-host.js';
 
 export interface OpenFile {
   readonly fd: number;
+  write(bytes: Uint8Array, at: number): Promise<{ bytesWritten: number }>;
   sync(): Promise<void>;
   datasync(): Promise<void>;
   truncate(length: number): Promise<void>;
@@ -19,6 +20,9 @@ export async function openFile(host: FolderHost, path: string, flags: string | n
   const { syncFiles } = host;
   const file = {
     fd: syncFiles.openSync(path, flags),
+    write: async (bytes: Uint8Array, at: number): Promise<{ bytesWritten: number }> => ({
+      bytesWritten: await writeSome(host, file, bytes, at, null),
+    }),
     sync: (): Promise<void> => promised((done) => syncFiles.fsync(file.fd, done)),
     datasync: (): Promise<void> => promised((done) => syncFiles.fdatasync(file.fd, done)),
     truncate: (length: number): Promise<void> => promised((done) => syncFiles.ftruncate(file.fd, length, done)),
@@ -33,13 +37,31 @@ export async function openFile(host: FolderHost, path: string, flags: string | n
 }
 
 /** Writes `bytes` from `at` on, and returns how many were written. The callback API is measurably faster than `FileHandle.write`. */
-export const writeSome = (host: FolderHost, file: OpenFile, bytes: Uint8Array, at: number, position: number): Promise<number> =>
-  promised((done) => host.syncFiles.write(file.fd, bytes, at, bytes.length - at, position, done));
+export const writeSome = (
+  host: FolderHost,
+  file: OpenFile,
+  bytes: Uint8Array,
+  at: number,
+  position: number | null,
+): Promise<number> => promised((done) => host.syncFiles.write(file.fd, bytes, at, bytes.length - at, position, done));
 
-/** Writes all bytes at the start of a file. */
-export async function writeAll(host: FolderHost, file: OpenFile, bytes: Uint8Array): Promise<void> {
-  if (!ArrayBuffer.isView(bytes)) throw new TypeError('a value must be a Uint8Array');
-  for (let at = 0; at < bytes.length; ) at += await writeSome(host, file, bytes, at, at);
+/** Writes all bytes at the file's position. */
+export async function writeTo(file: OpenFile, bytes: Uint8Array): Promise<void> {
+  if (bytes.byteLength === 0) return;
+  let at = 0;
+  // At least once, so that an invalid value is rejected.
+  do at += (await file.write(bytes, at)).bytesWritten;
+  while (at < bytes.length);
+}
+
+/** Removes a folder if it is empty, and returns whether it has. */
+export async function removeFolder(host: FolderHost, path: string): Promise<boolean> {
+  try {
+    await (host.isLocal ? host.syncFiles.rmdirSync(path) : host.files.rmdir(path));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export async function isFolder(host: FolderHost, path: string): Promise<boolean | undefined> {

@@ -2,7 +2,7 @@
 // and the operation. So each owner has a staging folder, creates files by renaming them out of it, and deletes files by renaming them into
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
 import { ignoreFull } from '../base/storage-error.js';
-import { isFolder, openFile, writeAll } from './folder-files.js';
+import { isFolder, openFile, writeTo } from './folder-files.js';
 import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder } from './folder-host.js';
 import type { DirectoryLock } from './folder-lock.js';
 
@@ -127,7 +127,7 @@ export class Staging {
     return this.#withTemporary(async () => {
       // Truncating it would make ext4 write it to the disk each time.
       const file = await openFile(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
-      await writeAll(this.host, file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
+      await writeTo(file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
     });
   }
 
@@ -155,7 +155,7 @@ export class Staging {
     const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
     const file = await openFile(this.host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
     try {
-      await writeAll(this.host, file, bytes);
+      await writeTo(file, bytes);
       if (!writesThrough && bytes.length > 0) await file.sync();
     } finally {
       await file.close();

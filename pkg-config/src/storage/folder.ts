@@ -6,13 +6,14 @@ import { AppendPace } from './append-pace.js';
 import { readInto } from './direct-read.js';
 import { ENTRIES, nameOf, textOf } from './file-names.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
-import { type OpenFile, openFile } from './folder-files.js';
+import { type OpenFile, openFile, removeFolder } from './folder-files.js';
 import { codeOf, type FolderHost, hostOf, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
 import { type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
 import { OpenFiles } from './open-files.js';
 import { revocableLock } from './revocable-lock.js';
+import { deferredPut } from './values.js';
 
 /**
  * What a `DirectoryStorage` does. Each value is a file. It is written and flushed under another name, then renamed, so a crash
@@ -46,6 +47,8 @@ export class Folder implements StorageAdapter {
   #simulated: FolderHost | undefined;
   /** Keys whose files end in zeros that could not be removed. */
   readonly #padded = new Set<string>();
+  /** The folder of each deferred put whose name may not be durable yet. */
+  readonly #unflushed = new Set<{ readonly folder: string }>();
 
   private constructor(host: FolderHost, root: string, lock: DirectoryLock) {
     this.#host = host;
@@ -117,6 +120,10 @@ export class Folder implements StorageAdapter {
 
   put(key: string, value: Uint8Array): Promise<void> {
     return this.#confirmed(this.#change([{ key, value }], () => this.#write(key, value)));
+  }
+
+  [deferredPut](key: string, value: Uint8Array): Promise<void> {
+    return this.#confirmed(this.#change([{ key, value }], () => this.#write(key, value, true)));
   }
 
   append(key: string, bytes: Uint8Array): Promise<void> {
@@ -285,11 +292,21 @@ export class Folder implements StorageAdapter {
     }
   }
 
-  async #write(key: string, value: Uint8Array): Promise<void> {
+  async #write(key: string, value: Uint8Array, isDeferred = false): Promise<void> {
     if (this.#unfinished !== undefined) await this.#batches.run(() => this.#finishBatch());
+    if (!isDeferred) await this.#flushDeferred();
     const place = this.#place(key);
     await this.#unlinking(key, () => this.#staging.write(place, value, () => this.#openFiles.evict(key)));
-    await this.#flushFolder(this.#paths.dirname(place));
+    const folder = this.#paths.dirname(place);
+    if (isDeferred) this.#unflushed.add({ folder });
+    else await this.#flushFolder(folder);
+  }
+
+  async #flushDeferred(): Promise<void> {
+    const puts = [...this.#unflushed];
+    for (const folder of new Set(puts.map((put) => put.folder))) await this.#flushFolder(folder);
+    // Only now, because a concurrent put depends on them too.
+    for (const put of puts) this.#unflushed.delete(put);
   }
 
   #unlink(key: string): Promise<void> {
@@ -308,6 +325,7 @@ export class Folder implements StorageAdapter {
 
   async #writeAll(operations: readonly StorageOperation[]): Promise<void> {
     await this.#finishBatch();
+    await this.#flushDeferred();
     await this.#lock.confirm();
     const journal: { put: string[]; delete: string[] } = { put: [], delete: [] };
     for (const { key, value } of operations) (value === undefined ? journal.delete : journal.put).push(key);
@@ -410,11 +428,7 @@ export class Folder implements StorageAdapter {
   async #forgetEmpty(folder: string): Promise<void> {
     if (folder === this.#paths.join(this.#root, ENTRIES)) return;
     await this.#lock.confirm();
-    const isGone = await this.#files.rmdir(folder).then(
-      () => true,
-      () => false,
-    );
-    if (isGone) await this.#forgetEmpty(this.#paths.dirname(folder));
+    if (await removeFolder(this.#host, folder)) await this.#forgetEmpty(this.#paths.dirname(folder));
   }
 
   #place(key: string): string {

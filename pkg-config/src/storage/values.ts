@@ -7,11 +7,19 @@ import { DELETED_TOGETHER, isKeyOf, partKey } from './keys.js';
 /** The part size for a storage without a limit. It is bounded because each part is in memory twice while it is written. */
 export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
 
-/** An adapter with a setting that only built-in adapters have. */
+export const deferredPut = Symbol('deferredPut');
+
+/** An adapter with members that only built-in adapters have. */
 export interface JournalStorage extends StorageAdapter {
   /** If set, a longer journal value is divided into parts of this size, which one batch stores. */
   readonly journalPartBytes?: number;
+  /** Like `put`, but a power failure may undo it until the next `put` or `batch` takes effect. */
+  [deferredPut]?(key: string, value: Uint8Array): Promise<void>;
 }
+
+/** Stores a value that only counts once a later `put` refers to it. */
+export const putDeferred = (storage: JournalStorage, key: string, value: Uint8Array): Promise<void> =>
+  deferredPut in storage ? storage[deferredPut]!(key, value) : storage.put(key, value);
 
 /** Stores a value, in parts if it is long. The first part is written last, so its presence implies that all parts are stored. */
 export async function putWhole(storage: StorageAdapter, key: string, value: Uint8Array): Promise<void> {

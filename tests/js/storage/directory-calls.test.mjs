@@ -4,12 +4,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Machine } from '../../support/fake-machine.mjs';
 import { systemError, Volume } from '../../support/fake-volume.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
 
+host.installImmediates();
+/** The time for which synchronous code has run. */
+let blockedMs = 0;
+performance.now = () => host.elapsed + blockedMs;
+
 // Imported after the virtual timers are installed.
+const { ID_TABLE } = await import('../../support/storage.mjs');
+const { Snowglobe } = await load('entries/node.js');
 const { Folder } = await load('storage/folder.js');
 const { lockOf } = await load('storage/revocable-lock.js');
+const { putDeferred } = await load('storage/values.js');
 
 const [ROOT, LOCK, LOG] = ['/data', '/data/LOCK', '/data/entries/db/log'];
 const TAKEN = { reason: 'taken' };
@@ -22,6 +31,7 @@ async function repeat(count, step) {
 /** Runs a scenario on a local volume, after `appends` appends of one byte. */
 function simulate({ platform, callMs = 0.1, appends = 300 }, scenario) {
   host.reset(0);
+  blockedMs = 0;
   const volume = new Volume();
   const machine = new Machine(volume, { name: 'a', platform, isLocal: true, wait: () => host.sleep(callMs) });
   const owner = machine.spawn();
@@ -60,8 +70,39 @@ test('a file takes three calls through the thread pool, and a new journal five',
   simulate({}, async ({ storage, callsOf }) => {
     const hopsOf = (work) => callsOf(work, /(?<!Sync)$/);
     assert.deepEqual(await hopsOf(() => storage.put('db/segment', ones(9))), ['write', 'rename', 'sync']);
-    assert.deepEqual(await hopsOf(() => storage.delete('db/segment')), ['rename', 'unlink', 'rmdir']);
+    assert.deepEqual(await hopsOf(() => storage.delete('db/segment')), ['rename', 'unlink']);
     assert.deepEqual(await hopsOf(() => storage.append('db/next', ones(9))), ['truncate', 'write', 'rename', 'write', 'sync']);
+  }));
+
+test('segments share one flush of their folder, which precedes the root even if it fails at first', () =>
+  simulate({ appends: 0 }, async ({ owner, storage, callsOf }) => {
+    const putSegments = () => Promise.all([1, 2, 3].map((name) => putDeferred(storage, `db/segment/${name}`, ones(9))));
+    assert.deepEqual(await callsOf(putSegments, /^sync/), []);
+    owner.onCall = (name) => name === 'sync' && Promise.reject(systemError('EIO'));
+    await assert.rejects(storage.put('db/root', ones(9)), { reason: 'failed' });
+    assert.equal(await storage.get('db/root'), undefined);
+    const calls = [];
+    owner.onCall = (name, path) => void calls.push(name === 'sync' ? path : name);
+    await storage.put('db/root', ones(9));
+    assert.deepEqual(calls, [`${ROOT}/entries/db/segment`, 'write', 'rename', `${ROOT}/entries/db`]);
+  }));
+
+test('a database flushes once per commit, also for separate tasks, and its segment folder once per checkpoint', () =>
+  simulate({ platform: 'darwin', appends: 0 }, async ({ owner, storage, callsOf }) => {
+    const db = await Snowglobe.open({ storage });
+    await db.createTable(ID_TABLE);
+    let id = 0;
+    const put = (text = '') => db.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id: id++, text } });
+    await repeat(40, put);
+    assert.deepEqual(await callsOf(put, /sync/), ['fdatasyncSync']);
+    const putInTasks = () => Promise.all(Array.from({ length: 32 }, () => new Promise(setImmediate).then(put)));
+    assert.equal((await callsOf(putInTasks, /sync/)).length, 2);
+
+    const flushed = [];
+    owner.onCall = (name, path) => void (name === 'sync' && flushed.push(path));
+    await repeat(12, () => put(incompressibleString(50_000)));
+    await db.close();
+    assert.equal(flushed.filter((path) => path.endsWith('/segment')).length, 1);
   }));
 
 test('a blocking append lets the event loop turn', () =>
@@ -79,7 +120,7 @@ test('appends to a slow disk never block', () =>
 
 test('appends stop blocking after a stall, and resume later', () =>
   simulate({}, async ({ owner, append, callsOf }) => {
-    owner.onBlockingCall = () => (host.elapsed += 50);
+    owner.onBlockingCall = () => (blockedMs += 50);
     assert.equal((await callsOf(() => repeat(200, append), /writeSync/)).length, 1);
     owner.onBlockingCall = () => {};
     await repeat(100, append);
@@ -89,7 +130,7 @@ test('appends stop blocking after a stall, and resume later', () =>
 test('appends rarely block while the process has other work', () =>
   simulate({}, async ({ append, callsOf }) => {
     const appendBesideWork = () => {
-      setImmediate(() => (host.elapsed += 0.3));
+      setImmediate(() => (blockedMs += 0.3));
       return append();
     };
     assert.ok((await callsOf(() => repeat(100, appendBesideWork), /writeSync/)).length < 15);
@@ -123,7 +164,7 @@ for (const [platform, flush] of Object.entries({ linux: 'write', darwin: 'datasy
 test('sustained reads take one check per lease, and none is confirmed once a successor is open', () =>
   simulate({}, async ({ volume, lock, callsOf, openAgain }) => {
     const read = () => {
-      host.elapsed += 0.02;
+      blockedMs += 0.02;
       assert.equal(lock.confirmRead(), undefined);
     };
     assert.deepEqual(await callsOf(() => repeat(525, read)), new Array(2 * 10).fill('statSync'));

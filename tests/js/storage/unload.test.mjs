@@ -64,7 +64,10 @@ test("relaxed writes in the application's own pagehide handler share one last ba
   await put(0);
   storage.isHolding = true;
   dispatch('pagehide');
-  for (const id of range(500).slice(1)) await put(id);
+  await put(1);
+  // Longer than the storage may otherwise fall behind.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_050);
+  for (const id of range(500).slice(2)) await put(id);
   await setImmediate();
   assert.equal(storage.held.length, 2);
   assert.deepEqual(await storedIds(storage), range(500));
