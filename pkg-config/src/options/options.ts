@@ -138,8 +138,8 @@ export interface DatabaseOptions {
    */
   cacheBytes?: number;
   /**
-   * Whether a persistent database compresses what it writes. The default is true. False keeps its data readable by releases without
-   * compression, as during a gradual deployment. An encrypted database never compresses.
+   * Whether a persistent database compresses what it writes. The default is true, except in IndexedDB. False keeps its data readable by
+   * releases without compression, as during a gradual deployment. An encrypted database never compresses.
    */
   compression?: boolean;
   /**
@@ -277,14 +277,16 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
   if (missing) throw missingFeature(`the option ${missing}`);
-  const { persistentStorage = false, readOnly = false, compression = true } = options;
+  const storage = storageOf(options.storage);
+  // Chromium compresses whole values of IndexedDB, which saves more than compressing their blocks first.
+  const { persistentStorage = false, readOnly = false, compression = storage !== 'indexeddb' && storage !== 'auto' } = options;
   expect(typeof compression === 'boolean', 'compression', compression, 'true or false');
   expect(typeof readOnly === 'boolean', 'readOnly', readOnly, 'true or false');
   expect(mayBeReadOnly || !readOnly, 'readOnly', readOnly, 'false except in Snowglobe.open()');
   expect(typeof persistentStorage === 'boolean', 'persistentStorage', persistentStorage, 'true or false');
   return {
     name,
-    storage: storageOf(options.storage),
+    storage,
     durability,
     readOnly,
     region,
@@ -352,7 +354,11 @@ export function storedEngineOptions(settings: Settings): { cacheBytes: number; c
   const { cacheBytes, clock, compression, encryptionKey } = settings;
   // Checkpoints and merges need room beside the cache.
   const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitOf(settings) / 8);
-  return { ...engineOptions(settings), cacheBytes: cacheBytes ?? usual, compresses: compression && encryptionKey === undefined };
+  return {
+    ...engineOptions(settings),
+    cacheBytes: cacheBytes ?? usual,
+    compresses: compression && encryptionKey === undefined,
+  };
 }
 
 /** Expands each secret to a `KeySecret`. */

@@ -83,7 +83,7 @@ export class Fence implements Ownership, SiteData {
   readonly emptied = this.#emptied.promise;
   writes = 0;
   readonly #connection: IndexedDbConnection;
-  readonly #reclaimer: Reclaimer;
+  readonly reclaimer: Reclaimer;
   readonly #id: string;
   readonly #generation: number;
   #rule: AbortRule = 'none';
@@ -114,7 +114,7 @@ export class Fence implements Ownership, SiteData {
   private constructor(connection: IndexedDbConnection, keys: readonly string[]) {
     this.#generation = 1 + keys.reduce((latest, key) => Math.max(latest, generationOf(key) ?? 0), 0);
     this.#connection = connection;
-    this.#reclaimer = new Reclaimer(connection);
+    this.reclaimer = new Reclaimer(connection);
     this.#id = `${this.#generation}-${Math.floor(Math.random() * Number.MAX_SAFE_INTEGER)}`;
   }
 
@@ -233,7 +233,7 @@ export class Fence implements Ownership, SiteData {
       refuseIfFailed(transaction, await end, requests);
     };
     const update = () => this.#transact('readwrite', work, 'strict', onlyDeletes);
-    return onlyDeletes ? this.#reclaimer.run(update) : update();
+    return onlyDeletes ? this.reclaimer.run(update) : update();
   }
 
   /** Whether a write of several values is committed explicitly, and so can complete after the page has unloaded. Assumed until it can be tested. */
@@ -340,6 +340,7 @@ export class Fence implements Ownership, SiteData {
   /** Applies all operations or none. `add` fails if there is a value already. @throws StorageError */
   async write(operations: readonly StorageOperation[], way: 'put' | 'add'): Promise<void> {
     const write = ++this.writes;
+    this.reclaimer.noteWrite(operations);
     const hasValue = operations.some(({ value }) => value !== undefined);
     const onStored = (): void => {
       if (hasValue) this.#lastStored = Math.max(this.#lastStored, write);
@@ -360,10 +361,10 @@ export class Fence implements Ownership, SiteData {
           onStored,
         });
       };
-      if (hasValue) return await this.#reclaimer.run(apply);
+      if (hasValue) return await this.reclaimer.run(apply);
       // The guard needs space.
       await apply().catch((error) => (isFull(error) ? this.#updateIfOwner(true, () => operations) : Promise.reject(error)));
-      this.#reclaimer.hasGarbage = true;
+      this.reclaimer.hasGarbage = true;
     } finally {
       this.#inProgress.delete(write);
     }
@@ -439,6 +440,8 @@ export class Fence implements Ownership, SiteData {
   }
 
   close(): void {
+    this.reclaimer.cancel();
+    this.#connection.onInterrupted = () => {};
     for (const remove of this.#listeners) remove();
   }
 }

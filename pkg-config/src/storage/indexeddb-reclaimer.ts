@@ -1,7 +1,8 @@
 // Browsers count deleted values towards the quota until they have reclaimed their space. Firefox does that before a retry. Chromium keeps values
 // under 64 KB in LevelDB, which compacts after writes: a full one would stay full. See "At the quota" in docs/internals/tabs.md.
-import { delay, elapsedMs } from '../base/host-timers.js';
+import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
 import { isFull } from '../base/storage-error.js';
+import type { StorageOperation } from './adapter.js';
 import { aborted, ended, type IndexedDbConnection, keysOf } from './indexeddb-connection.js';
 
 const SCRATCH = 'snowglobe-scratch';
@@ -15,12 +16,25 @@ const POLL_MS = 30;
 const POLLS_MAX = 60;
 /** A smaller change of the usage is no progress. */
 const PROGRESS_BYTES = 32 * 1024;
+/** Below the quota, a compaction is worth its I/O after so many parts of segments are deleted (4 MB), and this share of all keys. */
+const DELETED_PARTS_MIN = 64;
+const DELETED_SHARE_MIN = 1 / 16;
+/** It starts when writes have paused for this time. */
+const PAUSE_MS = 300;
+/** The next owner waits for the lock meanwhile. */
+const CLOSE_MS_MAX = 1_000;
+
+const isChromium = (): boolean => /Chrome\//.test(globalThis.navigator?.userAgent);
 
 export class Reclaimer {
   /** Whether values were deleted since the last compaction that made no progress. */
   hasGarbage = true;
   #compactedAt = 0;
   #compaction: Promise<void> | undefined;
+  #deletedParts = 0;
+  #threshold = DELETED_PARTS_MIN;
+  #timer: ReturnType<typeof hostTimeout> | undefined;
+  #background: Promise<void> | undefined;
 
   constructor(private readonly connection: IndexedDbConnection) {}
 
@@ -30,23 +44,64 @@ export class Reclaimer {
       try {
         return await write();
       } catch (error) {
-        const isChromium = /Chrome\//.test(globalThis.navigator?.userAgent);
-        if (!isFull(error) || retries >= (isChromium && this.hasGarbage ? RETRIES_MAX : 1)) throw error;
-        if (isChromium) this.#compaction ??= this.#compact().finally(() => (this.#compaction = undefined));
+        if (!isFull(error) || retries >= (isChromium() && this.hasGarbage ? RETRIES_MAX : 1)) throw error;
+        if (isChromium()) this.#compaction ??= this.#compact().finally(() => (this.#compaction = undefined));
         await this.#compaction;
       }
     }
   }
 
+  /** Schedules a compaction if it is due. Otherwise the inputs of an import's last merges would use quota until the next import. */
+  noteWrite(operations: readonly StorageOperation[]): void {
+    for (const { key, value } of operations) if (value === undefined && key.includes('/segment/')) this.#deletedParts += 1;
+    if (this.#deletedParts < this.#threshold || !isChromium()) return;
+    this.cancel();
+    this.#timer = hostTimeout(() => this.#startScheduled(), PAUSE_MS);
+  }
+
+  cancel(): void {
+    clearHostTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Requests a scheduled compaction before the connection closes. The browser completes it. */
+  finish(): Promise<void> | undefined {
+    if (this.#timer !== undefined) this.#startScheduled();
+    return this.#background && Promise.race([this.#background, delay(CLOSE_MS_MAX)]);
+  }
+
+  #startScheduled(): void {
+    this.cancel();
+    this.#background ??= this.#compactWhileDue()
+      // The next request reports a storage that fails.
+      .catch(() => {})
+      .finally(() => (this.#background = undefined));
+  }
+
+  async #compactWhileDue(): Promise<void> {
+    do {
+      this.#threshold = Math.max(DELETED_PARTS_MIN, (await this.#keys()).length * DELETED_SHARE_MIN);
+      if (this.#deletedParts < this.#threshold) return;
+      this.#deletedParts = 0;
+      await this.#requestCompaction();
+    } while (this.#deletedParts >= this.#threshold && this.#timer === undefined);
+  }
+
   async #compact(): Promise<void> {
     const before = await this.#usage();
     if (!this.hasGarbage && elapsedMs() - this.#compactedAt < IDLE_MS) return;
+    await this.#requestCompaction();
+    this.hasGarbage = Math.abs((await this.#settledUsage()) - before) >= PROGRESS_BYTES;
+    this.#compactedAt = elapsedMs();
+  }
+
+  async #requestCompaction(): Promise<void> {
     // The deletion of a database flushes the log, and compacts level 0.
     const request = indexedDB.open(SCRATCH);
     request.onsuccess = () => request.result.close();
     indexedDB.deleteDatabase(SCRATCH);
     await this.#settledUsage();
-    const { result: keys } = await this.#transact('readonly', (entries) => keysOf(entries, ''));
+    const keys = await this.#keys();
     const offset = Math.random();
     const sample = Array.from(
       { length: PROBED_KEYS },
@@ -56,8 +111,10 @@ export class Reclaimer {
       // The file of the first key also has Chromium's undo logs.
       for (let miss = 0; miss < MISSES_PER_FILE; miss += 1) for (const key of [keys[0], ...sample]) entries.get(`${key}!`);
     });
-    this.hasGarbage = Math.abs((await this.#settledUsage()) - before) >= PROGRESS_BYTES;
-    this.#compactedAt = elapsedMs();
+  }
+
+  async #keys(): Promise<string[]> {
+    return (await this.#transact('readonly', (entries) => keysOf(entries, ''))).result;
   }
 
   /** No event reports the end of a compaction. */

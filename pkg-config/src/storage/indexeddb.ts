@@ -187,7 +187,9 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   async close(): Promise<void> {
+    const compaction = this.#fence.reclaimer.finish();
     this.#fence.close();
+    if (compaction !== undefined) await compaction;
     await this.#connection.close();
     this.lock?.release();
   }
