@@ -26,7 +26,10 @@ function workerMain(notes) {
       globalThis.db = await Snowglobe.open({ storage: 'opfs', ...options });
       if ((await db.listTables()).TableNames.length === 0) await db.createTable(notes);
     },
-    put: (id, bytes = 0) => db.documentClient().put({ TableName: 'Notes', Item: { id, text: 'x'.repeat(bytes) } }),
+    put(id, bytes = 0) {
+      const incompressible = new Uint8Array(bytes).map(() => Math.random() * 256);
+      return db.documentClient().put({ TableName: 'Notes', Item: { id, incompressible } });
+    },
     ids: async () => (await db.documentClient().scan({ TableName: 'Notes' })).Items.map(({ id }) => id).sort(),
     directory: async () => (await navigator.storage.getDirectory()).getDirectoryHandle('snowglobe'),
     file: async (name = 'snowglobe') => (await directory()).getFileHandle(name),
