@@ -56,7 +56,8 @@ export class Reclaimer {
     for (const { key, value } of operations) if (value === undefined && key.includes('/segment/')) this.#deletedParts += 1;
     if (this.#deletedParts < this.#threshold || !isChromium()) return;
     this.cancel();
-    this.#timer = hostTimeout(() => this.#startScheduled(), PAUSE_MS);
+    // Near the quota, `run` compacts on demand.
+    if (this.#compactedAt === 0) this.#timer = hostTimeout(() => this.#startScheduled(), PAUSE_MS);
   }
 
   cancel(): void {
