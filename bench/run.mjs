@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,large,directory,slow-storage,
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,directory,slow-storage,
 // capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
@@ -8,6 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { measureBrowserQuota } from './browser-quota.mjs';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
 import { measureDirectory } from './directory/section.mjs';
@@ -59,7 +60,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,idle-tables,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -101,6 +102,7 @@ if (options.baseline) await againstBaseline();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
+if (sections.has('browser-quota')) await measureBrowserQuota({ isQuick: options.quick });
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
