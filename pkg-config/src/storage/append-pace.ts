@@ -3,12 +3,12 @@
 import { elapsedMs } from '../base/host-timers.js';
 import { hasTimers, nextTurn } from '../base/next-turn.js';
 
-const FAST_MS = 1;
+const FAST_MS = 2;
 /** A longer turn of the event loop has run other work, which an asynchronous append would have overlapped. */
 const IDLE_TURN_MS = 0.2;
 const BLOCKING_BYTES_MAX = 16 * 1024;
-/** Each fast append earns one credit. The range above the threshold absorbs an outlier. */
-const CREDIT = { min: -256, blocking: 16, max: 32, penalty: 8 };
+/** Each fast append earns one credit. The range above the threshold absorbs outliers. */
+const CREDIT = { min: -256, blocking: 16, max: 64, penalty: 8 };
 
 export class AppendPace {
   #credit = 0;
@@ -20,7 +20,7 @@ export class AppendPace {
     const appended = append(blocks);
     const returned = elapsedMs();
     await appended;
-    if (!blocks) return this.#earn(elapsedMs() - start < FAST_MS ? 1 : this.#credit > 0 ? -CREDIT.penalty : 0);
+    if (!blocks) return this.#earn(elapsedMs() - start < FAST_MS ? 1 : this.#credit > 0 ? -1 : 0);
     await nextTurn();
     const penalties = Math.floor((returned - start) / FAST_MS) + Number(elapsedMs() - returned > IDLE_TURN_MS);
     this.#earn(penalties === 0 ? 1 : -penalties * CREDIT.penalty);

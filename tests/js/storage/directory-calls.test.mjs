@@ -114,13 +114,13 @@ test('a blocking append lets the event loop turn', () =>
   }));
 
 test('appends to a slow disk never block', () =>
-  simulate({ callMs: 2, appends: 1 }, async ({ append, callsOf }) => {
+  simulate({ callMs: 3, appends: 1 }, async ({ append, callsOf }) => {
     assert.deepEqual(await callsOf(() => repeat(100, append), /writeSync/), []);
   }));
 
 test('appends stop blocking after a stall, and resume later', () =>
   simulate({}, async ({ owner, append, callsOf }) => {
-    owner.onBlockingCall = () => (blockedMs += 50);
+    owner.onBlockingCall = () => (blockedMs += 100);
     assert.equal((await callsOf(() => repeat(200, append), /writeSync/)).length, 1);
     owner.onBlockingCall = () => {};
     await repeat(100, append);
@@ -133,6 +133,7 @@ test('appends rarely block while the process has other work', () =>
       setImmediate(() => (blockedMs += 0.3));
       return append();
     };
+    await repeat(10, appendBesideWork);
     assert.ok((await callsOf(() => repeat(100, appendBesideWork), /writeSync/)).length < 15);
   }));
 
