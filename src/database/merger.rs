@@ -317,14 +317,13 @@ impl Merger {
 
     /// Adapts the planned step to the room. Returns false if the inputs of the earlier ones have to be deleted first.
     fn fit_step(&mut self) -> bool {
-        let (Some(room), Some(merge)) = (self.room, &mut self.merge) else {
-            return true;
-        };
+        let Some(merge) = &mut self.merge else { return true };
+        merge.keep_compression(self.room.is_some());
+        let Some(room) = self.room else { return true };
         let is_large = |segment: &Segment| {
             let is_old = (segment.location()).is_some_and(|location| location.name.checkpoint < room.first_checkpoint);
             is_old && u64::from(segment.stored_bytes) > room.bytes / UNINSTALLED_SHARE
         };
-        merge.keep_compression();
         let bytes = merge.cut(&is_large).unwrap_or(0);
         if self.uninstalled > 0 && self.uninstalled + bytes > room.bytes / 2 {
             (self.merge, self.is_cut_short) = (None, true);

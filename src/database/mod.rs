@@ -95,6 +95,7 @@ impl Database {
         // The lengths of compressed values would reveal something about their content.
         if let Some(pager) = paging::pager(self.region.cluster()).filter(|_| options.is_encrypted) {
             pager.compresses.set(false);
+            pager.is_encrypted.set(true);
         }
         if options.ownership != Ownership::Locked || options.has_newer_root {
             self.journal.expect_checkpoint();

@@ -159,6 +159,8 @@ impl LogAppend {
             (kept, bytes) = (earlier, bytes + last.bytes as usize);
         }
         let tail: Run = retained.segments().iter().skip(kept.len()).cloned().collect();
+        let mut writer = RunWriter::new(pager, false);
+        writer.keep_compression(tail.segments(), false);
         LogAppend {
             log: Log {
                 run: kept.iter().cloned().collect(),
@@ -169,7 +171,7 @@ impl LogAppend {
                 retained.clone(),
                 Scan::new(vec![(tail, KeyRange::all())], true, segment_bytes),
             )),
-            writer: RunWriter::new(pager, false),
+            writer,
         }
     }
 

@@ -66,11 +66,11 @@ impl Merge {
         })
     }
 
-    /// Compresses the output if an input is compressed and unencrypted. A full storage has no room to expand that.
-    pub fn keep_compression(&mut self) {
-        self.writer.compresses |= self.tier.inputs.iter().flat_map(Run::segments).any(|segment| {
-            (segment.location()).is_some_and(|location| !location.is_encrypted && location.bytes < segment.bytes)
-        });
+    /// See [`RunWriter::keep_compression`].
+    pub fn keep_compression(&mut self, is_space_scarce: bool) {
+        for input in &self.tier.inputs {
+            self.writer.keep_compression(input.segments(), is_space_scarce);
+        }
     }
 
     /// An input segment is freed only once it is consumed, so a merge needs room for one of each input. If one `is_large`, this makes

@@ -44,6 +44,8 @@ pub struct Pager {
     pub backlog: Cell<usize>,
     /// Whether new blocks and commit batches are compressed.
     pub compresses: Cell<bool>,
+    /// Whether the host encrypts them.
+    pub is_encrypted: Cell<bool>,
     /// The stored size at which a new segment ends.
     pub segment_bytes: Cell<usize>,
     /// Requests a checkpoint, however short the journal is.
@@ -83,6 +85,7 @@ impl Pager {
             cache,
             has_room,
             compresses: Cell::new(true),
+            is_encrypted: Cell::new(false),
             violation: Cell::new(None),
             direct: OnceCell::new(),
             direct_bytes: Cell::new(0),

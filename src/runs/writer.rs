@@ -18,7 +18,7 @@ pub struct RunWriter {
     has_filters: bool,
     last: Vec<u8>,
     pub(super) block_bytes: usize,
-    pub(super) compresses: bool,
+    compresses: bool,
     block: Encoder,
     compressor: Compressor,
     segment: PartialSegment,
@@ -64,6 +64,13 @@ impl RunWriter {
             compressor: Compressor::default(),
             segment: PartialSegment::default(),
         }
+    }
+
+    /// Compresses the output if that replaces compressed `input`, because the storage may have no room to expand it. An encrypted
+    /// database does so only as long as space is scarce.
+    pub fn keep_compression(&mut self, input: &[Rc<Segment>], is_space_scarce: bool) {
+        let is_allowed = is_space_scarce || !self.pager.is_encrypted.get();
+        self.compresses |= is_allowed && input.iter().any(|segment| segment.stored_bytes < segment.bytes);
     }
 
     /// Whether nothing was added yet.
