@@ -13,6 +13,7 @@
 //! | `sort` | the one sort |
 //! | `fields` | tagged fields, the extensible encoding of stored data |
 //! | `checksum` | CRC-32 and CRC-32C |
+//! | `compression` | LZ4 |
 //! | `time` | virtual time, told by whoever calls |
 //! | `job` | the progress and the retries of background jobs |
 //! | `value` | attribute values as flat bytes, exact numbers, ordered keys, sizes, vectors |

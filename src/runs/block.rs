@@ -73,6 +73,7 @@ pub struct Block {
     keys: Vec<u8>,
     slots: Vec<Slot>,
     pub usage: Usage,
+    pub is_compressed: bool,
     /// Its compressed form, if a merge has read it.
     pub compressed: Option<Box<[u8]>>,
 }
@@ -125,6 +126,7 @@ impl Block {
             keys,
             slots,
             usage: Usage::default(),
+            is_compressed: false,
             compressed: None,
         })
     }

@@ -148,7 +148,7 @@ impl Scan {
         let taken = first.blocks.pop_front_if(|(block, unread)| {
             let next = others.first().map(|next| next.key(true));
             unread.len() == block.len()
-                && block.compressed.is_some()
+                && block.is_compressed
                 && next.is_none_or(|next| block.key(unread.end - 1) < next)
         });
         Ok(taken.map(|(block, unread)| {

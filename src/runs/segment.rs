@@ -324,6 +324,7 @@ impl Segment {
                 damaged.push(handle.range.clone());
                 continue;
             };
+            block.is_compressed = handle.is_compressed();
             block.compressed = stored.filter(|_| is_merge && handle.is_compressed()).map(Box::from);
             let block = Rc::new(block);
             handle.block.replace(Rc::downgrade(&block));

@@ -99,14 +99,15 @@ impl RunWriter {
         is_usual && !(1..self.block_bytes / 2).contains(&self.block.0.len())
     }
 
-    /// Appends a block of another run, without compressing it again. Returns a segment if this has completed one.
+    /// Appends a compressed block of another run as it is. Returns a segment if this has completed one.
     pub(super) fn add_block(&mut self, block: &Block) -> Option<Rc<Segment>> {
         self.end_block();
         (0..)
             .map_while(|at| block.entry(at))
             .for_each(|entry| self.count(&entry));
-        self.segment
-            .end_block(&block.bytes, block.compressed.as_deref(), &self.last);
+        // A block from the cache is compressed again, so that the stored bytes do not depend on the cache.
+        let compressed = (block.compressed.as_deref()).or_else(|| self.compressor.compress(&block.bytes));
+        self.segment.end_block(&block.bytes, compressed, &self.last);
         self.finish_if_full()
     }
 
