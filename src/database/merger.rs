@@ -22,7 +22,7 @@ const CLASS_SHARE: u64 = 64;
 const UNINSTALLED_SEGMENTS: u64 = 4;
 const UNINSTALLED_SHARE: u64 = 16;
 /// Throttling pays off old debt within so many checkpoints.
-const PAYOFF_CHECKPOINTS: u64 = 2;
+const PAYOFF_CHECKPOINTS: u64 = 5;
 /// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
 const PATIENCE_MS_PER_RUN: u64 = 100;
 

@@ -113,9 +113,9 @@ impl Merge {
     /// # Errors
     /// [`Unread`]. After a miss, the call can be repeated.
     pub fn run(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
-        self.writer.pager.is_merging.set(true);
+        self.writer.pager.set_merging(true);
         let result = self.copy(slice);
-        self.writer.pager.is_merging.set(false);
+        self.writer.pager.set_merging(false);
         result
     }
 

@@ -15,8 +15,10 @@ use std::rc::Rc;
 /// The uncompressed bytes that one request may read directly. Longer reads take rounds, which read ahead, bound the memory and yield to the host.
 const DIRECT_BYTES: usize = 256 * 1024;
 
+/// The same for a slice of a merge, which reads more than it writes.
+const MERGE_DIRECT_BYTES: usize = 4 * DIRECT_BYTES;
 /// Longer buffers are not kept for the next direct read.
-const BUFFER_BYTES_MAX: usize = 32 * 1024;
+const BUFFER_BYTES_MAX: usize = 64 * 1024;
 
 /// Takes the bytes of a direct read, and a spare buffer. Returns whether they are intact.
 type DirectUser<'u> = dyn FnMut(&[u8], &mut Vec<u8>) -> bool + 'u;
@@ -146,6 +148,14 @@ impl Pager {
     /// Ends the direct reads.
     pub fn end_request(&self) {
         self.direct_bytes.set(0);
+    }
+
+    /// Begins or ends a slice of a merge. Its direct reads spread the decompression evenly, whereas a round does megabytes at once.
+    pub(super) fn set_merging(&self, is_merging: bool) {
+        // It adds heads to the cache.
+        self.cache.begin_round();
+        self.is_merging.set(is_merging);
+        self.direct_bytes.set(if is_merging { MERGE_DIRECT_BYTES } else { 0 });
     }
 
     /// Tries to load a range at once. Failures and damage are reported by the round that follows.

@@ -2,7 +2,7 @@
 
 use super::block::Block;
 use super::head::{HASH_BYTES, Head, KeyHashes};
-use super::{Entry, Run, Segment, Sums, Unread, read_all};
+use super::{Entry, Loaded, Run, Segment, Sums, Unread, read_all};
 use crate::bytes;
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::collections::VecDeque;
@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 /// The most blocks that a direct read adds to the one that is needed.
-const DIRECT_AHEAD_BLOCKS: usize = 3;
+const DIRECT_AHEAD_BLOCKS: usize = 7;
 
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
@@ -54,6 +54,8 @@ struct Cursor {
     requested: usize,
     /// The number of blocks so far. Direct reads grow with it.
     taken: usize,
+    /// Holds the blocks of the last one.
+    ahead: Option<Loaded>,
     /// Whether its first entry was returned last.
     is_consumed: bool,
 }
@@ -294,6 +296,7 @@ impl Cursor {
             blocks: VecDeque::new(),
             requested: 0,
             taken: 0,
+            ahead: None,
             is_consumed: false,
         }
     }
@@ -378,9 +381,9 @@ impl Cursor {
 
     /// Moves the keys of the next block from `range` to `blocks`.
     fn take_block(&mut self, is_forward: bool) -> Result<(), Unread> {
-        let (mut taken, more) = (None, self.taken.div_ceil(4).min(DIRECT_AHEAD_BLOCKS));
+        let (mut taken, mut ahead, more) = (None, None, self.taken.div_ceil(4).min(DIRECT_AHEAD_BLOCKS));
         self.pass_block(is_forward, &mut |segment, head, at, range| {
-            segment.read_ahead_directly(head, at, more, is_forward);
+            ahead = segment.read_ahead_directly(head, at, more, is_forward);
             let block = segment.block(head, at)?;
             segment.note_read(head, at, &block);
             let end = (range.to.as_ref()).map_or(block.len(), |to| block.position(to.as_bytes()));
@@ -388,6 +391,7 @@ impl Cursor {
             taken = (!unread.is_empty()).then_some((block, unread));
             Ok(())
         })?;
+        self.ahead = ahead.or(self.ahead.take());
         self.taken += usize::from(taken.is_some());
         taken.into_iter().for_each(|block| self.blocks.push_back(block));
         Ok(())

@@ -15,7 +15,7 @@ use std::rc::{Rc, Weak};
 /// A segment up to this share of the target size is read whole, which saves the round trip between its head and its blocks.
 const SMALL_SHARE: usize = 32;
 /// Larger blocks are not worth reading on speculation.
-const DIRECT_AHEAD_BYTES: u32 = 32 * 1024;
+const DIRECT_AHEAD_BYTES: u32 = 64 * 1024;
 /// No compressed segment expands further. It is part of the storage format.
 const EXPANDED_BYTES_MAX: u32 = 32 << 20;
 
@@ -130,7 +130,10 @@ impl Segment {
     #[inline(never)]
     fn load_now(self: &Rc<Self>, range: &Range<u32>, plain_bytes: u32) -> Vec<Cached> {
         let mut pinned = Vec::new();
-        let mut install = |bytes: &[u8]| self.install(range.clone(), bytes, false, &mut pinned).is_empty();
+        let mut install = |bytes: &[u8]| {
+            self.install(range.clone(), bytes, self.pager.is_merging.get(), &mut pinned)
+                .is_empty()
+        };
         if let Some(encoded) = &*self.encoded.borrow() {
             install(encoded.get(range.start as usize..).unwrap_or_default());
         } else if let Some(location) = self.location() {
@@ -194,8 +197,15 @@ impl Segment {
         });
     }
 
-    /// If a scan's next block is not in memory, reads it and `more` of the following ones in one direct read.
-    pub(super) fn read_ahead_directly(self: &Rc<Self>, head: &Head, at: usize, more: usize, is_forward: bool) {
+    /// If a scan's next block is not in memory, reads it and `more` of the following ones in one direct read. The result
+    /// holds them in memory.
+    pub(super) fn read_ahead_directly(
+        self: &Rc<Self>,
+        head: &Head,
+        at: usize,
+        more: usize,
+        is_forward: bool,
+    ) -> Option<Loaded> {
         let range = if is_forward {
             at..head.blocks.len().min(at + 1 + more)
         } else {
@@ -206,8 +216,10 @@ impl Segment {
             && blocks.iter().all(|handle| handle.block.borrow().strong_count() == 0)
             && let plain_bytes @ ..=DIRECT_AHEAD_BYTES = blocks.iter().map(|handle| handle.plain_bytes).sum()
         {
-            self.load_now(&(first.range.start..last.range.end), plain_bytes);
+            let pinned = self.load_now(&(first.range.start..last.range.end), plain_bytes);
+            return Some(Loaded { _pinned: pinned });
         }
+        None
     }
 
     /// Records a read that no cached row can replace. Only those keep a block in a full cache.

@@ -138,8 +138,8 @@ export interface DatabaseOptions {
    */
   cacheBytes?: number;
   /**
-   * Whether a persistent database compresses what it writes. The default is true, except in IndexedDB. False keeps its data readable by
-   * releases without compression, as during a gradual deployment. An encrypted database never compresses.
+   * Whether a persistent database compresses what it writes. The default is true, except in IndexedDB. False keeps an uncompressed database
+   * readable by releases without compression, as during a gradual deployment. An encrypted database does not compress.
    */
   compression?: boolean;
   /**
