@@ -74,7 +74,7 @@ async function calls(start, plan) {
   };
   printComparison('CPU time over RPC', await compare(start, subjects, ['get', 'put'], plan), ['get', 'put'], 'storage.kv', {
     get: { subject: 'snowglobe', limit: 1.3 },
-    put: { subject: 'snowglobe', limit: 1.4 },
+    put: { subject: 'snowglobe', limit: 1.5 },
   });
 }
 

@@ -2,9 +2,9 @@
 //
 // Without the flag, workerd can spin forever on Linux. After each callback it runs V8's tasks until none is left, and the sweeper's task reposts
 // itself until a background thread has swept. That thread can be waiting for a collection in another isolate, which needs the main thread.
-// With two cores, it is the only one. This hangs in the test of oversized requests if the flag is removed:
+// With two cores, it is the only one. To reproduce it, run the test of oversized requests in rpc-cases.mjs with:
 //
-//   MINIFLARE_WORKERD_V8_FLAGS=--stress-concurrent-allocation node --test tests/runtimes/connect/rpc.test.mjs
+//   MINIFLARE_WORKERD_V8_FLAGS='--stress-concurrent-allocation --no-single-threaded-gc'
 //
 // The pinned Miniflare has no option for V8's flags, so its source is patched as it is loaded.
 
