@@ -206,7 +206,10 @@ test('a deletion that history retains names what to remove', async (t) => {
     db.updateContinuousBackups({ TableName: 'Things', PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled } });
   await create('Things', STREAM);
   await setPitr(true);
-  const count = await fill('Things');
+  // A large item can be rejected before the storage is full.
+  const large = await fill('Things');
+  now += 10_000;
+  const count = await fill('Things', large, 1_000);
   await assert.rejects(db.createBackup({ TableName: 'Things', BackupName: 'late' }), isFull);
   now += 10_000;
   const removeAll = async () => {
