@@ -12,7 +12,11 @@ const { COUNTS, loadOrders, measureCounts, measureRoundTrips, ROUND_TRIPS } = aw
 
 const SCALE = 1 / 8;
 /** The reserve and the previous checkpoint retain whole segments, which are a larger share of a small database. */
-const BUDGETS = { ...COUNTS, overwriteSpace: { ...COUNTS.overwriteSpace, target: 1.25 } };
+const BUDGETS = {
+  ...COUNTS,
+  loadSpace: { ...COUNTS.loadSpace, target: 1.25 },
+  overwriteSpace: { ...COUNTS.overwriteSpace, target: 1.25 },
+};
 /** tests/js/scheduler/round-trips.test.mjs asserts the same targets for these, on a cold cache. */
 const COVERED = /^(BatchGetItem|Scan page|Get, 256|Query of 20, 32|Overwrite, 32)/;
 
