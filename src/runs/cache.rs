@@ -205,11 +205,16 @@ impl Cache {
         }
     }
 
-    /// Counts a hit if the main queue would have kept a block since its `last` read. That time outlives the block.
+    /// Counts a hit if the main queue would have kept a block since its `last` read. That time outlives the block. Reads within the span
+    /// of the probation queue count as one, because each page of a scan returns to the blocks of the previous one.
     pub(super) fn note_block_read(&self, usage: &Usage, last: &Cell<u32>) {
-        let (now, last) = (self.clock.get(), last.replace(self.clock.get()));
-        if last != 0 && now.wrapping_sub(last) as usize <= self.capacity / TICK_BYTES {
-            usage.count_hit();
+        let (now, span) = (self.clock.get(), self.capacity / TICK_BYTES);
+        let age = (last.get() != 0).then(|| now.wrapping_sub(last.get()) as usize);
+        if age.is_none_or(|age| age > span / PROBATION_SHARE) {
+            last.set(now);
+            if age.is_some_and(|age| age <= span) {
+                usage.count_hit();
+            }
         }
     }
 
