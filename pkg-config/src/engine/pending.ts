@@ -3,6 +3,8 @@ interface Listener<Result> {
   reject(error: unknown): void;
 }
 
+const delivered = (): void => {};
+
 /**
  * A result that is not available yet. Unlike a promise, it notifies its listener synchronously and can be cancelled. A virtual clock relies on
  * the former: it advances two microtasks after a response, and the caller must have run by then.
@@ -18,7 +20,7 @@ export class Pending<Result> {
   /** Sets the only listener. It is called immediately if the outcome is known. */
   listen(resolve: (result: Result) => void, reject: (error: unknown) => void): void {
     this.#listener = { resolve, reject };
-    this.#outcome?.(this.#listener);
+    this.#deliver();
   }
 
   promise(): Promise<Result> {
@@ -64,7 +66,16 @@ export class Pending<Result> {
   #settle(outcome: (listener: Listener<Result>) => void): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = outcome;
-    if (this.#listener !== undefined) outcome(this.#listener);
+    this.#deliver();
     this.onSettled?.();
+  }
+
+  /** It then drops the result. The discarded tables of a `Map` can retain this object until a major garbage collection. */
+  #deliver(): void {
+    const [listener, outcome] = [this.#listener, this.#outcome];
+    if (listener === undefined || outcome === undefined) return;
+    this.#listener = undefined;
+    this.#outcome = delivered;
+    outcome(listener);
   }
 }
