@@ -18,7 +18,7 @@ const VALUES_PER_TREE: u64 = 2;
 /// The buffer grows to at most this size, and to these shares of the cache, the stored data and the memory limit.
 const GROWN_BYTES_MAX: u64 = 16 << 20;
 const CACHE_SHARE: u64 = 2;
-const STORED_SHARE: u64 = 12;
+const STORED_SHARE: u64 = 16;
 const MEMORY_SHARE: u64 = 64;
 const OVERRUN_FACTOR: u64 = 3;
 

@@ -637,7 +637,7 @@ impl Maintenance {
                 (self.merger).add_flush(
                     trees,
                     running.goal,
-                    inventory.listed_plain_bytes(),
+                    inventory,
                     self.buffer.capacity,
                     running.batch_bytes,
                 );

@@ -22,7 +22,9 @@ const CLASS_SHARE: u64 = 64;
 const UNINSTALLED_SEGMENTS: u64 = 4;
 const UNINSTALLED_SHARE: u64 = 16;
 /// Throttling pays off old debt within so many checkpoints.
-const PAYOFF_CHECKPOINTS: u64 = 5;
+const PAYOFF_CHECKPOINTS: u64 = 2;
+/// A slower pace lowers the tail latency, but raises the peak of space. It applies to small batches if compression saves a quarter.
+const SLOW_PAYOFF_CHECKPOINTS: u64 = 5;
 /// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
 const PATIENCE_MS_PER_RUN: u64 = 100;
 
@@ -111,11 +113,11 @@ impl Merger {
         &mut self,
         mut trees: Vec<FlushedTree>,
         goal: Goal,
-        stored_bytes: u64,
+        inventory: &Inventory,
         buffer_bytes: u64,
         batch_bytes: u64,
     ) {
-        let mut overdue = 0;
+        let (plain_bytes, mut overdue) = (inventory.listed_plain_bytes(), 0);
         trees.retain(|tree| {
             let Some(base) = tree.base.upgrade() else { return false };
             self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
@@ -125,7 +127,7 @@ impl Merger {
             debt.bytes = match goal {
                 Goal::Deferred => 0,
                 Goal::Routine => debt.bytes,
-                Goal::Obsolete(_) => (CLEANED_SEGMENTS * self.segment_bytes).max(stored_bytes / CLASS_SHARE),
+                Goal::Obsolete(_) => (CLEANED_SEGMENTS * self.segment_bytes).max(plain_bytes / CLASS_SHARE),
                 Goal::Compact => COMPACTED_SEGMENTS * self.segment_bytes,
             };
             debt.needs_full_merge |= goal.is_forced()
@@ -138,10 +140,16 @@ impl Merger {
             self.skip_shared_trees();
         }
         self.flushes += 1;
-        self.rate = (overdue / PAYOFF_CHECKPOINTS / buffer_bytes.max(batch_bytes)).min(2 * DEBT_PER_BYTE);
+        let has_slack = inventory.listed_bytes() < plain_bytes / 4 * 3 && batch_bytes < buffer_bytes / 2;
+        let checkpoints = if has_slack {
+            SLOW_PAYOFF_CHECKPOINTS
+        } else {
+            PAYOFF_CHECKPOINTS
+        };
+        self.rate = (overdue / checkpoints / buffer_bytes.max(batch_bytes)).min(2 * DEBT_PER_BYTE);
         // A large batch gets only one root for all of its debt.
         self.uninstalled_max = (UNINSTALLED_SEGMENTS * self.segment_bytes)
-            .max(stored_bytes / UNINSTALLED_SHARE)
+            .max(plain_bytes / UNINSTALLED_SHARE)
             .max(batch_bytes * DEBT_PER_BYTE);
     }
 

@@ -132,9 +132,11 @@ test('in a shared store, the writes of another instance replace cached rows', as
 
 test('hot rows survive a scan', async (t) => {
   const db = await warmed(t);
-  for (let page; page === undefined || page.LastEvaluatedKey; )
-    page = await db.documentClient().scan({ TableName, Limit: 50, ExclusiveStartKey: page?.LastEvaluatedKey });
-  await assertCached(db);
+  for (const Limit of [50, 3]) {
+    for (let page; page === undefined || page.LastEvaluatedKey; )
+      page = await db.documentClient().scan({ TableName, Limit, ExclusiveStartKey: page?.LastEvaluatedKey });
+    await assertCached(db);
+  }
 });
 
 test('the cache stays within cacheBytes, apart from what the last request has read', async (t) => {
