@@ -101,6 +101,8 @@ pub(super) struct Space {
     saved: u64,
     /// The bytes made obsolete since space was last reclaimed.
     freed: u64,
+    /// The part of them that compression has saved, if they are like the other data. Only a waiting write relies on the whole.
+    freed_saved: u64,
     /// The output of the merges that are reclaiming it.
     merged: u64,
     refuses_until: Time,
@@ -142,6 +144,7 @@ impl Space {
     pub fn note_batch(&mut self, bytes: u64, saved_bytes: u64, tally: Tally) {
         self.saved += saved_bytes;
         (self.rows, self.journal) = (self.rows.saturating_add_signed(tally.flushed), self.journal + bytes);
+        self.freed_saved += tally.obsolete - tally.obsolete / (self.plain / self.stored.max(1)).max(1);
         self.freed += tally.obsolete + u64::from(tally.has_dropped) * self.headroom();
         (self.has_written, self.may_reclaim, self.grace) = (true, true, None);
         if self.freed >= self.headroom() / 4 {
@@ -301,7 +304,7 @@ impl Space {
         let is_active = is_working && self.has_written && (!self.is_suspended || self.is_full);
         if self.phase == Phase::Idle && self.is_full && is_active {
             let is_exhausted = self.journal > 0 && self.credit(region) + 2 * self.headroom().cast_signed() <= 0;
-            let is_worthwhile = self.freed >= self.headroom()
+            let is_worthwhile = self.freed >= self.freed_saved + self.headroom()
                 || self.may_reclaim && is_exhausted
                 || self.is_probe_due && (region.now() >= self.reclaims_at || self.freed >= self.headroom() / 4)
  // A fork or a snapshot has ended.
@@ -352,7 +355,7 @@ impl Space {
         }
         self.phase = match self.phase {
             Phase::Releasing if asked == 0 => {
-                (self.merged, self.freed, self.may_reclaim) = (0, 0, false);
+                (self.merged, self.freed, self.freed_saved, self.may_reclaim) = (0, 0, 0, false);
                 self.covers_flush = before >= self.unflushed(region);
                 self.first_checkpoint = contents.journal.inventory.next_checkpoint();
                 self.reclaims_at = region.now() + RECLAIM_INTERVAL;

@@ -12,10 +12,16 @@ const CREDIT = { min: -256, blocking: 16, max: 64, penalty: 8 };
 
 export class AppendPace {
   #credit = 0;
+  /** Fake timers that were installed before the import may never end a turn. */
+  #hasTurns = false;
+
+  constructor() {
+    if (hasTimers) void nextTurn().then(() => (this.#hasTurns = true));
+  }
 
   /** Runs an append of so many bytes. It always takes a turn of the event loop, in which other requests can join the next commit. */
   async run(bytes: number, append: (blocks: boolean) => Promise<void>): Promise<void> {
-    const blocks = hasTimers && this.#credit >= CREDIT.blocking && bytes <= BLOCKING_BYTES_MAX;
+    const blocks = this.#hasTurns && this.#credit >= CREDIT.blocking && bytes <= BLOCKING_BYTES_MAX;
     const start = elapsedMs();
     const appended = append(blocks);
     const returned = elapsedMs();

@@ -21,6 +21,8 @@ const DELETED_PARTS_MIN = 64;
 const DELETED_SHARE_MIN = 1 / 16;
 /** It starts when writes have paused for this time. */
 const PAUSE_MS = 300;
+/** The storage counts as near its quota for so long after it has been full. */
+const NEAR_QUOTA_MS = 60_000;
 /** The next owner waits for the lock meanwhile. */
 const CLOSE_MS_MAX = 1_000;
 
@@ -57,7 +59,8 @@ export class Reclaimer {
     if (this.#deletedParts < this.#threshold || !isChromium()) return;
     this.cancel();
     // Near the quota, `run` compacts on demand.
-    if (this.#compactedAt === 0) this.#timer = hostTimeout(() => this.#startScheduled(), PAUSE_MS);
+    if (this.#compactedAt === 0 || elapsedMs() - this.#compactedAt > NEAR_QUOTA_MS)
+      this.#timer = hostTimeout(() => this.#startScheduled(), PAUSE_MS);
   }
 
   cancel(): void {

@@ -95,11 +95,12 @@ impl KnownPlans {
         let members = Map::read(tree).ok()?;
         let (kept, variable) = self.kept(operation)?;
         for at in 0..kept.len() {
-            if let Some(differing) = kept.get(at)?.compare(members, variable) {
-                let plan = kept.get(at)?.plan(&differing, operation.dialect().layer);
+            if let Some(differing) = kept.get(at)?.compare(members, variable)
+                && let Some(plan) = kept.get(at)?.plan(&differing, operation.dialect().layer)
+            {
                 // The latest is compared first.
                 kept.get_mut(..=at)?.rotate_right(1);
-                return plan;
+                return Some(plan);
             }
         }
         None
