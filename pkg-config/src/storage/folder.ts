@@ -49,6 +49,8 @@ export class Folder implements StorageAdapter {
   readonly #padded = new Set<string>();
   /** The folder of each deferred put whose name may not be durable yet. */
   readonly #unflushed = new Set<{ readonly folder: string }>();
+  /** The folders whose own names are known to be durable. */
+  readonly #linked = new Set<string>();
 
   private constructor(host: FolderHost, root: string, lock: DirectoryLock) {
     this.#host = host;
@@ -402,6 +404,10 @@ export class Folder implements StorageAdapter {
     } finally {
       await handle?.close();
     }
+    // A power loss could otherwise take a new folder, with all that was flushed in it.
+    if (handle === undefined || this.#linked.has(folder) || !folder.startsWith(this.#paths.join(this.#root, ENTRIES))) return;
+    await this.#flushFolder(this.#paths.dirname(folder));
+    this.#linked.add(folder);
   }
 
   /**
@@ -428,7 +434,9 @@ export class Folder implements StorageAdapter {
   async #forgetEmpty(folder: string): Promise<void> {
     if (folder === this.#paths.join(this.#root, ENTRIES)) return;
     await this.#lock.confirm();
-    if (await removeFolder(this.#host, folder)) await this.#forgetEmpty(this.#paths.dirname(folder));
+    if (!(await removeFolder(this.#host, folder))) return;
+    this.#linked.delete(folder);
+    await this.#forgetEmpty(this.#paths.dirname(folder));
   }
 
   #place(key: string): string {

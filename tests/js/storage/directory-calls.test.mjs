@@ -74,6 +74,14 @@ test('a file takes three calls through the thread pool, and a new journal five',
     assert.deepEqual(await hopsOf(() => storage.append('db/next', ones(9))), ['truncate', 'write', 'rename', 'write', 'sync']);
   }));
 
+test('a new folder is flushed in its parent, also when it is created again', () =>
+  simulate({}, async ({ storage, callsOf }) => {
+    const flushes = async () => (await callsOf(() => storage.put('db/new/a', ones(9)), /^sync$/)).length;
+    assert.deepEqual([await flushes(), await flushes()], [2, 1]);
+    await storage.delete('db/new/a');
+    assert.equal(await flushes(), 2);
+  }));
+
 test('segments share one flush of their folder, which precedes the root even if it fails at first', () =>
   simulate({ appends: 0 }, async ({ owner, storage, callsOf }) => {
     const putSegments = () => Promise.all([1, 2, 3].map((name) => putDeferred(storage, `db/segment/${name}`, ones(9))));
@@ -84,7 +92,8 @@ test('segments share one flush of their folder, which precedes the root even if 
     const calls = [];
     owner.onCall = (name, path) => void calls.push(name === 'sync' ? path : name);
     await storage.put('db/root', ones(9));
-    assert.deepEqual(calls, [`${ROOT}/entries/db/segment`, 'write', 'rename', `${ROOT}/entries/db`]);
+    const folders = ['/entries/db/segment', '/entries/db', '/entries', ''].map((path) => ROOT + path);
+    assert.deepEqual(calls, [...folders, 'write', 'rename', `${ROOT}/entries/db`]);
   }));
 
 test('a database flushes once per commit, also for separate tasks, and its segment folder once per checkpoint', () =>
