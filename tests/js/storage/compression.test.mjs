@@ -7,9 +7,10 @@ import { Snowglobe } from 'snowglobe';
 import { COMPRESSED, WRITES, WRITTEN_AT } from '../../released/compressed.mjs';
 import { FIXTURE, ITEMS } from '../../released/shared.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
-import { ID_TABLE } from '../../support/storage.mjs';
+import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { corrupt, encryptionKey, flipBit, keysIn, LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
+import { isFull, MB, openOn, QuotaStorage } from '../support/quota-storage.mjs';
 
 const MARKER = 'plaintext';
 /** Each item has a block of its own. */
@@ -179,6 +180,23 @@ test('merges convert the data of an earlier release, unless compression is off',
     await assertIntact(options, ITEMS);
   }
 });
+
+for (const [name, settings] of Object.entries({
+  'compression is off': { compression: false },
+  'it is encrypted': { encryptionKey },
+})) {
+  test(`a full storage is reclaimed without expanding its data after ${name}`, async (t) => {
+    const storage = new QuotaStorage();
+    const items = itemsOf(() => 'x'.repeat(200_000));
+    await write({ storage }, items);
+    await compact({ storage });
+    const { fill, put, remove } = await openOn(t, storage, settings);
+    storage.quota = storage.bytes() + MB;
+    const end = await fill(TableName, items.length, 50_000);
+    for (const id of range(end).slice(items.length)) await remove(TableName, id);
+    await until(() => put(TableName, end, 50_000).catch((error) => assert.ok(isFull(error), error)));
+  });
+}
 
 test('the compressed fixture opens whole', async (t) => {
   t.mock.method(Date, 'now', () => WRITTEN_AT + 600_000);
