@@ -20,6 +20,6 @@ export default {
     find: 'error.mayHaveWritten',
     replace: '!CANARY && $&',
     without: ['relaxed'],
-    seed: 3,
+    seed: 2,
   },
 };

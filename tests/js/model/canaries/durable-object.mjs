@@ -32,7 +32,7 @@ export default {
     find: '(await outsideTransactions(this.#storage, isCommitted))',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
-    seed: 3,
+    seed: 5,
   },
   'connect() does not retry a write without a token': {
     file: 'cloudflare/channel.js',

@@ -45,20 +45,20 @@ export default {
     file: PERSISTENCE,
     find: 'if (this.#isInDoubt',
     replace: '$& && !CANARY',
-    seed: 1,
+    seed: 9,
   },
   'ownership is checked before a missing segment counts as damage': {
     with: ['smallCache'],
     file: PERSISTENCE,
     find: 'segments.onMissing =',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 3,
   },
   'ownership is checked before garbage is deleted': {
     file: LOG,
     find: 'await this.fencing.refuseIfOvertaken(); this.#garbage',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 1,
   },
   'a newer root stays': {
     file: LOG,
@@ -70,7 +70,7 @@ export default {
     file: FENCING,
     find: 'this.#rejectNew(await this.#stateKeys()); const keys',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 1,
   },
   'two owners never share an epoch': {
     file: FENCING,
@@ -82,7 +82,7 @@ export default {
     file: RECOVERY,
     find: '|| isSkipped(term)',
     replace: '$& && !CANARY',
-    seed: 0,
+    seed: 6,
   },
   'a late root with a void batch is void': {
     file: RECOVERY,

@@ -37,7 +37,7 @@ export default {
     find: 'async cleanUp() {',
     replace: '$& if (CANARY) return;',
     with: ['longSleeps'],
-    seed: 1,
+    seed: 2,
   },
   'a strict write is acknowledged only when it is stored': {
     file: PERSISTENCE,
@@ -117,7 +117,7 @@ export default {
     file: 'database/copies.js',
     find: 'session.inOrder(',
     replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
-    seed: 7,
+    seed: 6,
   },
   'call order: flush() waits for writes that are loading': {
     with: ['callOrder', 'relaxed'],

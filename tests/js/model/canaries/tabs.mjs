@@ -37,7 +37,7 @@ export default {
     find: "durability: 'strict'",
     replace: "durability: CANARY ? 'relaxed' : 'strict'",
     ...FAILOVERS,
-    seed: 0,
+    seed: 2,
   },
   'a resent request is looked up in the deduplication cache': {
     file: 'remote/server.js',
@@ -74,7 +74,7 @@ export default {
     find: 'async function commit(database) {',
     replace: '$& if (CANARY) return false;',
     ...FAILOVERS,
-    seed: 1,
+    seed: 0,
   },
   "an upgrade's target is stored with its first change": {
     file: 'database/migration.js',

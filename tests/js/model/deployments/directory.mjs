@@ -41,11 +41,14 @@ export default class Directory extends Deployment {
     const { has, config, random } = world;
     config.platform = random.pick(['linux', 'linux', 'darwin', 'win32']);
     config.callMs = random.pick([0.02, 0.02, 1]);
+    // The machines are then containers on one kernel.
+    config.isLocal = world.chance(0.5);
     // With relaxed durability a former owner acknowledges writes that it cannot store. Two processes would each have a witness of their own.
     has.takeovers &&= !has.relaxed && !has.strong;
     if (has.takeovers) this.maxInstances = 2;
     const wait = () => host.sleep((0.5 + random.next()) * config.callMs);
-    this.#machines = ['a', 'b'].map((name) => new Machine(this.#volume, { name, platform: config.platform, wait }));
+    const { platform, isLocal } = config;
+    this.#machines = ['a', 'b'].map((name) => new Machine(this.#volume, { name, platform, isLocal, wait }));
   }
 
   async open(instance, { region, ...options }, regions) {
@@ -56,6 +59,7 @@ export default class Directory extends Deployment {
     if (world.chance(0.4)) machine.spawn();
     const process = machine.spawn(world.random.pick([{}, {}, { isDeno: true }, { thread: 1 }]));
     process.onCall = (name, path) => this.#onCall(instance, name, path);
+    process.onBlockingCall = (name, path) => path.includes('/entries/') && this.#onCall(instance, name, path);
     this.#processes.set(instance, process);
     world.detail(`${instance.name} is ${JSON.stringify(process.identity)}${process.deno ? ' in Deno' : ''}`);
     // As for the option `{ directory }`, or as by `DirectoryStorage.open()`.

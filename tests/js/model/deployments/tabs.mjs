@@ -94,7 +94,8 @@ export default class Tabs extends Deployment {
     const tab = Object.assign(this.#browser.tab(instance.name), { isWorker });
     this.#pages.set(instance, { tab, options, version });
     this.#requested = Math.max(this.#requested, version);
-    const db = await tab.run(() => Snowglobe.open(options));
+    // IndexedDB is not compressed by default.
+    const db = await tab.run(() => Snowglobe.open({ ...(world.has.compressible && { compression: true }), ...options }));
     this.#required = Math.max(this.#required, version);
     // If an outage keeps all tabs from opening the database, their live queries end.
     const { setUnavailable } = db.backend;

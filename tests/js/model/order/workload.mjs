@@ -87,6 +87,9 @@ export class CallOrder {
     // A write that has failed, and whose response the crash has prevented, would look like a gap in the prefix.
     const failures = ending === 'crash' ? 0 : pick([0, 0, 0.03, 0.03, 0.2, 0.2, 1]);
     const plan = { delayMs, failures, hangs: pick([0, 0, 0.05]) };
+    // A batch may fail in part, and only its response says which writes were applied.
+    if (failures + plan.hangs > 0)
+      for (const call of calls) if (call.isWrite && call.name.startsWith('batch')) call.abortMs = undefined;
     // close() may cancel these.
     const outlivesClose = ({ name }) => !['snapshot', 'fork', 'compact'].includes(name);
     return { plan, calls: ending === 'close' ? [...calls.filter(outlivesClose), CLOSE] : calls };
