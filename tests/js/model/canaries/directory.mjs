@@ -10,7 +10,7 @@ export default {
       },
       { file: 'storage/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 4,
+    seed: 24,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'storage/folder-holder.js',
@@ -28,7 +28,7 @@ export default {
     file: 'storage/folder.js',
     find: 'return this.#lock.confirm();',
     replace: 'if (!CANARY) $&',
-    seed: 4,
+    seed: 0,
   },
   'the lock is checked for a consistent read': {
     file: 'persistence/persistence.js',
@@ -40,13 +40,13 @@ export default {
     file: 'storage/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 4,
+    seed: 0,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'storage/folder-staging.js',
     find: 'await files.rm(former,',
     replace: 'if (!CANARY) $&',
-    seed: 22,
+    seed: 3,
   },
   'a file is flushed before it is renamed': {
     file: 'storage/folder-staging.js',
@@ -64,6 +64,6 @@ export default {
     file: 'storage/append-file.js',
     find: 'this.file.datasync()',
     replace: 'CANARY || $&',
-    seed: 5,
+    seed: 8,
   },
 };
