@@ -352,7 +352,7 @@ export class Fence implements Ownership, SiteData {
           this.#completing ??= this.#completeClaim().finally(() => (this.#completing = undefined));
           await this.#completing;
         }
-        if (!this.#isPageHidden && !this.#hasLease(WRITE_LEASE_MS)) await this.#confirmUnlessLeft();
+        if (this.#needsConfirmation()) await this.#confirmUnlessLeft();
         return this.#apply({
           operations,
           way,
@@ -368,6 +368,10 @@ export class Fence implements Ownership, SiteData {
     } finally {
       this.#inProgress.delete(write);
     }
+  }
+
+  #needsConfirmation(): boolean {
+    return !this.#isPageHidden && !this.#hasLease(WRITE_LEASE_MS);
   }
 
   #confirmUnlessLeft(): Promise<void> {
@@ -387,6 +391,8 @@ export class Fence implements Ownership, SiteData {
       const overflows = this.#overflows;
       if (await this.#transact('readwrite', work, write.durability)) return;
       if (overflows !== this.#overflows) attempt -= 1;
+      // The tab may have been frozen during that attempt.
+      if (this.#needsConfirmation()) await this.#confirmUnlessLeft();
     }
     throw failureOf(this.#connection.name, aborted());
   }
