@@ -59,7 +59,7 @@ export default {
     replace: 'CANARY || $&',
     with: ['freezes', 'pageCache', 'lostConnections'],
     without: ['relaxed', 'upgrades', 'webLocks'],
-    seed: 1,
+    seed: 10,
   },
   'a forced close is followed by an ownership check': {
     file: 'storage/indexeddb-connection.js',
