@@ -239,3 +239,17 @@ test('the option must be a boolean', async () => {
     message: /compression/,
   });
 });
+
+test('deleting compressible items from a full storage rewrites little, and writes resume after other deletions', async (t) => {
+  const storage = new QuotaStorage(3 * MB);
+  const { create, put, fill, remove } = await openOn(t, storage);
+  await create(TableName);
+  for (const id of range(400)) await put(TableName, id, 0, { text: 'a'.repeat(50_000) });
+  const end = await fill(TableName, 400);
+  let roots = 0;
+  storage.onChange = ([{ key, value }]) => (roots += Number(value !== undefined && key.includes('/manifest/')));
+  for (const id of range(20)) await remove(TableName, id);
+  assert.ok(roots < 40, `${roots} checkpoints`);
+  for (const id of range(20)) await remove(TableName, end - 1 - id);
+  await put(TableName, end);
+});
