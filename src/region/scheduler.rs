@@ -404,7 +404,7 @@ impl Region {
             }
             return false;
         };
-        if write.queued.request.is_some() && !write.reader.attempt(pager, || self.start(pager, &write.queued)) {
+        if write.queued.request.is_some() && !write.reader.attempt_pinned(pager, || self.start(pager, &write.queued)) {
             self.scheduler.writes.push_front(write);
             return false;
         }

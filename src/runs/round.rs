@@ -204,6 +204,14 @@ impl Reader {
         result
     }
 
+    /// Runs an attempt that may be postponed before it reads anything. The pins of the last one stay for the next.
+    pub fn attempt_pinned<T>(&mut self, pager: &Rc<Pager>, read: impl FnOnce() -> T) -> T {
+        let kept = (std::mem::take(&mut self.last.pinned), self.bytes);
+        let result = self.attempt(pager, read);
+        (self.last.pinned, self.bytes) = kept;
+        result
+    }
+
     #[inline(never)]
     fn enter(&mut self, pager: &Rc<Pager>) -> Scope {
         if let Some(round) = &self.round {
