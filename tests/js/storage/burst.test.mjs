@@ -16,11 +16,13 @@ for (const [name, options] of [
   ['custom clock, relaxed', { clock: Date.now, durability: 'relaxed' }],
 ]) {
   test(`${name}: a burst waits until the queue is full, and stays within the limit`, async (t) => {
-    const { client, create, put, remove, ids } = await openOn(t, new QuotaStorage(), { memoryLimitBytes, ...options });
+    const { db, client, create, put, remove, ids } = await openOn(t, new QuotaStorage(), { memoryLimitBytes, ...options });
     const putAll = (all, bytes) => all.map((id) => put('Things', id, bytes, { group: id % 7 }));
     await create('Things', INDEXED);
     await Promise.all(putAll(range(2_000, 1_000), 500));
     for (const first of [0, 25, 50, 75]) await Promise.all(putAll(range(25, first), 350_000));
+    // A merge that is still running would take a part of the memory.
+    await db.compact();
 
     const results = await Promise.allSettled(putAll(range(200), 350_000));
     const accepted = results.findIndex(({ status }) => status === 'rejected');
