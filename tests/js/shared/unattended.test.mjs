@@ -49,6 +49,15 @@ test('a full store opens, exports, compacts and deletes, and then accepts writes
   assert.deepEqual([await count(a), await a.db.verify(), events], [8, [], ['full', 'saved']]);
 });
 
+test('a write that waits for space keeps its blocks, and is rejected', async (t) => {
+  const { store } = await filled(t);
+  const storage = store.adapter();
+  const instance = await store.open(t, { template, storage, cacheBytes: 0 });
+  instance.db.on('storage', () => {});
+  storage.before = () => assert.ok(storage.calls.length < 2_000, 'it reads without end');
+  await assert.rejects(put(instance, 0, 390 * KB), isFull);
+});
+
 test('DeleteTable frees a store that stream records have filled', async (t) => {
   const { a } = await filled(t, { template: TABLE });
   await a.db.deleteTable({ TableName });
