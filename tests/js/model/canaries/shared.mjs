@@ -31,14 +31,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 7,
+    seed: 10,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'shared/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 8,
+    seed: 18,
   },
   'a slot is written conditionally': {
     file: 'shared/slots.js',
@@ -57,7 +57,7 @@ export default {
     find: 'this.#confirmedThrough = arrived;',
     replace: 'this.#confirmedThrough = CANARY ? tasks.lastNumber : arrived;',
     with: ['suspensions'],
-    seed: 13,
+    seed: 9,
   },
   'a batch has no part of a request in flight': {
     file: 'shared/rounds.js',
@@ -71,7 +71,7 @@ export default {
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 1,
+    seed: 3,
   },
   'a created slot counts only above the floor': {
     file: 'shared/log.js',
@@ -99,7 +99,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 6,
+    seed: 7,
   },
   'a failed conditional write may arrive later': {
     file: 'shared/log.js',
@@ -128,7 +128,7 @@ export default {
     find: 'loaded.isAtEndOf(log)',
     replace: '(CANARY ? loaded.generation === log.generation : $&)',
     with: ['backups'],
-    seed: 6,
+    seed: 10,
   },
   'slots are deleted only after the pointer is stored': {
     file: 'shared/slot-log.js',
@@ -149,7 +149,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 21,
+    seed: 4,
   },
   'a pin retains segments': {
     file: 'shared/slot-log.js',
@@ -157,7 +157,7 @@ export default {
     replace: '$& && !CANARY',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 0,
+    seed: 1,
   },
   'a read of a deleted segment is repeated': {
     file: 'shared/engines.js',
@@ -165,7 +165,7 @@ export default {
     replace: 'if (CANARY) return; $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 5,
+    seed: 11,
   },
   'a conversion fences the single owner': {
     file: 'shared/conversion.js',
