@@ -17,9 +17,12 @@ console.error = console.warn = (...parts) => logged.push(parts.join(' '));
 
 function classOf(release) {
   return class extends RELEASES[release].SnowglobeObject {
-    static options = config.options[release];
     static template = config.template;
     static spread = config.spread;
+
+    options() {
+      return config.options[release];
+    }
 
     onStream({ Records }) {
       for (const { dynamodb } of Records) changes.push([Number(dynamodb.Keys.id.N), Number(dynamodb.NewImage?.version.N)]);
