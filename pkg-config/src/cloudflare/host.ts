@@ -25,6 +25,8 @@ import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
 import { isServerError, Schema } from './schema.js';
+import type { ServiceHost } from './service.js';
+import { Services } from './services.js';
 import { hintParser, ROOT } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
 import { checkSpread, conflictOf } from './spread/options.js';
@@ -102,6 +104,7 @@ export class ObjectHost {
   /** Undefined with a virtual clock, which does not advance by waiting. */
   readonly #cleanup: Cleanup | undefined;
   readonly #trigger: StreamTrigger | undefined;
+  readonly #services: Services;
   readonly #template: Application['template'];
   readonly #parseHint = hintParser();
   readonly #queue = new RequestQueue();
@@ -168,18 +171,28 @@ export class ObjectHost {
     this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
     this.#cleanup = isVirtual(this.#settings.clock) ? undefined : new Cleanup(this.alarm);
     this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
+    const serviceHost: ServiceHost = {
+      ctx,
+      alarm: this.alarm,
+      settings: this.#settings,
+      instance: () => this.instance,
+      isEmpty: () => this.#state === 'destroyed',
+      loaded: (use) => this.#loaded(use),
+      identity: () => this.spread?.identity,
+      shardNumbers: async () => this.spread?.shardNumbers() ?? [ROOT],
+      callShard: (shard, operation, body) =>
+        this.spread?.callPeer(shard, operation, body) ?? this.#services.shardOperations.get(operation)!(body),
+    };
+    this.#services = new Services(serviceHost);
     this.spread =
       spread &&
       new Spread(spread.namespace, {
-        ctx,
-        alarm: this.alarm,
-        settings: this.#settings,
+        ...serviceHost,
+        shardOperations: this.#services.shardOperations,
         template,
         trigger: this.#trigger,
         initialised,
         hasStarted: () => this.#hasStarted,
-        instance: () => this.instance,
-        isEmpty: () => this.#state === 'destroyed',
         erase: () => this.#eraseAll(),
         settingsFor: async (root) =>
           settingsFrom((await application.newOptions?.(spread.namespace.idFromString(root))) ?? options),
@@ -210,14 +223,15 @@ export class ObjectHost {
     backend.hold = (request, resume, isLive) => this.#upgrade?.hold(request, resume, isLive);
     // A backfill cannot finish without checkpoints.
     database.events.listen(({ state }) => state !== 'saved' && this.#upgrade?.postpone());
-    database.onLoad = (session) => {
+    database.onLoad = async (session) => {
       if (this.spread === undefined) this.#upgrade?.attach(session);
       else this.spread.attach(session);
       this.#trigger?.attach(backend, session);
       const caughtUp = this.#maintenance.catchUp(session);
       this.#cleanup?.attach(session);
+      const attached = this.#services.attach(session);
       this.#state = 'loaded';
-      return caughtUp;
+      await Promise.all([caughtUp, attached]);
     };
     const db: Snowglobe = Reflect.construct(Snowglobe, [
       database,
@@ -273,6 +287,17 @@ export class ObjectHost {
     return database.whenReady(() => work(database.backend.session!));
   }
 
+  async #loaded<Result>(use: (session: Session) => Result): Promise<Awaited<Result>> {
+    const { database } = this.instance;
+    if (database.isReady()) return await use(database.backend.session!);
+    let result!: Promise<Result>;
+    await this.#whenLoaded((session) => {
+      result = (async () => use(session))();
+      result.catch(() => {});
+    });
+    return await result;
+  }
+
   /** Executes the frame of an RPC request. It never rejects. */
   async execute(frame: unknown, hint?: unknown): Promise<Uint8Array> {
     const request = parseRequest(frame, this.#parseHint(hint));
@@ -292,6 +317,8 @@ export class ObjectHost {
       else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
       else if (operation === STORED_BYTES)
         response = successFrame(encodeJson(await storedBytesOf(this.#ctx.storage, this.instance)));
+      else if (this.#services.operations.has(operation!))
+        response = successFrame(await this.#services.operations.get(operation!)!(bytes));
       else if (spread === undefined) response = failureFrame(NOT_SPREAD);
       else response = await this.#queue.message(bytes.length, () => spread.execute(operation!, bytes));
     } catch (error) {
@@ -311,7 +338,7 @@ export class ObjectHost {
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
     if (!isKnown) return undefined;
     const times = [this.#trigger?.nextTime, this.#upgrade?.nextTime, this.spread?.nextTime, this.#cleanup?.nextTime];
-    return Math.min(this.#maintenance.nextTime, ...times.map((time) => time ?? NEVER));
+    return Math.min(this.#maintenance.nextTime, this.#services.nextTime, ...times.map((time) => time ?? NEVER));
   }
 
   async #work(until: number, interrupted: Promise<void>): Promise<void> {
@@ -325,6 +352,7 @@ export class ObjectHost {
       const hasWork =
         this.#maintenance.isDue ||
         this.#cleanup?.isDue === true ||
+        this.#services.nextTime <= Date.now() ||
         [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
       if (backend.session !== undefined || !database.wasSaved || database.fault !== undefined || hasWork) {
         let slice: Promise<void> | undefined;
@@ -338,7 +366,7 @@ export class ObjectHost {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
       });
       await Promise.race([
-        Promise.all([this.#trigger?.run(backend), this.spread?.run(), this.#upgrade?.run()]),
+        Promise.all([this.#trigger?.run(backend), this.spread?.run(), this.#upgrade?.run(), this.#services.run(until)]),
         timeout,
         interrupted,
       ]);
@@ -380,6 +408,7 @@ export class ObjectHost {
       this.#queue.rejectAll(DELETED);
       this.#trigger?.stop();
       this.#maintenance.reset();
+      this.#services.reset();
       try {
         await remove();
       } catch (error) {

@@ -8,8 +8,6 @@ import { parseResponse, requestFrame } from '../protocol.js';
 import { ROOT, shardName } from '../shard-map.js';
 import type { ShardIdentity } from './engine.js';
 
-export type PeerOperation = 'peer' | 'begin' | 'destroy' | 'template' | 'handled' | 'live' | 'maintain' | 'measure';
-
 /** The shard for which a call is meant. */
 export interface Addressee {
   readonly database: string;
@@ -85,7 +83,7 @@ export class Peers {
   }
 
   /** It is executed at most once, and may take any time. @throws Error if the call fails; it may have been executed */
-  async callUntimed(from: ShardIdentity, to: number, operation: PeerOperation, bytes: Uint8Array): Promise<Uint8Array> {
+  async callUntimed(from: ShardIdentity, to: number, operation: string, bytes: Uint8Array): Promise<Uint8Array> {
     const name = `#${operation} ${from.database} ${to}`;
     const response = parseResponse(await this.#send(from, to, (stub) => stub.snowglobe(requestFrame(name, bytes))), name);
     if (response instanceof Uint8Array) return response;
@@ -97,7 +95,7 @@ export class Peers {
     );
   }
 
-  call(from: ShardIdentity, to: number, operation: PeerOperation, bytes: Uint8Array): Promise<Uint8Array> {
+  call(from: ShardIdentity, to: number, operation: string, bytes: Uint8Array): Promise<Uint8Array> {
     return within(TIMEOUT_MS, this.callUntimed(from, to, operation, bytes), () => {
       throw failure(from, to, `did not respond within ${TIMEOUT_MS / 1000} seconds`);
     });

@@ -7,11 +7,11 @@ import { Pending } from '../../engine/pending.js';
 import { Session } from '../../engine/session.js';
 import { engineOptions, type Settings } from '../../options/options.js';
 import { putRecord } from '../../storage/durable-object.js';
-import { NEVER, type SharedAlarm } from '../alarm.js';
-import type { Instance } from '../host.js';
-import type { Namespace, ObjectState } from '../platform.js';
+import { NEVER } from '../alarm.js';
+import type { Namespace } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, WITH_STORED_BYTES, withRouting } from '../protocol.js';
 import type { Schema } from '../schema.js';
+import type { OperationHandler, ServiceHost } from '../service.js';
 import { type Hint, needsRouting, ROOT, shardName } from '../shard-map.js';
 import { storedBytesOf } from '../stored-bytes.js';
 import type { StreamTrigger } from '../stream-trigger.js';
@@ -19,26 +19,21 @@ import type { TemplateUpgrade } from '../template-upgrade.js';
 import { type CrossCheck, type Maintainer, type MaintenanceTask, maintenanceTasks } from './all-shards.js';
 import { type Begin, checkOptions, ROOT_KEY } from './begin.js';
 import { Carrier } from './carrier.js';
-import { identityOf, ShardOperation } from './engine.js';
+import { identityOf, type ShardIdentity, ShardOperation } from './engine.js';
 import { LiveForwarder } from './live.js';
 import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall } from './peers.js';
 import { StreamHandover } from './stream-handover.js';
 import { SpreadTemplate } from './template.js';
 
 /** The parts of the `ObjectHost`. */
-export interface ShardObject {
-  readonly ctx: ObjectState;
-  readonly alarm: SharedAlarm;
-  readonly settings: Settings;
+export interface ShardObject extends ServiceHost {
+  readonly shardOperations: ReadonlyMap<string, OperationHandler>;
   readonly template: string | object | undefined;
   readonly trigger: StreamTrigger | undefined;
   /** Resolves after the application's constructor. */
   readonly initialised: Promise<unknown>;
   /** False during the first load, which precedes any code of the application. */
   hasStarted(): boolean;
-  instance(): Instance;
-  /** Whether no database is stored, so that a load would create one. */
-  isEmpty(): boolean;
   /** Deletes all stored values and the alarm. */
   erase(): Promise<void>;
   /** Calls `options()` again, for the database of that root. */
@@ -100,16 +95,22 @@ export class Spread implements Maintainer {
     await Promise.all([carrier.run(), this.#handover?.run(carrier.identity)]);
   }
 
-  /** Calls `use` while an engine is loaded. Unlike a request, it does not wait for the template, and is never retried. */
-  async #loaded<Result>(use: (carrier: Carrier) => Result): Promise<Awaited<Result>> {
-    const { database } = this.#object.instance();
-    if (database.isReady()) return await use(this.#carrier!);
-    let result!: Promise<Result>;
-    await database.whenReady(() => {
-      result = (async () => use(this.#carrier!))();
-      result.catch(() => {});
-    });
-    return await result;
+  #loaded<Result>(use: (carrier: Carrier) => Result): Promise<Awaited<Result>> {
+    return this.#object.loaded(() => use(this.#carrier!));
+  }
+
+  get identity(): ShardIdentity | undefined {
+    return this.#carrier?.identity;
+  }
+
+  async shardNumbers(): Promise<number[]> {
+    return (await this.#listShards()).map(({ number }) => number);
+  }
+
+  /** Returns undefined if that shard is this object. */
+  callPeer(shard: number, operation: string, body: Uint8Array): Promise<Uint8Array> | undefined {
+    const { identity } = this;
+    return identity === undefined || identity.number === shard ? undefined : this.#peers.call(identity, shard, operation, body);
   }
 
   /** Whether this is the active shard that a client's hint names. */
@@ -150,8 +151,11 @@ export class Spread implements Maintainer {
         return this.#respond(call, () => this.#maintainHere(decodeJson(bytes)));
       case 'measure':
         return this.#respond(call, () => this.#storedBytes(call.number));
-      default:
-        return failureFrame(UNKNOWN_CALL);
+      default: {
+        const handler = call && this.#object.shardOperations.get(call.operation);
+        if (handler === undefined) return failureFrame(UNKNOWN_CALL);
+        return (await this.#isShard(call!)) ? successFrame(await handler(bytes)) : goneFrame();
+      }
     }
   }
 
