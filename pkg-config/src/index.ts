@@ -86,6 +86,7 @@ export {
 export type { Replay, ReplayedMinute, ReplayQuery, TriedCapacity } from './metrics/replay.js';
 export type { LoggedKeyValue, LoggedRequest, LoggedTable, RequestLogPage } from './metrics/request-log.js';
 export type {
+  ArchiveOptions,
   ClusterOptions,
   Credentials,
   KeySecret,

@@ -33,7 +33,11 @@ const BUNDLES = {
 /** The bundles that others import on first use. */
 const LAZY = ['template.js', 'transfers.js', 'encryption.js', 'rehearsal.js'];
 /** Chunks of the index, loaded on first use. They import shared modules from the index, which therefore exports more than the package does. */
-const CHUNKS = { 'open-persistent.js': 'database/open-persistent.js', 'joined-regions.js': 'regions/joined-regions.js' };
+const CHUNKS = {
+  'open-persistent.js': 'database/open-persistent.js',
+  'joined-regions.js': 'regions/joined-regions.js',
+  'archive.js': 'archive/module.js',
+};
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
 /** The entries whose declarations package.json names. */
@@ -138,7 +142,8 @@ export const bundleOptions = (source, dist, name) => ({
   output: {
     dir: dist,
     entryFileNames: name,
-    chunkFileNames: '[name].js',
+    chunkFileNames: ({ facadeModuleId }) =>
+      facadeModuleId === join(compiled, CHUNKS['archive.js']) ? 'archive.js' : '[name].js',
     format: 'esm',
     banner: licence,
     // Pages may load it without a bundler.

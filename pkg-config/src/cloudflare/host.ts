@@ -163,7 +163,8 @@ export class ObjectHost {
     };
     this.#settings = settingsFrom(options);
     this.#template = template;
-    this.#newKey = async () => settingsOf((await application.newOptions?.()) ?? options).encryptionKey;
+    this.#newKey = async () =>
+      settingsOf({ ...((await application.newOptions?.()) ?? options), storage: this.#storage }).encryptionKey;
     this.alarm = new SharedAlarm(ctx.storage, {
       nextTime: () => this.#nextTime(),
       run: (until, interrupted) => this.#work(until, interrupted),

@@ -1,7 +1,10 @@
 // The modules that an in-memory database does not need. Node imports each on first use, which keeps start-up short. The browser entry
 // imports them all statically: service workers have no `import()`, and a page cannot retry a failed one.
 
+import type * as archive from '../archive/module.js';
 import { isCore, isPageBuild } from '../base/edition.js';
+
+type ArchiveModule = typeof archive;
 
 /** Stands for an import that this bundle never needs, so that it is left out. */
 const absent = undefined as never;
@@ -13,6 +16,8 @@ const importers = {
   encryption: isPageBuild ? absent : () => import('../storage/encryption/encrypted-storage.js'),
   template: () => import('../template/template.js'),
   transfers: isCore ? absent : () => import('../transfers/transfers.js'),
+  // Through `storing`, so that the code that both use stays in that chunk. No storage of a browser has an archive.
+  archive: isCore ? absent : async (): Promise<ArchiveModule> => (await lazyModule('storing')).importArchive(),
 };
 
 export type LazyModules = { readonly [Name in keyof typeof importers]: Awaited<ReturnType<(typeof importers)[Name]>> };

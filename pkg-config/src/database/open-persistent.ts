@@ -12,7 +12,7 @@ import { type Engine, type EngineModule, engineModule } from '../engine/engine.j
 import { preferWholeModule } from '../engine/module-files.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
-import { type Settings, type StorageOption, storedEngineOptions } from '../options/options.js';
+import { type Settings, type StorageOption, storedEngineOptions, unsupportedArchive } from '../options/options.js';
 import { hasRivalClaim } from '../persistence/claims.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { rejectLostRoot } from '../persistence/lost-root.js';
@@ -24,6 +24,7 @@ import { SitePersistence } from '../persistence/site-persistence.js';
 import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import { hasConditionalWrites, openShared } from '../shared/open.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../storage/adapter.js';
+import { DirectoryStorage } from '../storage/directory.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { EncryptedStorage, MasterKey, Survey } from '../storage/encryption/encrypted-storage.js';
 import { Folder as FolderStorage } from '../storage/folder.js';
@@ -54,9 +55,12 @@ export { provideLazyModules } from './lazy-modules.js';
 export { deleteDatabase, openMigrated, register } from './life-cycle.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
+export const importArchive = isCore ? (undefined as never) : () => import('../archive/module.js');
 
 /** The writers of a database: one engine in memory, the leader among tabs, a Durable Object, any number of instances, or one owner. */
 type DeploymentKind = 'memory' | 'tabs' | 'object' | 'shared' | 'single';
+
+const isDirectory = (storage: StorageAdapter): boolean => storage instanceof DirectoryStorage;
 
 async function deploymentOf(settings: Settings, isRestore: boolean): Promise<DeploymentKind> {
   const { storage } = settings;
@@ -65,6 +69,7 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
   if (isPageBuild || !isStorageAdapter(storage)) return 'single';
   if (storage instanceof DurableObjectStorage) return 'object';
+  if (!isCore && settings.archive && !isDirectory(storage)) throw unsupportedArchive();
   if (typeof storage.create !== 'function' || (await isRegion(settings, storage, isRestore))) return 'single';
   return (await hasConditionalWrites(storage, settings)) ? 'shared' : 'single';
 }

@@ -266,11 +266,13 @@ export class Snowglobe {
    */
   static async salvage(source: OpenOptions, target: Pick<OpenOptions, 'name' | 'storage'>): Promise<SalvageReport> {
     if (isCore) throw missingFeature('Snowglobe.salvage()');
-    const from = settingsOf(source, true);
+    // The copy has another history, so it starts its own archive when it is opened with the option.
+    const from = { ...settingsOf(source, true), archive: undefined };
     expect(isRecord(target), 'target', target, 'an object with name or storage');
     rejectUnknown('target option', target, ['name', 'storage']);
     const { name = from.name, storage = from.storage } = target;
-    const to = settingsOf({ ...source, name, storage, readOnly: false });
+    const { archive: _, ...options } = source ?? {};
+    const to = settingsOf({ ...options, name, storage, readOnly: false });
     if (isInMemory(from) || isInMemory(to))
       throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
     const { salvageDatabase } = await lazyModule('storing');
@@ -378,7 +380,13 @@ export class Snowglobe {
 
   /** Opens a copy in memory. The owner of a remote database sends a snapshot in its place. */
   private async openCopy(copy: Copy | Uint8Array): Promise<Snowglobe> {
-    const settings: Settings = { ...this.settings, storage: 'memory', encryptionKey: undefined, version: undefined };
+    const settings: Settings = {
+      ...this.settings,
+      storage: 'memory',
+      archive: undefined,
+      encryptionKey: undefined,
+      version: undefined,
+    };
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
     const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;
     const { restoreDatabase } = await lazyModule('storing');
@@ -416,7 +424,7 @@ export class Snowglobe {
     const engine = around(session.use(forkEngine));
     shareStorage(session, engine);
     engine.setNetwork({});
-    const settings: Settings = { ...this.settings, storage: 'memory', clock: 'virtual' };
+    const settings: Settings = { ...this.settings, storage: 'memory', archive: undefined, clock: 'virtual' };
     const clock = jointClock ?? idleClock(Math.max(session.clock.now(), engine.now()));
     return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }

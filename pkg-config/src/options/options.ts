@@ -68,6 +68,26 @@ export type Credentials = Record<string, string | KeySecret>;
 /** Where a database is stored: IndexedDB, OPFS (in a dedicated worker), memory, a directory or a {@link StorageAdapter}. */
 export type StorageOption = 'auto' | 'memory' | 'indexeddb' | 'opfs' | { directory: string } | StorageAdapter;
 
+/** Continuous backup of all tables to a bucket. */
+export interface ArchiveOptions {
+  /** The bucket: a directory, or an adapter with `create()`, such as `R2Storage` or `S3Storage`. */
+  storage: { directory: string } | StorageAdapter;
+  /** The number of days for which every second stays restorable; default 35. */
+  days?: number;
+  /** How many milliseconds after a write its upload starts; default 10,000. */
+  intervalMs?: number;
+}
+
+export type ArchiveSettings = Readonly<Required<ArchiveOptions>>;
+
+/** A host that runs the uploads from an alarm, and applies retention itself. */
+export interface ArchiveHost {
+  /** Called before the first upload of each load, and again if it rejects. Without an incarnation, the shard has its own. */
+  identity(): Promise<{ source: string; shard: number; incarnation?: string | undefined }>;
+  /** Called synchronously with the epoch milliseconds of the next upload, before each write that needs one and when it moves. */
+  onDue(time: number): void;
+}
+
 /** Progress of loading a persistent database, in bytes. */
 export interface Progress {
   done: number;
@@ -115,6 +135,8 @@ export interface DatabaseOptions {
    * point-in-time recovery (PITR) have history.
    */
   history?: number;
+  /** Uploads the journal and occasional checkpoints to a bucket. It requires a database in a directory or a Durable Object. */
+  archive?: ArchiveOptions;
   /**
    * Stand-ins for S3 buckets in exports and imports: a map from bucket name to a directory (`{ directory }`) or an object with
    * `get`, `put` and `list`, or a function from name to bucket. There are none by default.
@@ -188,6 +210,9 @@ export interface Settings {
   readonly seed: number;
   readonly clock: ClockOption;
   readonly history: number | undefined;
+  readonly archive: ArchiveSettings | undefined;
+  /** Only a `SnowglobeObject` sets it. */
+  readonly archiveHost?: ArchiveHost;
   readonly buckets: BucketsOption;
   readonly encryptionKey: MasterKey | undefined;
   readonly credentials: Credentials | undefined;
@@ -218,6 +243,7 @@ const OPTION_NAMES = [
   'seed',
   'clock',
   'history',
+  'archive',
   'buckets',
   'encryptionKey',
   'credentials',
@@ -294,6 +320,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
     seed,
     clock,
     history,
+    archive: isCore ? undefined : ownArchiveOf(options, storage),
     buckets: isCore ? {} : bucketsOf(options.buckets),
     encryptionKey: options.encryptionKey === undefined ? undefined : checkedKey(options.encryptionKey),
     credentials: isCore ? undefined : credentialsOf(options.credentials),
@@ -379,6 +406,46 @@ function storageOf(storage: StorageOption = 'auto'): StorageOption {
     "'auto', 'memory', 'indexeddb', 'opfs', { directory }, or an object with get, put, delete, list and batch",
   );
   return storage;
+}
+
+export const unsupportedArchive = (): TypeError =>
+  new TypeError('the option archive is not supported in this storage: it requires a directory or a Durable Object');
+
+/** An adapter is checked when it is opened. */
+function ownArchiveOf({ archive, readOnly }: DatabaseOptions, storage: StorageOption): ArchiveSettings | undefined {
+  if (archive === undefined) return undefined;
+  const settings = archiveOf(archive);
+  if (typeof storage === 'string') throw unsupportedArchive();
+  if (readOnly) throw new TypeError('the option archive is not supported with readOnly');
+  return settings;
+}
+
+const ARCHIVE_DAYS_MAX = 3_650;
+
+/** @throws TypeError as {@link settingsOf} does */
+export function archiveOf(archive: ArchiveOptions): ArchiveSettings {
+  // An object in place of an adapter may have credentials.
+  const shown = (value: unknown) => (isRecord(value) ? '(hidden)' : value);
+  expect(
+    isRecord(archive) && !isStorageAdapter(archive),
+    'archive',
+    shown(archive),
+    'an object such as { storage: { directory } }',
+  );
+  rejectUnknown('archive option', archive, ['storage', 'days', 'intervalMs']);
+  const { storage, days = HISTORY_DAYS_MAX, intervalMs = 10_000 } = archive;
+  const isTarget = isFolder(storage) || (isStorageAdapter(storage) && typeof storage.create === 'function');
+  expect(
+    isTarget,
+    'archive.storage',
+    shown(storage),
+    '{ directory }, or an adapter with create(), such as R2Storage or S3Storage',
+  );
+  const isDays = Number.isInteger(days) && days >= 1 && days <= ARCHIVE_DAYS_MAX;
+  expect(isDays, 'archive.days', days, `an integer from 1 to ${ARCHIVE_DAYS_MAX}`);
+  const isInterval = typeof intervalMs === 'number' && intervalMs >= 0 && intervalMs <= DAY_MS;
+  expect(isInterval, 'archive.intervalMs', intervalMs, 'a number of milliseconds, at most one day');
+  return { storage, days, intervalMs };
 }
 
 function bucketsOf(buckets: BucketsOption = {}): BucketsOption {

@@ -48,6 +48,7 @@ export async function openRegions<Database extends Closable>(
   const isList = Array.isArray(regions) && regions.length > 0 && regions.every((name) => typeof name === 'string');
   const areDifferent = isList && new Set(regions).size === regions.length;
   expect(areDifferent, 'regions', regions, "an array of distinct region names, such as ['eu-west-1', 'us-east-1']");
+  if (options?.archive !== undefined) throw new TypeError('Snowglobe.openRegions() does not support the option archive');
   const given = settingsOf(options);
   rejectSchema(given, 'Snowglobe.openRegions()', 'call createFrom() on a region');
   const clock = new JointClock(makeClock(given.clock, 0), given.clock !== 'real' && typeof given.clock !== 'function');

@@ -23,6 +23,7 @@ const RESETS = { browser: 'reset on failover', object: 'reset on eviction', ...i
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
   backups: ['[Backups, PITR](backups.md)'],
+  archive: ['[Archive in a bucket](archive.md)'],
   snapshots: ['[Snapshots](storage.md#snapshots), forks'],
   salvage: ['[Salvage](storage.md#salvage)', { core: 'use the CLI' }],
   readOnly: [

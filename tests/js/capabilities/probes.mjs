@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryStorage } from 'snowglobe';
 import { CAPABILITIES } from '../../../target/js/base/capabilities.js';
 import { NOTES, PITR, POLICY, VECTOR_INDEX } from '../core/support.mjs';
 
@@ -42,6 +43,7 @@ const REQUESTS = {
 
 const OPTIONS = {
   history: { history: 1 },
+  archive: { archive: { storage: Object.assign(new MemoryStorage(), { create: () => Promise.reject(new Error('unused')) }) } },
   credentials: { credentials: { AKIA: 'secret' } },
   buckets: { buckets: {} },
   clock: { clock: 'virtual' },
