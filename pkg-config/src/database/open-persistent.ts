@@ -12,7 +12,7 @@ import { type Engine, type EngineModule, engineModule } from '../engine/engine.j
 import { preferWholeModule } from '../engine/module-files.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
-import { type Settings, type StorageOption, storedEngineOptions, unsupportedArchive } from '../options/options.js';
+import { masterKeys, type Settings, type StorageOption, storedEngineOptions, unsupportedArchive } from '../options/options.js';
 import { hasRivalClaim } from '../persistence/claims.js';
 import type { LocalDatabase, StoredDatabase } from '../persistence/local-database.js';
 import { rejectLostRoot } from '../persistence/lost-root.js';
@@ -120,7 +120,7 @@ async function openTab(settings: Settings, seed: number | undefined): Promise<Ta
   const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
   try {
     const tab = await Tab.open(settings, sharedOptions(settings, seed), openLocal, keys);
-    if (tab.backend.session === undefined) await checkKey(settings, tab);
+    await checkKey(settings, tab);
     return tab;
   } catch (error) {
     throw refusalOf(settings.name, error);
@@ -130,12 +130,11 @@ async function openTab(settings: Settings, seed: number | undefined): Promise<Ta
 async function openWithManyWriters(settings: Settings): Promise<OpenDatabase> {
   const module = await engineModule();
   const storage = (await openStorage(settings)) as SharedStorage;
-  const encrypt = (plain: StorageAdapter, surveyed: Survey) =>
-    encrypted(settings.name, settings.encryptionKey!, plain, surveyed);
+  const encrypt = (plain: StorageAdapter, surveyed: Survey) => encrypted(settings.name, masterKeys(settings), plain, surveyed);
   return openShared(module, formatOf(module), settings, storage, encrypt);
 }
 
-const reopen: Opener = (module, settings, storage, notify) => fromStorage(module, settings, settings, storage, notify);
+const reopen: Opener = (module, settings, storage, notify) => fromStorage(module, settings, undefined, storage, notify);
 
 /**
  * A database in a Durable Object that is not loaded yet. `prepare` runs on each engine before any request does. If it resolves with false,
@@ -173,14 +172,20 @@ export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   return { ...(await open(module, await openStorage(settings))), events };
 }
 
-/** The leader does not check a follower's key. If the key changes from now on, this tab is notified. */
+/**
+ * The leader does not check a follower's key. If the key changes from now on, this tab is notified. A rotation goes through the leader,
+ * which passes the current key to the tabs that have only a previous one.
+ */
 async function checkKey(settings: Settings, tab: Tab): Promise<void> {
   const { name, encryptionKey } = settings;
   if (encryptionKey === undefined) return;
   try {
-    const { databaseKey } = await lazyModule('encryption');
-    const read = () => IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, encryptionKey));
-    await new ReadDeadline(settings).run(cipherKey(name), read);
+    const { databaseKey, warnOfPreviousKey } = await lazyModule('encryption');
+    const read = () => IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, masterKeys(settings)));
+    const stored = tab.backend.local?.encryption ?? (await new ReadDeadline(settings).run(cipherKey(name), read));
+    if (stored === undefined || stored.masterKey === encryptionKey || !settings.previousKeys.includes(stored.masterKey)) return;
+    const rotate = async () => tab.backend.control('database.changeKey', [encryptionKey], () => tab.changeKey(encryptionKey));
+    await rotate().catch((error) => warnOfPreviousKey(name, error));
   } catch (error) {
     await tab.close();
     throw error;
@@ -294,7 +299,7 @@ async function intoStorage(
     // Without a lock, another process may be using the same data key.
     if (settings.encryptionKey && storage.isExclusive === true)
       ownsKey = (await getValue(storage, cipherKey(settings.name))) === undefined;
-    const encryption = settings.encryptionKey && (await encrypted(settings.name, settings.encryptionKey, storage, surveyed));
+    const encryption = settings.encryptionKey && (await encrypted(settings.name, masterKeys(settings), storage, surveyed));
     return { empty, encryption, outer: encryption ?? storage };
   };
   let opening: ReturnType<typeof openEmpty> | undefined;
@@ -307,6 +312,8 @@ async function intoStorage(
     const { empty, encryption, outer } = await target();
     persistence = persist(format, settings, adapter!, outer, engine, { ...empty, isSnapshot: true, refused: [] }, notify);
     await persistence.storeAll();
+    // An interrupted restore may have left its data key.
+    await encryption?.rewrap(settings.encryptionKey!);
     return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
     // Otherwise only this master key could create a database of that name.
@@ -350,7 +357,7 @@ async function storeReadable(format: Format, source: Source, to: Settings): Prom
     const adapter = await openStorage(to);
     storage = withDeadline(adapter, to);
     const { empty, ...surveyed } = await surveyEmpty(format, storage, to.name, 'salvage');
-    if (to.encryptionKey) storage = await encrypted(to.name, to.encryptionKey, storage, surveyed);
+    if (to.encryptionKey) storage = await encrypted(to.name, masterKeys(to), storage, surveyed);
     const skipped = await copySegments(source, found, storage, to.name);
     // With a later epoch, no new segment has the name of a copied one.
     const start = { ...empty, term: Math.max(empty.term, found.term), isSnapshot: true, refused: [] };
@@ -382,7 +389,7 @@ function formatOf(module: EngineModule): StoredFormat<Engine & StoredEngine> {
 async function fromStorage(
   module: EngineModule,
   settings: Settings,
-  keys: Keys,
+  tabKeys: Keys | undefined,
   adapter: StorageAdapter,
   notify: (event: StorageEvent) => void,
 ): Promise<StoredDatabase> {
@@ -390,12 +397,13 @@ async function fromStorage(
   let storage = given;
   let persistence: StoredDatabase['persistence'] | undefined;
   try {
-    const encryptionKey = await currentKey(keys, given, settings.name);
+    const { encryptionKey } = settings;
+    const keys = [tabKeys?.encryptionKey, tabKeys?.formerKey, ...masterKeys(settings)].filter((key) => key !== undefined);
     const format = formatOf(module);
     const surveyed = encryptionKey && (await survey(format, given, settings.name));
     const options = () => storedEngineOptions(settings);
     if (isCore && surveyed?.liveKeys.length) await checkBeforeEncrypting(format, given, settings.name, options);
-    const encryption = surveyed && (await encrypted(settings.name, encryptionKey!, given, surveyed));
+    const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed));
     storage = encryption ?? given;
     const found = await recover(format, storage, settings.name, options, settings);
     // The data key that was just read is gone, so whatever this owner wrote would be unreadable.
@@ -410,7 +418,9 @@ async function fromStorage(
     persistence = persist(format, settings, adapter, storage, engine, found, notify, reserve.bytes);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
-    await encryption?.encryptRest(encryptionKey!, () => persistence!.compact());
+    // Tabs rotate in `checkKey`.
+    await encryption?.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
+    if (tabKeys === undefined) await encryption?.rewrap(encryptionKey!);
     return { module, engine, persistence, ...(encryption && { encryption }) };
   } catch (error) {
     // Neither the storage's lock nor a retry of a write may outlive a failed attempt.
@@ -435,20 +445,15 @@ async function checkBeforeEncrypting(
   }
 }
 
-async function currentKey({ encryptionKey, formerKey }: Keys, storage: StorageAdapter, name: string) {
-  if (encryptionKey === undefined || formerKey === undefined) return encryptionKey;
-  const { databaseKey } = await lazyModule('encryption');
-  const isFormer = await databaseKey(storage, name, formerKey).then(
-    () => true,
-    () => false,
-  );
-  return isFormer ? formerKey : encryptionKey;
-}
-
 /** The storage with everything encrypted. */
-async function encrypted(name: string, key: MasterKey, storage: StorageAdapter, surveyed: Survey): Promise<EncryptedStorage> {
+async function encrypted(
+  name: string,
+  keys: readonly MasterKey[],
+  storage: StorageAdapter,
+  surveyed: Survey,
+): Promise<EncryptedStorage> {
   const { EncryptedStorage } = await lazyModule('encryption');
-  return share(await EncryptedStorage.open(storage, name, key, surveyed, () => release(storage))) as EncryptedStorage;
+  return share(await EncryptedStorage.open(storage, name, keys, surveyed, () => release(storage))) as EncryptedStorage;
 }
 
 /** `storage` is `adapter` with its deadline and encryption. */

@@ -3,7 +3,7 @@ import { StorageError } from '../base/storage-error.js';
 import type { Engine } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
-import { type Settings, storedEngineOptions } from '../options/options.js';
+import { masterKeys, type Settings, storedEngineOptions } from '../options/options.js';
 import type { OpenedState } from '../persistence/read-only-persistence.js';
 import { ReadSet } from '../persistence/read-set.js';
 import { type Found, recover, stateKeys, survey } from '../persistence/recovery.js';
@@ -16,7 +16,7 @@ import {
   type StorageOperation,
   type StorageReader,
 } from '../storage/adapter.js';
-import type { Survey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptedStorage, Survey } from '../storage/encryption/encrypted-storage.js';
 import { FolderReader } from '../storage/folder-reader.js';
 import { noIndexedDb } from '../storage/indexeddb-connection.js';
 import { indexedDbReader } from '../storage/indexeddb-reader.js';
@@ -57,6 +57,7 @@ export class Source implements OpenedState {
   segments: StorageAdapter;
   /** The log of the last recovery. */
   log: LogReader | undefined;
+  encryption: EncryptedStorage | undefined;
   #isShared = false;
   #deletedTerm = -1;
 
@@ -107,8 +108,9 @@ export class Source implements OpenedState {
 
   /** Undefined if there is nothing to decrypt. */
   async #decrypted(plain: Overlay, surveyed: Survey): Promise<SharedStorage | undefined> {
-    const { name, encryptionKey } = this.settings;
-    if (encryptionKey === undefined) return plain;
+    const { name } = this.settings;
+    const keys = masterKeys(this.settings);
+    if (keys.length === 0) return plain;
     const hasKey =
       (await plain.get(cipherKey(name))) !== undefined ||
       (await plain.list(keyVersionPrefix(name, surveyed.deletedTerm))).some(isKeyVersion);
@@ -117,8 +119,9 @@ export class Source implements OpenedState {
       throw new StorageError('key', `the database "${name}" is not encrypted, or its data key is missing`);
     }
     const { EncryptedStorage } = await lazyModule('encryption');
-    const open = () => EncryptedStorage.open(plain, name, encryptionKey, surveyed, async () => {});
-    return this.corrections?.decrypted(plain, encryptionKey, open) ?? open();
+    const open = () => EncryptedStorage.open(plain, name, keys, surveyed, async () => {});
+    this.encryption = await (this.corrections?.decrypted(plain, keys, open) ?? open());
+    return this.encryption;
   }
 
   /** Whether the last recovery has found a state that the database had meanwhile. */

@@ -144,9 +144,9 @@ export interface DatabaseOptions {
   buckets?: BucketsOption;
   /**
    * Enables encryption at rest: 32 bytes, or a `CryptoKey` for AES-GCM. An unencrypted database is encrypted when it is first
-   * opened with a key. `db.changeKey()` rotates the key.
+   * opened with a key. With a list, `[current, ...previous]`, any of the keys opens the database, which then rotates to the first.
    */
-  encryptionKey?: EncryptionKey;
+  encryptionKey?: EncryptionKey | readonly EncryptionKey[];
   /** Access keys. If any are given, every request must be signed with one of them. */
   credentials?: Credentials;
   /**
@@ -214,7 +214,9 @@ export interface Settings {
   /** Only a `SnowglobeObject` sets it. */
   readonly archiveHost?: ArchiveHost;
   readonly buckets: BucketsOption;
+  /** The current key. */
   readonly encryptionKey: MasterKey | undefined;
+  readonly previousKeys: readonly MasterKey[];
   readonly credentials: Credentials | undefined;
   readonly memoryLimitBytes: number | undefined;
   readonly cacheBytes: number | undefined;
@@ -310,6 +312,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
   expect(typeof readOnly === 'boolean', 'readOnly', readOnly, 'true or false');
   expect(mayBeReadOnly || !readOnly, 'readOnly', readOnly, 'false except in Snowglobe.open()');
   expect(typeof persistentStorage === 'boolean', 'persistentStorage', persistentStorage, 'true or false');
+  const [encryptionKey, ...previousKeys] = checkedKeys(options.encryptionKey);
   return {
     name,
     storage,
@@ -322,7 +325,8 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
     history,
     archive: isCore ? undefined : ownArchiveOf(options, storage),
     buckets: isCore ? {} : bucketsOf(options.buckets),
-    encryptionKey: options.encryptionKey === undefined ? undefined : checkedKey(options.encryptionKey),
+    encryptionKey,
+    previousKeys,
     credentials: isCore ? undefined : credentialsOf(options.credentials),
     memoryLimitBytes,
     cacheBytes,
@@ -463,11 +467,21 @@ function isFolder(storage: unknown): boolean {
   return typeof storage['directory'] === 'string' && storage['directory'] !== '';
 }
 
+/** The current key, then the previous ones. Empty without encryption. */
+export const masterKeys = ({ encryptionKey, previousKeys }: Settings): MasterKey[] =>
+  encryptionKey === undefined ? [] : [encryptionKey, ...previousKeys];
+
+function checkedKeys(option: DatabaseOptions['encryptionKey']): MasterKey[] {
+  if (!Array.isArray(option)) return option === undefined ? [] : [checkedKey(option as EncryptionKey)];
+  if (option.length === 0) throw new TypeError('encryptionKey is an empty list; it must be [current, ...previous]');
+  return Array.from(option, (key, index) => checkedKey(key, `encryptionKey[${index}]`));
+}
+
 /** @throws TypeError for an invalid key. The message never contains the key */
-export function checkedKey(key: EncryptionKey): MasterKey {
+export function checkedKey(key: EncryptionKey, name = 'encryptionKey'): MasterKey {
   const bytes = isRecord(key) ? binaryBytes(key) : undefined;
   const invalid = bytes === undefined ? describeInvalidKey(key) : bytes.length !== 32 && `${bytes.length} bytes`;
-  if (invalid) throw new TypeError(`encryptionKey is ${invalid}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
+  if (invalid) throw new TypeError(`${name} is ${invalid}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
   return bytes?.slice() ?? (key as CryptoKey);
 }
 

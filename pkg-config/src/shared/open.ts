@@ -164,6 +164,7 @@ export async function openShared(
     backend = shared;
     await shared.catchUp();
     await encryption?.encryptRest(encryptionKey!, () => shared.compact().then(() => conversion.mark()));
+    await encryption?.rewrap(encryptionKey!);
     return {
       backend,
       events,

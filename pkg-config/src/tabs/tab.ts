@@ -207,9 +207,9 @@ export class Tab {
 
   /** Changes the key as the leader. */
   async changeKey(key: MasterKey): Promise<void> {
-    const former = this.#keys.encryptionKey;
     const encryption = this.backend.local?.encryption;
-    if (encryption === undefined || former === undefined) return changeKeyOf(encryption, key);
+    if (encryption === undefined) return changeKeyOf(encryption, key);
+    const former = encryption.masterKey;
     // Followers get it before it is needed, because this tab may end at any moment.
     this.#keyChange = { kind: 'key', key, former };
     this.#broadcast.send(this.#keyChange);

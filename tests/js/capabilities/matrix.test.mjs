@@ -30,7 +30,7 @@ const ROWS = {
     '[`readOnly`](storage.md#read-only-databases)',
     { browser: 'in IndexedDB', worker: 'in memory', core: 'except in browsers' },
   ],
-  keyChanges: ['[Key rotation](storage.md#encryption)'],
+  keyChanges: ['[`changeKey()`](storage.md#key-rotation)'],
   upgrades: ['[`version`, `upgrade`](web.md#upgrades)', inStores('may run concurrently')],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [

@@ -108,6 +108,22 @@ test('an encrypted database does not split into objects for which options() retu
   assert.deepEqual(await shop.items(), ITEMS);
 });
 
+test('a key list rotates the key of every shard, while they split', async () => {
+  const [previous, current] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
+  const shop = new Shop({ options: { encryptionKey: previous } });
+  await shop.put(IDS);
+  const before = await shop.settledShards();
+  await shop.put([0]);
+  // The shard of that item keeps its options until it hibernates.
+  shop.members.options = { encryptionKey: [current, previous] };
+  await shop.put(range(40, 100));
+  assert.ok((await shop.settledShards()).length > before.length);
+  await shop.untilAsleep();
+  shop.members.options = { encryptionKey: current };
+  assert.equal((await shop.items()).length, 100);
+  assert.deepEqual(messages, []);
+});
+
 test('methods of this.db that would see one shard fail before the first split', async () => {
   const shop = new Shop();
   const calls = {

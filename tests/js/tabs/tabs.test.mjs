@@ -156,6 +156,19 @@ test('a change of the key is interrupted at any moment: the next owner can open 
   }
 });
 
+test('a tab with a key list rotates the key, as leader or follower, and a tab with the previous key can take over', async () => {
+  const keyOf = (byte) => new Uint8Array(32).fill(byte);
+  const { browser, pages } = await openAll(1, 2, { encryptionKey: keyOf(1) });
+  const openWith = (...bytes) => browser.until(open(browser.tab(`keys ${bytes}`), { encryptionKey: bytes.map(keyOf) }));
+  (await openWith(2, 1)).tab.kill();
+  await assert.rejects(openWith(1), { reason: 'key' });
+  pages[0].tab.kill();
+  assert.equal(await browser.until(pages[1].add('n')), 1);
+  pages[1].tab.kill();
+  (await openWith(3, 2)).tab.kill();
+  assert.equal(await browser.until((await openWith(3)).add('n')), 2);
+});
+
 const counterOf = ({ tab, doc }) =>
   tab.run(() => doc.get({ TableName: 'Counters', Key: { id: 'n' }, ConsistentRead: true })).then(({ Item }) => Item?.n);
 

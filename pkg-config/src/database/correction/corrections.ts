@@ -27,12 +27,16 @@ export class Corrections {
   }
 
   /** Corrects the data key in `plain`, and then the ciphertext of the storage that `open` returns. */
-  async decrypted(plain: Overlay, masterKey: MasterKey, open: () => Promise<EncryptedStorage>): Promise<EncryptedStorage> {
+  async decrypted(
+    plain: Overlay,
+    masterKeys: readonly MasterKey[],
+    open: () => Promise<EncryptedStorage>,
+  ): Promise<EncryptedStorage> {
     const { correctKey, correctValue } = await lazyModule('encryption');
     const versions = (await plain.list(allKeyVersionsPrefix(this.database))).filter(isKeyVersion);
     for (const key of [cipherKey(this.database), ...versions]) {
       const wrapped = await plain.get(key);
-      const corrected = wrapped && this.#noted(key, await correctKey(wrapped, masterKey));
+      const corrected = wrapped && this.#noted(key, await correctKey(wrapped, masterKeys));
       if (corrected !== undefined) await plain.put(key, corrected);
     }
     const storage = await open();

@@ -19,10 +19,10 @@ import * as correction from './correction.js';
 import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
 import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
 import { KeyStore, type Survey } from './key-store.js';
-import type { DataKey, MasterKey } from './wrapped-key.js';
+import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
 export { databaseKey } from './key-store.js';
-export { correctKey } from './wrapped-key.js';
+export { correctKey, unwrapWithAny } from './wrapped-key.js';
 export type { MasterKey, Survey };
 export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;
 
@@ -34,6 +34,12 @@ const OVERHEAD_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
 
 const utf8 = new TextEncoder();
 
+export function warnOfPreviousKey(database: string, error: unknown): void {
+  console.warn(
+    `snowglobe: the database "${database}" still needs a previous encryptionKey. The next opening retries the rotation: ${error}`,
+  );
+}
+
 /** A storage in which all values of one database are encrypted. */
 export class EncryptedStorage implements StorageAdapter {
   readonly maxValueBytes?: number;
@@ -43,12 +49,13 @@ export class EncryptedStorage implements StorageAdapter {
   readonly sync?: () => Promise<void>;
   /** Set if other databases share the master key. It rotates the key of all of them. */
   onKeyChange: ((key: MasterKey) => Promise<void>) | undefined;
+  /** Called after {@link wrappedKey} has changed. */
+  onRewrap: (() => void) | undefined;
   /** Set by salvage. Its result, if any, replaces a stored value. */
   correct: ((name: string, ...value: Parameters<typeof correctValue>) => Promise<Uint8Array | undefined>) | undefined;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #keys: KeyStore;
-  readonly #key: Uint8Array;
   readonly #salt: Uint8Array;
   readonly #sessionCipher: Cipher;
   /** The ciphers of earlier sessions, by salt. A promise would end with the Worker request that created it. */
@@ -56,20 +63,22 @@ export class EncryptedStorage implements StorageAdapter {
   readonly #close: () => Promise<void>;
   #nextNonce = 0;
   #isWhole: boolean;
+  #stored: UnwrappedKey;
+  #needsPreviousKey = false;
 
   private constructor(
     storage: JournalStorage,
     database: string,
     keys: KeyStore,
-    { key, isWhole }: DataKey,
+    stored: UnwrappedKey,
     [salt, sessionCipher]: [Uint8Array, Cipher],
     close: () => Promise<void>,
   ) {
     this.#storage = storage;
     this.#database = database;
     this.#keys = keys;
-    this.#key = key;
-    this.#isWhole = isWhole;
+    this.#stored = stored;
+    this.#isWhole = stored.isWhole;
     this.#salt = salt;
     this.#sessionCipher = sessionCipher;
     this.#close = close;
@@ -81,21 +90,55 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   /**
-   * Opens a database's values with the master key.
+   * Opens a database's values with a master key, or with any of a list that starts with the current one.
    *
    * @throws StorageError `key` if the master key is wrong, or the data key is missing
    */
   static async open(
     storage: StorageAdapter,
     database: string,
-    key: MasterKey,
+    key: MasterKey | readonly MasterKey[],
     survey: Survey,
     close: () => Promise<void>,
   ): Promise<EncryptedStorage> {
     const keys = new KeyStore(storage, database, survey);
-    const dataKey = await keys.open(key);
+    const masterKeys = [key].flat();
+    const dataKey = await keys.open(masterKeys);
     const salt = randomBytes(SALT_BYTES);
-    return new EncryptedStorage(storage, database, keys, dataKey, [salt, await derivedCipher(dataKey.key, salt)], close);
+    const opened = new EncryptedStorage(
+      storage,
+      database,
+      keys,
+      dataKey,
+      [salt, await derivedCipher(dataKey.key, salt)],
+      close,
+    );
+    opened.#needsPreviousKey = dataKey.masterKey !== masterKeys[0];
+    return opened;
+  }
+
+  get dataKey(): Uint8Array {
+    return this.#stored.key;
+  }
+
+  /** The stored form of the data key. */
+  get wrappedKey(): Uint8Array {
+    return this.#stored.wrapped;
+  }
+
+  /** The key that unwraps {@link wrappedKey}. */
+  get masterKey(): MasterKey {
+    return this.#stored.masterKey;
+  }
+
+  /** Whether the database was opened with a previous key, and has not been rotated since. */
+  get needsPreviousKey(): boolean {
+    return this.#needsPreviousKey;
+  }
+
+  /** Rotates to the current key if a previous one is in effect. It never fails: a full storage must open, so that space can be freed. */
+  async rewrap(current: MasterKey): Promise<void> {
+    if (this.#needsPreviousKey) await this.commitKey(current).catch((error) => warnOfPreviousKey(this.#database, error));
   }
 
   get isExclusive(): boolean {
@@ -113,7 +156,7 @@ export class EncryptedStorage implements StorageAdapter {
 
   /** Lets a second key open the database, until {@link commitKey}. */
   prepareKey(key: MasterKey): Promise<void> {
-    return this.#keys.prepare({ key: this.#key, isWhole: this.#isWhole }, key);
+    return this.#keys.prepare({ key: this.dataKey, isWhole: this.#isWhole }, key);
   }
 
   hasPreparedKey(): Promise<boolean> {
@@ -121,8 +164,11 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   /** Makes this the only key that opens the database. */
-  commitKey(key: MasterKey): Promise<void> {
-    return this.#keys.commit({ key: this.#key, isWhole: this.#isWhole }, key);
+  async commitKey(key: MasterKey): Promise<void> {
+    const former = this.masterKey;
+    this.#stored = await this.#keys.commit({ key: this.dataKey, isWhole: this.#isWhole }, key);
+    this.#needsPreviousKey &&= key === former;
+    this.onRewrap?.();
   }
 
   /** Whether values from before the encryption may be stored. */
@@ -151,7 +197,7 @@ export class EncryptedStorage implements StorageAdapter {
     if (stored === undefined) return undefined;
     const context = this.#context(name);
     const value =
-      (!isCore && this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.#key, salt), context))) ||
+      (!isCore && this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.dataKey, salt), context))) ||
       stored;
     const cipher = () => this.#cipher(value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES));
     const frames = value.subarray(HEADER_BYTES + SALT_BYTES);
@@ -217,7 +263,7 @@ export class EncryptedStorage implements StorageAdapter {
 
   async #cipher(salt: Uint8Array): Promise<Cipher> {
     const name = salt.join();
-    const known = this.#ciphers.get(name) ?? (await derivedCipher(this.#key, salt));
+    const known = this.#ciphers.get(name) ?? (await derivedCipher(this.dataKey, salt));
     this.#ciphers.set(name, known);
     return known;
   }

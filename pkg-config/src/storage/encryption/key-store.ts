@@ -7,7 +7,16 @@ import { Ballots } from './ballots.js';
 import { KEY_BYTES, randomBytes } from './cipher.js';
 import { isEncrypted } from './header.js';
 import { type KeyVersion, KeyVersions } from './key-versions.js';
-import { correctKey, type DataKey, type MasterKey, unwrapKey, WRAPPED_BYTES, wrapKey } from './wrapped-key.js';
+import {
+  correctKey,
+  type DataKey,
+  type MasterKey,
+  type UnwrappedKey,
+  unwrapKey,
+  unwrapWithAny,
+  WRAPPED_BYTES,
+  wrapKey,
+} from './wrapped-key.js';
 
 /** The metadata of a stored database that is readable without its data key. */
 export interface Survey {
@@ -22,23 +31,27 @@ type Reader = Pick<StorageAdapter, 'get'>;
 /**
  * The data key of a database in a storage with a lock; undefined if it has none.
  *
- * @throws StorageError `key` if the master key does not unwrap it
+ * @throws StorageError `key` if no master key unwraps it
  */
-export async function databaseKey(storage: Reader, database: string, masterKey: MasterKey): Promise<DataKey | undefined> {
+export async function databaseKey(
+  storage: Reader,
+  database: string,
+  masterKeys: readonly MasterKey[],
+): Promise<UnwrappedKey | undefined> {
   const wrapped = await getValue(storage, cipherKey(database));
-  return wrapped && unlock(database, masterKey, wrapped, () => getValue(storage, nextCipherKey(database)));
+  return wrapped && unlock(database, masterKeys, wrapped, () => getValue(storage, nextCipherKey(database)));
 }
 
 async function unlock(
   database: string,
-  masterKey: MasterKey,
+  masterKeys: readonly MasterKey[],
   wrapped: Uint8Array,
   readPrepared: () => Promise<Uint8Array | undefined>,
-): Promise<DataKey> {
-  const key = (await unwrapKey(wrapped, masterKey)) ?? (await unwrapKey(await readPrepared(), masterKey));
+): Promise<UnwrappedKey> {
+  const key = (await unwrapWithAny(wrapped, masterKeys)) ?? (await unwrapWithAny(await readPrepared(), masterKeys));
   if (key !== undefined) return key;
   // Other damage cannot be told from a wrong master key.
-  if (wrapped.length < WRAPPED_BYTES || (await correctKey(wrapped, masterKey)))
+  if (wrapped.length < WRAPPED_BYTES || (await correctKey(wrapped, masterKeys)))
     throw new StorageError('damaged', `the data key of the database "${database}" is damaged`);
   throw new StorageError('key', `the database "${database}" is encrypted with a different key. Nothing was changed`);
 }
@@ -62,22 +75,22 @@ export class KeyStore {
   }
 
   /**
-   * Returns the data key, and creates it if the database is not encrypted yet.
+   * Returns the data key, and creates it with the first master key if the database is not encrypted yet.
    *
-   * @throws StorageError `key` if the master key is wrong, or the data key is missing
+   * @throws StorageError `key` if all master keys are wrong, or the data key is missing
    */
-  async open(masterKey: MasterKey): Promise<DataKey> {
-    const found = await this.#read(masterKey);
+  async open(masterKeys: readonly MasterKey[]): Promise<UnwrappedKey> {
+    const found = await this.#read(masterKeys);
     if (found !== undefined && !this.#needsVersion) return found;
     const sample = await this.survey.sampleKeys();
     // Another process may have stored the data key and some data meanwhile.
-    if (await this.#isAnyEncrypted(sample)) return (await this.#read(masterKey)) ?? Promise.reject(this.#missing());
+    if (await this.#isAnyEncrypted(sample)) return (await this.#read(masterKeys)) ?? Promise.reject(this.#missing());
     const isWhole = sample.length === 0;
-    const key = found ?? (await this.#create({ key: randomBytes(KEY_BYTES), isWhole }, masterKey));
+    const key = found ?? (await this.#create({ key: randomBytes(KEY_BYTES), isWhole }, masterKeys));
     if (!this.#needsVersion) return key;
     // Late requests of the deleted database may have shown each process another data key.
-    await this.#versions!.storeFirst(await wrapKey({ ...key, isWhole: key.isWhole && isWhole }, masterKey));
-    return this.#readBack(masterKey);
+    await this.#versions!.storeFirst(await wrapKey({ ...key, isWhole: key.isWhole && isWhole }, masterKeys[0]!));
+    return this.#readBack(masterKeys);
   }
 
   /** Lets a second master key unwrap the data key, until {@link commit}. */
@@ -94,7 +107,7 @@ export class KeyStore {
    *
    * @throws StorageError `busy` if another rotation has overtaken this one; `taken` if the database was deleted
    */
-  async commit(key: DataKey, masterKey: MasterKey): Promise<void> {
+  async commit(key: DataKey, masterKey: MasterKey): Promise<UnwrappedKey> {
     const { database, storage } = this;
     const wrapped = await wrapKey(key, masterKey);
     if (this.#versions === undefined) {
@@ -103,6 +116,7 @@ export class KeyStore {
       await storage.put(this.#name, wrapped);
     } else await this.#addVersion(this.#versions, wrapped, masterKey);
     if ((await getValue(storage, nextCipherKey(database))) !== undefined) await storage.delete(nextCipherKey(database));
+    return { ...key, wrapped, masterKey };
   }
 
   /** No late request can change the data key of a name's first database before its first rotation. */
@@ -115,32 +129,32 @@ export class KeyStore {
     return this.survey.deletedTerm >= 0 && this.#version ? partKey(this.#version.name, 1) : nextCipherKey(this.database);
   }
 
-  async #read(masterKey: MasterKey): Promise<DataKey | undefined> {
+  async #read(masterKeys: readonly MasterKey[]): Promise<UnwrappedKey | undefined> {
     // A rotation writes them in the opposite order, so the version is never the older one.
     const unversioned = await getValue(this.storage, this.#name);
     this.#version = await this.#versions?.newest();
     const wrapped = this.#version?.wrapped ?? unversioned;
-    const key = wrapped && (await unlock(this.database, masterKey, wrapped, () => getValue(this.storage, this.#preparedName)));
+    const key = wrapped && (await unlock(this.database, masterKeys, wrapped, () => getValue(this.storage, this.#preparedName)));
     // A storage that is full or read-only still opens. The next opening retries the repair.
     if (this.#version !== undefined) await this.#publish(this.#version, unversioned).catch(() => {});
     return key;
   }
 
-  async #readBack(masterKey: MasterKey): Promise<DataKey> {
-    const key = await this.#read(masterKey);
+  async #readBack(masterKeys: readonly MasterKey[]): Promise<UnwrappedKey> {
+    const key = await this.#read(masterKeys);
     if (key === undefined) throw new StorageError('failed', `the storage did not persist the value "${this.#name}"`);
     return key;
   }
 
   /** Returns the stored key, which may be that of another process. */
-  async #create(key: DataKey, masterKey: MasterKey): Promise<DataKey> {
-    const wrapped = await wrapKey(key, masterKey);
+  async #create(key: DataKey, masterKeys: readonly MasterKey[]): Promise<UnwrappedKey> {
+    const wrapped = await wrapKey(key, masterKeys[0]!);
     if (this.#versions === undefined) await this.storage.put(this.#name, wrapped);
     else {
       await this.#ballots.agree(this.#name, wrapped, async () => (await getValue(this.storage, this.#name)) !== undefined);
       await this.#ballots.clear();
     }
-    return this.#readBack(masterKey);
+    return this.#readBack(masterKeys);
   }
 
   async #addVersion(versions: KeyVersions, wrapped: Uint8Array, masterKey: MasterKey): Promise<void> {

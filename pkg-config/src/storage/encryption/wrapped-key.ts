@@ -23,10 +23,10 @@ export async function wrapKey({ key, isWhole }: DataKey, masterKey: MasterKey): 
   return joined([head, nonce, await (await cipherOf(masterKey)).seal(key, nonce, head)]);
 }
 
-/** The value that the master key unwraps, if `stored` differs from it in one bit. */
-export async function correctKey(stored: Uint8Array, masterKey: MasterKey): Promise<Uint8Array | undefined> {
-  if (await unwrapKey(stored, masterKey)) return undefined;
-  return correctByTrial(stored, WRAPPED_BYTES, (candidate) => unwrapKey(candidate, masterKey));
+/** The value that a master key unwraps, if `stored` differs from it in one bit. */
+export async function correctKey(stored: Uint8Array, masterKeys: readonly MasterKey[]): Promise<Uint8Array | undefined> {
+  if (await unwrapWithAny(stored, masterKeys)) return undefined;
+  return correctByTrial(stored, WRAPPED_BYTES, (candidate) => unwrapWithAny(candidate, masterKeys));
 }
 
 export async function unwrapKey(stored: Uint8Array | undefined, masterKey: MasterKey): Promise<DataKey | undefined> {
@@ -36,4 +36,21 @@ export async function unwrapKey(stored: Uint8Array | undefined, masterKey: Maste
   const isKey = isEncrypted(stored) && kindOf(stored) === Kind.Key && nonce.length === NONCE_BYTES;
   const key = isKey ? await (await cipherOf(masterKey)).open(stored.subarray(headEnd + NONCE_BYTES), nonce, head) : undefined;
   return key && { key, isWhole: head[HEADER_BYTES] === 1 };
+}
+
+/** A data key with its stored form, and the master key that unwraps it. */
+export interface UnwrappedKey extends DataKey {
+  readonly wrapped: Uint8Array;
+  readonly masterKey: MasterKey;
+}
+
+export async function unwrapWithAny(
+  wrapped: Uint8Array | undefined,
+  masterKeys: readonly MasterKey[],
+): Promise<UnwrappedKey | undefined> {
+  for (const masterKey of masterKeys) {
+    const key = await unwrapKey(wrapped, masterKey);
+    if (key !== undefined) return { ...key, wrapped: wrapped!, masterKey };
+  }
+  return undefined;
 }
