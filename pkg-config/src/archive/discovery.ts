@@ -1,0 +1,80 @@
+// Finds the archives in a bucket, and the one that a restore reads.
+
+import type { MasterKey } from '../storage/encryption/wrapped-key.js';
+import { Archive, isDuringRestore, LATEST } from './archive.js';
+import { type ArchiveBucket, mapConcurrently } from './bucket.js';
+import type { Choice } from './cut.js';
+import { ignoreDamage, noArchive } from './errors.js';
+import { DATABASES, databasesPrefix, indexPrefix, isIncarnation, logKey, unescaped } from './layout.js';
+import type { ArchiveId, Cut } from './types.js';
+import { ArchiveValue } from './value.js';
+
+export interface RestorePoint {
+  readonly archive: Archive;
+  readonly cut: Cut;
+}
+
+export interface RestoreQuery {
+  /** In epoch milliseconds; by default the latest. */
+  readonly at?: number | undefined;
+  readonly keys?: readonly MasterKey[] | undefined;
+  readonly incarnation?: string | undefined;
+  /** The incarnation of the target. It is chosen only if it has had items. */
+  readonly except?: string | undefined;
+}
+
+/** The incarnations of all databases, or of one, oldest first. */
+export async function listArchives(bucket: ArchiveBucket, source?: string): Promise<ArchiveId[]> {
+  if (source === undefined) {
+    const names = (await bucket.names(DATABASES)).map((name) => name.split('/'));
+    return names.flatMap(([name, incarnation]) =>
+      isIncarnation(incarnation) ? { source: unescaped(name!), incarnation: incarnation! } : [],
+    );
+  }
+  // Each is recorded twice. Otherwise one lost value would make a restore return an earlier incarnation.
+  const names = [...(await bucket.names(databasesPrefix(source))), ...(await bucket.names(indexPrefix(source)))];
+  const incarnations = new Set(names.map((name) => name.split('/')[0]!).filter(isIncarnation));
+  return [...incarnations].sort().map((incarnation) => ({ source, incarnation }));
+}
+
+const hasHadItems = ({ points }: Choice): boolean =>
+  [...points.values()].some(({ header, group }) => header.rowsFrom !== undefined && header.rowsFrom <= group);
+
+/**
+ * Chooses the latest incarnation that had data at the time. After a loss, the first request creates an empty one, which must not hide it.
+ *
+ * @throws ResourceNotFoundException; InvalidRestoreTimeException; ArchiveDamage with the latest restorable time; StorageError `key`
+ */
+export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
+  const { at = LATEST, incarnation, except, keys } = query;
+  const ids = (await listArchives(bucket, source)).filter((id) => id.incarnation === (incarnation ?? id.incarnation));
+  let best: { archive: Archive; choice: Choice | undefined } | undefined;
+  let archive!: Archive;
+  try {
+    for (const id of ids.reverse()) {
+      archive = new Archive(bucket, id, keys);
+      const existed = Number.parseInt(id.incarnation, 16) <= at;
+      // The damage of a later incarnation must not matter.
+      const choice = await archive.choose(at).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
+      const decides =
+        choice === undefined ? existed : choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice));
+      if (decides || (best?.choice === undefined && id.incarnation !== except)) best = { archive, choice };
+      if (decides) break;
+    }
+    if (best === undefined) throw noArchive(incarnation === undefined ? source : `${source}/${incarnation}`);
+    archive = best.archive;
+    const cut = await archive.accept(best.choice, at);
+    await archive.check(cut);
+    await checkKeys(archive, cut);
+    return { archive, cut };
+  } catch (error) {
+    throw (await archive?.explain(error)) ?? error;
+  }
+}
+
+async function checkKeys(archive: Archive, { positions }: Cut): Promise<void> {
+  await mapConcurrently(positions, async ({ shard, log }) => {
+    const { isEncrypted } = await ArchiveValue.open(archive.bucket, logKey({ ...archive.id, shard }, log));
+    if (isEncrypted) await archive.dataKey(shard)();
+  });
+}

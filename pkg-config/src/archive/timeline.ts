@@ -1,0 +1,166 @@
+// Finds positions in the log of one shard, from listings and headers. It caches them, so it serves one operation.
+
+import type { ArchiveBucket } from './bucket.js';
+import { archiveDamage, ignoreDamage } from './errors.js';
+import { type BaseHeader, groupAt, type LogHeader, lastGroup, timeAt } from './headers.js';
+import {
+  type BaseName,
+  baseKey,
+  headPrefix,
+  indexKey,
+  logKey,
+  numbersOf,
+  PAGE_LOGS,
+  pagePrefix,
+  parseBaseName,
+  segmentKey,
+} from './layout.js';
+import { isAtOrBefore, type Progress, type ShardId } from './types.js';
+import { ArchiveValue } from './value.js';
+
+/** A position, with the header of its log value. */
+export interface Point extends Progress {
+  readonly header: LogHeader;
+}
+
+export const pageOf = (log: number): number => Math.floor(log / PAGE_LOGS);
+
+export const chainOf = (header: LogHeader): BaseName => parseBaseName(header.chain)!;
+
+export class Timeline {
+  readonly #pages = new Map<number, number[]>();
+  #bases: BaseName[] | undefined;
+  #lastLog: number | undefined;
+  #recent: Point | undefined;
+
+  constructor(
+    readonly bucket: ArchiveBucket,
+    readonly id: ShardId,
+  ) {}
+
+  /** In the order of the log. */
+  async bases(): Promise<BaseName[]> {
+    this.#bases ??= (await this.bucket.names(baseKey(this.id, ''))).flatMap((name) => parseBaseName(name) ?? []);
+    return this.#bases;
+  }
+
+  /** The numbers of the stored log values in a page. */
+  async page(page: number): Promise<number[]> {
+    const logs = this.#pages.get(page) ?? numbersOf(await this.bucket.list(pagePrefix(this.id, page)));
+    this.#pages.set(page, logs);
+    return logs;
+  }
+
+  /** The last value that is known to have been stored, or -1. */
+  async lastLog(): Promise<number> {
+    if (this.#lastLog !== undefined) return this.#lastLog;
+    const { bucket, id } = this;
+    // Each of these is written after the values that it proves, so it is read before them.
+    const proofs = (await this.bases()).map(({ log, startsChain }) => log - Number(startsChain));
+    let last = [...proofs, ...numbersOf(await bucket.list(headPrefix(id)))].reduce((a, b) => Math.max(a, b), -1);
+    if (last < 0 && (await bucket.get(indexKey(id))) !== undefined) last = 0;
+    for (let page = pageOf(last + 1); ; page += 1) {
+      last = Math.max(last, (await this.page(page)).at(-1) ?? -1);
+      // The next page is listed even if the end of this one is missing.
+      if (last < (page + 0.5) * PAGE_LOGS) break;
+    }
+    this.#lastLog = last;
+    return last;
+  }
+
+  /** The last batch of a log value. */
+  async end(log: number): Promise<Point> {
+    if (this.#recent?.log === log) return this.#recent;
+    const { header } = await ArchiveValue.open<LogHeader>(this.bucket, logKey(this.id, log));
+    this.#recent = { log, group: lastGroup(header), header };
+    return this.#recent;
+  }
+
+  /** The end of the last readable value in a range. */
+  async lastReadable(low: number, high: number): Promise<Point | undefined> {
+    const direct = high < low ? undefined : await this.end(high).catch(ignoreDamage);
+    for (let page = pageOf(high - 1); direct === undefined && page >= pageOf(low); page -= 1) {
+      for (const log of (await this.page(page)).filter((stored) => low <= stored && stored < high).reverse()) {
+        const point = await this.end(log).catch(ignoreDamage);
+        if (point !== undefined) return point;
+      }
+    }
+    return direct;
+  }
+
+  /** Binary search for the last readable value that `isEarly`. Damage elsewhere in the log does not affect it. */
+  async search(first: number, last: number, isEarly: (header: LogHeader) => boolean): Promise<Point | undefined> {
+    let found: Point | undefined;
+    for (let [low, high, middle] = [first, last, last]; low <= high; middle = Math.ceil((low + high) / 2)) {
+      const point = await this.lastReadable(low, middle);
+      if (point === undefined || isEarly(point.header)) [found, low] = [point ?? found, middle + 1];
+      else high = point.log - 1;
+    }
+    return found;
+  }
+
+  /** The first batch from the value `floor` on. A log that was moved to another bucket starts with a chain at a later number. */
+  async start(floor: number): Promise<Point | undefined> {
+    const last = await this.lastLog();
+    if (last < floor) return undefined;
+    let point = await this.end(floor).catch(ignoreDamage);
+    const base = point === undefined ? (await this.bases())[0] : undefined;
+    point ??= await this.end(base?.startsChain && base.log > floor && base.log <= last ? base.log : floor);
+    return { ...point, group: point.header.first };
+  }
+
+  /** The last batch up to `time`; undefined if the log starts later. `next` is the value after it, if it ends one. */
+  async at(time: number, floor: number): Promise<{ point: Point; next?: LogHeader } | undefined> {
+    const last = await this.lastLog();
+    const found = await this.search(floor, last, ({ times }) => times[0]! <= time);
+    if (found === undefined) return void (await this.start(floor));
+    const point = { ...found, group: groupAt(found.header, time) };
+    if (point.group < found.group || found.log === last || timeAt(found.header) === time) return { point };
+    return { point, next: (await this.end(found.log + 1)).header };
+  }
+
+  /** The base from which a position is restored. */
+  async baseOf(position: Progress): Promise<BaseName> {
+    const start = chainOf((await this.end(position.log)).header);
+    const isUsable = (base: BaseName): boolean => !base.startsChain && base.log > start.log && isAtOrBefore(base, position);
+    return (await this.bases()).filter(isUsable).at(-1) ?? start;
+  }
+
+  async segmentsOf({ name }: BaseName): Promise<readonly string[]> {
+    return (await ArchiveValue.open<BaseHeader>(this.bucket, baseKey(this.id, name))).header.segments;
+  }
+
+  /** The keys of the missing log values in a range. */
+  async missingLogs(first: number, last: number): Promise<string[]> {
+    const missing: string[] = [];
+    for (let page = pageOf(first); page <= pageOf(last); page += 1) {
+      const stored = new Set(await this.page(page));
+      for (let log = Math.max(first, page * PAGE_LOGS); log <= last && pageOf(log) === page; log += 1) {
+        if (!stored.has(log)) missing.push(logKey(this.id, log));
+      }
+    }
+    return missing;
+  }
+
+  /** Checks that the values for a restore to a position exist. @throws ArchiveDamage */
+  async check(position: Progress): Promise<void> {
+    const base = await this.baseOf(position);
+    const segments = (await this.segmentsOf(base)).map((name) => segmentKey(this.id, name));
+    const stored = new Set(await this.bucket.list(segmentKey(this.id, '')));
+    const missing = segments.find((key) => !stored.has(key)) ?? (await this.missingLogs(base.log, position.log))[0];
+    if (missing !== undefined) throw archiveDamage(missing, 'missing');
+  }
+
+  /** The last time whose restore does not read one of this shard's values. */
+  async timeBefore(key: string, floor: number): Promise<number | undefined> {
+    const name = key.slice(key.lastIndexOf('/') + 1);
+    const log = Number.parseInt(name, 16);
+    if (key === logKey(this.id, log)) return this.lastReadable(floor, log - 1).then((point) => point && timeAt(point.header));
+    let user = parseBaseName(name);
+    for (const base of key === segmentKey(this.id, name) ? [...(await this.bases())].reverse() : []) {
+      if ((await this.segmentsOf(base).catch(ignoreDamage))?.includes(name)) user = base;
+      else if (user !== undefined) break;
+    }
+    return user && timeAt((await this.end(user.log)).header, user.group) - 1;
+  }
+}
