@@ -1,6 +1,7 @@
 //! The rules of the commit path that need an exact order of events. The simulators and the model test cover the rest.
 
 use super::door::{START, TABLE, get_body, put_body};
+use snowglobe::cluster::paging;
 use snowglobe::database::{
     Action, Database, Event, Failure, Id, Job, JournalSize, Layout, Outcome, Output, Ownership, ResponseKind,
     StorageOptions, Violation, Wait,
@@ -286,7 +287,13 @@ fn a_loop_of_reads_yields_instead_of_waiting_if_the_host_can() {
 impl Host {
     /// With the first write of a merge of four runs in flight, for which the root of the fourth waits.
     fn merging(ownership: Ownership) -> (Host, Id) {
+        Host::merging_with(ownership, true)
+    }
+
+    fn merging_with(ownership: Ownership, compresses: bool) -> (Host, Id) {
         let mut host = Host::with(ownership, Cache::new(usize::MAX, Sizes::default()), true);
+        let pager = paging::pager(host.database.region.cluster()).unwrap();
+        pager.compresses.set(compresses);
         for number in 0..4 {
             host.run().unwrap();
             host.put_large(number, 100_000);
@@ -352,14 +359,17 @@ fn the_root_of_a_busy_database_leaves_its_merges_to_a_later_one() {
 
 #[test]
 fn debt_that_outlasts_a_checkpoint_throttles_commits() {
-    let (mut host, write) = Host::merging(Ownership::Locked);
-    let throttled = (10..40).find(|number| {
-        host.put_large(*number, 200_000);
-        host.stored().0 == 0
-    });
-    assert!(matches!(throttled, Some(14..20)), "{throttled:?}");
-    host.database.complete(write, Outcome::Done).unwrap();
-    assert_eq!(host.stored().0, 1);
+    // Compression leaves space to pay the debt off more slowly.
+    for (compresses, expected) in [(false, 14..20), (true, 20..26)] {
+        let (mut host, write) = Host::merging_with(Ownership::Locked, compresses);
+        let throttled = (10..40).find(|number| {
+            host.put_large(*number, 200_000);
+            host.stored().0 == 0
+        });
+        assert!(expected.contains(&throttled.unwrap()), "{throttled:?}");
+        host.database.complete(write, Outcome::Done).unwrap();
+        assert_eq!(host.stored().0, 1);
+    }
 }
 
 #[test]
