@@ -56,8 +56,9 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
       const existed = Number.parseInt(id.incarnation, 16) <= at;
       // The damage of a later incarnation must not matter.
       const choice = await archive.choose(at).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
-      const decides =
-        choice === undefined ? existed : choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice));
+      const hasData = choice && (choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice)));
+      // Without a cut, the time has left its window. An earlier incarnation would be the wrong data.
+      const decides = hasData ?? (existed && id.incarnation !== except);
       if (decides || (best?.choice === undefined && id.incarnation !== except)) best = { archive, choice };
       if (decides) break;
     }
