@@ -11,6 +11,7 @@ use super::protocol::{
     Action, Event, Failure, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
 };
 use super::space::{Phase, Space};
+use crate::features::Feature;
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal, Loss, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
@@ -98,6 +99,8 @@ enum Occasion {
     Root(Ending),
     /// An abandoned checkpoint may have filled the storage.
     Full,
+    /// See [`Maintenance::is_collection_due`].
+    Released,
 }
 
 /// The action in flight.
@@ -119,6 +122,8 @@ pub(super) struct Maintenance {
     pub merger: Merger,
     pub space: Space,
     pub debt: Debt,
+    /// Whether the archive has released garbage that the last collection has kept.
+    pub is_collection_due: bool,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
@@ -164,6 +169,7 @@ impl Maintenance {
             merger: Merger::default(),
             space: Space::new(&options, region, journal),
             debt: Debt::new(journal, options.ownership != Ownership::Fenced),
+            is_collection_due: false,
             goal: Goal::Compact,
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
@@ -464,7 +470,21 @@ impl Maintenance {
             self.merger.cancel();
             self.retry_root();
         }
+        if Feature::Backups.is_built() && self.is_collection_due && is_working {
+            self.start_collection();
+        }
         Ok(())
+    }
+
+    /// A running checkpoint collects the garbage at its end.
+    fn start_collection(&mut self) {
+        if self.current.is_some() && self.running.is_none() && !self.has_work() && self.space.phase == Phase::Idle {
+            (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Released);
+        }
+    }
+
+    pub fn needs_space(&self) -> bool {
+        self.space.is_scarce() || self.occasion == Occasion::Full
     }
 
     /// See [`Space::publish`].
@@ -601,7 +621,9 @@ impl Maintenance {
             }
             Cleanup::Idle if !seeks_orphans => return self.write(contents, out),
             Cleanup::Idle | Cleanup::List => {
-                self.may_have_orphans = false;
+                // The leftovers of earlier owners may not have been listed yet.
+                self.may_have_orphans &= self.occasion == Occasion::Released;
+                self.is_collection_due = false;
                 // Without a root, a snapshot of format 2 would look like an orphan.
                 let retained = (!commits || self.current.is_some()).then(|| self.retained());
                 (Step::ListGarbage, Action::ListGarbage { retained })

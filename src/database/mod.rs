@@ -283,6 +283,18 @@ impl Database {
         self.writer.as_ref()?.maintenance.debt.due()
     }
 
+    /// Collects the garbage again after the next [`Database::begin`], because the archive has released some.
+    pub fn collect_garbage(&mut self) {
+        if let Some(writer) = &mut self.writer {
+            writer.maintenance.is_collection_due = true;
+        }
+    }
+
+    /// Whether the storage has no room for garbage that only the archive needs.
+    pub fn needs_space(&self) -> bool {
+        (self.writer.as_ref()).is_some_and(|writer| writer.maintenance.needs_space())
+    }
+
     /// Whether a dropped table may still be stored.
     pub fn has_dropped_data(&self) -> bool {
         (self.writer.as_ref()).is_some_and(|writer| writer.maintenance.debt.has_dropped())

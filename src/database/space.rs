@@ -196,6 +196,11 @@ impl Space {
         matches!(self.phase, Phase::Flushing | Phase::Merging)
     }
 
+    /// Whether the storage is full, or has just been.
+    pub fn is_scarce(&self) -> bool {
+        self.is_full || self.phase != Phase::Idle
+    }
+
     /// Takes the end of such a checkpoint, and the output of its merges.
     pub fn note_round(&mut self, merged: u64, is_unfinished: bool) {
         if self.is_reclaiming() {
@@ -436,7 +441,7 @@ impl Space {
             is_flushing,
             refuses_until: self.refuses_until,
         };
-        let is_scarce = limits.is_paused || limits.is_full;
+        let is_scarce = self.is_scarce();
         let deletable = match limits.credit + limits.margin {
             _ if limits.is_paused => 0,
             bytes if is_scarce => bytes.max(0),

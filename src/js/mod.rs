@@ -28,6 +28,8 @@ pub mod request_log;
 mod salvage;
 #[cfg(feature = "spread")]
 mod shard;
+#[cfg(feature = "backups")]
+pub mod shipping;
 pub mod snapshot;
 mod subscriptions;
 #[cfg(feature = "transfers")]

@@ -3,6 +3,7 @@
 //! A segment is garbage once no retained root lists it and nothing in this process reads it. Each catalogue lists the stored segments that
 //! it does not use, so the next owner finds them without listing the storage.
 
+use crate::features::Feature;
 use crate::ordered::OrderedMap;
 use crate::runs::{Location, Segment, SegmentName};
 use std::rc::{Rc, Weak};
@@ -10,6 +11,8 @@ use std::rc::{Rc, Weak};
 /// The segments that this owner knows to be stored, or that may be.
 #[derive(Debug)]
 pub struct Inventory {
+    /// No value of this checkpoint or an earlier one is garbage, because the archive has yet to read it. Checkpoints count from 1.
+    pub held: u64,
     entries: OrderedMap<SegmentName, Known>,
     /// The number of the last checkpoint whose root may be stored. A write that was reported as failed may have succeeded.
     latest: u64,
@@ -40,6 +43,7 @@ impl Inventory {
     /// The inventory of an owner that has opened this checkpoint. It retains no earlier one.
     pub(super) fn at(checkpoint: u64) -> Self {
         Inventory {
+            held: 0,
             entries: OrderedMap::new(),
             latest: checkpoint,
             current: checkpoint,
@@ -153,6 +157,7 @@ impl Inventory {
         let garbage = self
             .entries
             .values()
+            .filter(|known| !(Feature::Backups.is_built() && (1..=self.held).contains(&known.location.name.checkpoint)))
             .filter(move |known| known.listed < Some(self.oldest) && !is_read(known));
         garbage.map(|known| known.location)
     }

@@ -9,6 +9,7 @@
 //! | [`Inventory`] | garbage collection |
 //! | [`BatchSequencer`], [`Replay`] | recovery: orders the stored batches, and applies them to the last checkpoint |
 //! | [`Preload`], [`Verification`] | read all stored data |
+//! | [`shipment`] | prepares stored values for the archive |
 //! | [`Fallback`] | serves reads from the last persisted state while the storage fails |
 //! | [`DedupCache`], [`Subscriptions`] | host state that must be stored atomically with the data |
 //!
@@ -22,6 +23,7 @@ mod inventory;
 mod journal;
 mod recovery;
 mod sequencer;
+pub mod shipment;
 mod stored_state;
 mod subscriptions;
 mod survey;

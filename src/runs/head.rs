@@ -116,6 +116,30 @@ pub fn write_handle(block: &[u8], last: &[u8], sums: Sums, out: &mut Encoder) {
     sums.write(out);
 }
 
+/// Checks a whole segment without decoding its blocks.
+///
+/// # Errors
+/// If its head or a block does not match its checksum.
+pub fn verify_checksums(segment: &[u8], head_bytes: usize, head_checksum: u32) -> Result<(), FieldError> {
+    let mut rest = segment;
+    let mut take = |length: usize, checksum: u32| {
+        let part = rest
+            .split_off(..length)
+            .filter(|part| crate::checksum::crc32c(&[part]) == checksum);
+        part.ok_or(FieldError::Malformed)
+    };
+    let head = take(head_bytes, head_checksum)?;
+    let mut input = Decoder(head.strip_prefix(HEADER).ok_or(FieldError::Malformed)?);
+    while let Some((tag, mut handles)) = input.field()? {
+        while tag == BLOCKS && !handles.0.is_empty() {
+            take(handles.u32()? as usize, handles.u32()?)?;
+            handles.bytes()?;
+            Sums::read(&mut handles)?;
+        }
+    }
+    require(rest.is_empty())
+}
+
 impl Head {
     /// Decodes the head of a segment that has `segment_bytes` in all, and ends with the key `last`.
     pub fn read(bytes: &[u8], segment_bytes: u32, last: &[u8]) -> Result<Head, FieldError> {

@@ -34,6 +34,7 @@ mod writer;
 
 pub use cache::{Cache, CachedRow, Sizes, Usage};
 pub use entry::{Entry, Sums, Value};
+pub use head::verify_checksums;
 pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};
 pub use merge::{Merge, Slice};
