@@ -39,12 +39,14 @@
 //! | `region` | composes the executor and the features; fork and restore |
 //! | `transfer` | the data of exports, imports and bulk puts |
 //! | `persistence` | the write-ahead log, checkpoints and recovery |
+//! | `archive` | reads archived journals and checkpoints: the dependencies of a consistent cut, and the rows at it |
 //! | `database` | a region with its storage: commits, checkpoints and garbage collection as actions for the host |
 //! | `opfs` | a key-value store in a single file, for the browser's origin private file system |
 //! | `http` | JSON 1.0 exchanges |
 //! | `js` | the engine as JavaScript holds it; in wasm only |
 //! | `sim` | workloads, a model and checkers that drive the cluster; not in wasm |
 
+pub mod archive;
 pub mod btree;
 pub mod bytes;
 pub mod checksum;

@@ -48,6 +48,7 @@ const LAYERS: &[&str] = &[
     "region",
     "transfer",
     "persistence",
+    "archive",
     "database",
     "opfs",
     "http",

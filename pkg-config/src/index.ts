@@ -14,6 +14,7 @@ installEngine(async () => {
     isRead: glue.isRead,
     memory: glue.linearMemory() as WebAssembly.Memory,
     stored: { ...glue, whole: () => instance.prefetched },
+    archive: glue,
     requestLog: glue,
     traps: instance,
   };

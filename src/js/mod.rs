@@ -1,5 +1,7 @@
 //! The only code that knows JavaScript: the exported engine, its snapshots, its journal, faults, metrics and the conversion of options.
 
+#[cfg(feature = "backups")]
+mod archive;
 mod budget;
 #[cfg(feature = "simulation")]
 mod cluster;

@@ -27,7 +27,7 @@ pub mod shipment;
 mod stored_state;
 mod subscriptions;
 mod survey;
-mod trees;
+pub(crate) mod trees;
 
 pub use checkpoint::{Checkpoint, CheckpointOptions, CheckpointStep, FlushedTree, Loss, Mode};
 pub use dedup::DedupCache;

@@ -34,6 +34,14 @@ pub(super) fn write(tree: Option<&Derived>, base: &Base, progress: Option<&Build
     });
 }
 
+/// The base of a table, without its derived trees.
+pub(crate) fn read_rows(mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<Rc<Base>, FieldError> {
+    match input.field()? {
+        Some((ROWS, content)) => Base::read(content, None, pool),
+        Some(_) | None => Err(FieldError::Malformed),
+    }
+}
+
 /// The base of a table, with those of its derived trees.
 pub(super) fn read(table: &Rc<Table>, mut input: Decoder<'_>, pool: &mut SegmentPool) -> Result<Rc<Base>, FieldError> {
     let mut rows: Option<Rc<Base>> = None;

@@ -72,6 +72,22 @@ pub enum Canary {
     VerifyWithoutCut,
     /// A child that late messages have created and retired is never erased.
     KeepRetiredOrphan,
+    /// A commit decision does not depend on the votes.
+    CutWithoutVotes,
+    /// Applying a decision does not depend on the lead.
+    CutWithoutDecision,
+    /// Deleting a decision does not depend on the acknowledgments.
+    CutWithoutAcknowledgments,
+    /// The commit of a split does not depend on the last piece.
+    CutWithoutLastPiece,
+    /// A cut does not depend on the right neighbours of its shards.
+    CutWithoutNeighbours,
+    /// A restore reads rows outside a shard's stored range.
+    RestoreAnyHash,
+    /// A restore does not complete committed transactions.
+    RestoreWithoutDecisions,
+    /// A restore applies a decision to a repeated prepare.
+    RestoreAnyNonce,
     /// A batch commits a new table whose rows are in segments.
     BatchWithStoredRows,
     /// A commit by checkpoint takes no batch number.

@@ -148,6 +148,14 @@ impl Build {
         Rc::new(Base::new(&base.pager, Runs::default(), Some(build)))
     }
 
+    /// The arguments of [`Build::undo`], unless this is the backfill of an index.
+    pub fn undo_input(&self) -> Option<(&Base, &Log, u64)> {
+        match &self.recipe {
+            Recipe::Undo(log, second) => Some((&self.under, log, *second)),
+            Recipe::Index(_) => None,
+        }
+    }
+
     /// Its runs, once it is complete.
     pub fn result(&self) -> Option<Runs> {
         self.state.borrow().result.clone()

@@ -15,8 +15,10 @@
 //! | `report`, `verify` | gathering from all shards; comparing indexes with tables |
 //! | `rollback`, `salvage` | detecting that a shard was restored; reading it nevertheless |
 //! | `split`, `destroy` | the life cycle of shards |
+//! | `archived` | interprets the stored state for the archive |
 //! | `support` | rejects the features that are left out |
 
+pub mod archived;
 mod backfill;
 mod catalog;
 mod control;
@@ -51,6 +53,7 @@ pub use catalog::stored_catalog;
 pub use map::ShardNumber;
 pub use message::Outgoing;
 pub use routing::{Identity, Routing};
+pub use rows::{RowId, RowImage};
 pub use state::ShardState;
 pub use transaction::tokens::{decode_token, encode_token};
 pub use verify::INDEX_MISMATCH;

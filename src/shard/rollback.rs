@@ -221,9 +221,10 @@ impl Attest {
     }
 }
 
-/// Advances the revision in the commit of a change. An inactive shard has none, because it may be erased and created again.
+/// Advances the revision in the commit of a change. A shard that was never active has none, because it may be erased and created again.
 pub fn advance(node: &Node) {
-    if !node.is_split() || !node.is_active() || node.fence.is_rolled_back.get() {
+    let was_active = node.is_active() || node.state().has_any(Section::Revision);
+    if !node.is_split() || !was_active || node.fence.is_rolled_back.get() {
         return;
     }
     let (mut state, key) = (node.state(), Section::Revision.key(&[]));

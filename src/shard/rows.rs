@@ -29,31 +29,35 @@ pub const ROW_OVERHEAD_BYTES: usize = 128;
 /// Identifies a row of a table or an entry table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RowId {
+    /// The id of its table.
     pub table: u32,
+    /// Its ordered key, which starts with the partition hash.
     #[serde(with = "serde_bytes")]
     pub key: Vec<u8>,
 }
 
 impl RowId {
+    /// The row with this ordered key.
     pub fn new(table: TableId, key: &[u8]) -> Self {
         let (table, key) = (table.0, key.to_vec());
         RowId { table, key }
     }
 
-    pub fn of_get(get: &Get) -> Self {
+    pub(super) fn of_get(get: &Get) -> Self {
         RowId::new(get.table.id, get.key.bytes.as_bytes())
     }
 
-    pub fn of_write(write: &Write) -> Self {
+    pub(super) fn of_write(write: &Write) -> Self {
         RowId::new(write.table.id, write.key.bytes.as_bytes())
     }
 
+    /// Its partition hash.
     pub fn hash(&self) -> u64 {
         hash_of(&self.key).map_or(0, |hash| hash.0)
     }
 
     /// Its table and its key, unless the table has been deleted.
-    pub fn resolve(&self, node: &Node) -> Option<(Rc<Table>, RowKey)> {
+    pub(super) fn resolve(&self, node: &Node) -> Option<(Rc<Table>, RowKey)> {
         let local = Rc::clone(local::table(&node.executor().cluster, TableId(self.table))?);
         let definitions = node.definitions();
         // The shared definition has the vector indexes, on which the size of a row depends.
@@ -81,11 +85,14 @@ impl RowId {
 /// A row as it is to become: `None` deletes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RowImage {
+    /// The row.
     pub row: RowId,
+    /// Its new item.
     pub item: Option<Item>,
 }
 
 impl RowImage {
+    /// Its approximate size in memory.
     pub fn size_bytes(&self) -> usize {
         self.row.key.len() + self.item.as_ref().map_or(0, |item| item.bytes().len()) + ROW_OVERHEAD_BYTES
     }

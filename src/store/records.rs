@@ -199,12 +199,12 @@ pub enum Was {
     Nothing(Item),
 }
 
-const TIME: u8 = 0;
+pub(crate) const TIME: u8 = 0;
 const REGION: u8 = 1;
-const TABLE: u8 = 2;
-const DROPPED: u8 = 3;
-const PUT: u8 = 4;
-const DELETE: u8 = 5;
+pub(crate) const TABLE: u8 = 2;
+pub(crate) const DROPPED: u8 = 3;
+pub(crate) const PUT: u8 = 4;
+pub(crate) const DELETE: u8 = 5;
 const STREAM: u8 = 6;
 const FORGOTTEN: u8 = 7;
 const SHARD_CHAIN: u8 = 8;
@@ -212,8 +212,8 @@ const CHANGE: u8 = 9;
 const PAGE: u8 = 10;
 pub(super) const OPENED: u8 = 11;
 const COMING: u8 = 12;
-const BACKUP: u8 = 13;
-const RECOVERY: u8 = 14;
+pub(crate) const BACKUP: u8 = 13;
+pub(crate) const RECOVERY: u8 = 14;
 const REPLACED: u8 = 15;
 const GLOBAL: u8 = 16;
 const WRITTEN: u8 = 17;
@@ -221,12 +221,12 @@ const SCALING: u8 = 18;
 const SETTINGS: u8 = 19;
 const INDEXES: u8 = 20;
 const STORED: u8 = 21;
-const TREES: u8 = 22;
-const HISTORY: u8 = 23;
+pub(crate) const TREES: u8 = 22;
+pub(crate) const HISTORY: u8 = 23;
 const RECORDS: u8 = 24;
 const GARBAGE: u8 = 25;
-const ENTRY_KEY: u8 = 26;
-const SHARD_STATE: u8 = 27;
+pub(crate) const ENTRY_KEY: u8 = 26;
+pub(crate) const SHARD_STATE: u8 = 27;
 const TOKEN_RUNS: u8 = 28;
 pub(super) const COMPRESSED: u8 = 29;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
@@ -242,7 +242,7 @@ const EPOCH: u8 = 141;
 const SET_BACK: u8 = 142;
 const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
-const SUBSCRIPTION: u8 = 155;
+pub(crate) const SUBSCRIPTION: u8 = 155;
 
 /// The space accounting of a commit batch.
 #[derive(Clone, Copy, Debug, Default)]

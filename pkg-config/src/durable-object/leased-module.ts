@@ -77,11 +77,12 @@ export function leasedModule(lease: Lease, options: object, revoked: () => Error
     });
 
   const { module } = lease.terms;
-  const { stored } = module;
+  const { stored, archive } = module;
   return {
     ...module,
     Engine: tracked(module.Engine),
     RestoreJob: tracked(module.RestoreJob),
+    ...(archive?.ShardReader && { archive: { ...archive, ShardReader: tracked(archive.ShardReader) } }),
     ...(stored && { stored: { ...stored, ReplayJob: tracked(stored.ReplayJob), RecoveryJob: tracked(stored.RecoveryJob) } }),
   };
 }

@@ -1,4 +1,5 @@
 // The interface between this package and the wasm module. The module's generated class has it, and so have the fakes in tests.
+import type { ArchiveFormat } from './archive-format.js';
 import type { ReadRound } from './loader.js';
 import type { StoredEngine, StoredFormat } from './stored-format.js';
 
@@ -251,6 +252,8 @@ export interface EngineModule {
   readonly memory: { readonly buffer: ArrayBuffer };
   /** How databases are stored. */
   readonly stored?: StoredFormat<Engine & StoredEngine>;
+  /** How archives are read. The module of `snowglobe/core` lacks its members. */
+  readonly archive?: ArchiveFormat;
   /** See src/js/request_log.rs. */
   readonly requestLog?: { readRequestLog(engine: Engine, after: number): unknown; closeRequestLog(engine: Engine): void };
   /** A trap may leave state behind that all engines of the module's instance share. */

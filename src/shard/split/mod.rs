@@ -34,8 +34,8 @@ const CLEANUP_SLICE_BYTES: usize = 256 << 10;
 /// A stored split.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Intent {
-    child: Route,
-    stage: Stage,
+    pub child: Route,
+    pub stage: Stage,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -51,7 +51,7 @@ pub fn is_open(node: &Node, id: TransactionId) -> bool {
 pub struct Decision {
     hash: u64,
     token: Option<(String, [u8; 16])>,
-    commits: Vec<(ShardNumber, Commit)>,
+    pub commits: Vec<(ShardNumber, Commit)>,
 }
 
 fn key(id: TransactionId) -> Vec<u8> {
@@ -83,7 +83,10 @@ async fn complete(node: Rc<Node>, id: TransactionId, commits: Vec<(ShardNumber, 
         }
     };
     node.join(commits.into_iter().map(decide)).await;
-    node.state().remove(key(id));
+    // A retired lead has stopped retrying, and a restore from the archive needs the decision to complete the transaction.
+    if node.is_active() {
+        node.state().remove(key(id));
+    }
     node.transactions.borrow_mut().attempts.remove(&id);
 }
 

@@ -9,12 +9,10 @@ mod participant;
 mod read;
 pub mod tokens;
 
-pub use lead::{Inquire, write};
+pub use lead::{Decision, Inquire, write};
 pub use locking::{QueuedPrepare, ShrinkingPrepare};
-pub use participant::{Commit, Decide, Prepare, Vote};
+pub use participant::{Commit, Decide, Locks, Prepare, Vote};
 pub use read::{Observation, Observe, Validate, read};
-#[cfg(test)]
-pub use {lead::Decision, participant::Locks};
 
 use super::map::ShardNumber;
 use super::node::Node;
@@ -26,7 +24,7 @@ use std::rc::Rc;
 /// Identifies one attempt at a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TransactionId {
-    lead: ShardNumber,
+    pub lead: ShardNumber,
     random: u64,
 }
 

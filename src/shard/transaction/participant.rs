@@ -25,7 +25,7 @@ const STORED_BYTES_MAX: usize = 8 << 20;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Locks {
     /// Identifies this execution of the prepare. If the message is repeated after the commit, its locks must not be committed again.
-    nonce: u64,
+    pub nonce: u64,
     pub rows: Vec<RowId>,
 }
 

@@ -1,0 +1,108 @@
+//! Summarizes groups and bases for the choice of a cut. Every shipped group passes through here, so no item is decoded.
+
+use super::base::BaseRuns;
+use super::tables;
+use super::values::{self, RawRecord};
+use crate::ordered::OrderedMap;
+use crate::runs::Location;
+use crate::shard::ShardNumber;
+use crate::shard::archived::{self, Dependencies};
+use crate::store::root::Root;
+use crate::store::{Corrupt, records};
+use crate::time::Time;
+use base64::Engine;
+use serde::{Serialize, Serializer};
+use std::ops::Not;
+
+/// The summary of a group, or of the state in a base.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Change {
+    /// The time of its commit, in epoch milliseconds.
+    pub time: u64,
+    /// Whether it puts a row.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub has_rows: bool,
+    /// Whether it changes a definition, the schema version or the shard's range.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub has_catalog: bool,
+    /// The shard's new revision.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    /// The revisions of other shards on which it and all later groups depend.
+    #[serde(skip_serializing_if = "OrderedMap::is_empty", serialize_with = "as_map")]
+    pub needs: OrderedMap<ShardNumber, u64>,
+    /// The locks and decisions that it stores (true) or removes (false). Their keys are random ids, and reveal no data.
+    #[serde(skip_serializing_if = "OrderedMap::is_empty", serialize_with = "as_map")]
+    pub pending: OrderedMap<String, bool>,
+}
+
+fn as_map<S: Serializer>(map: &OrderedMap<impl Serialize, impl Serialize>, out: S) -> Result<S::Ok, S::Error> {
+    out.collect_map(map.iter())
+}
+
+impl Change {
+    fn of(records: &[u8]) -> Result<Change, Corrupt> {
+        let (mut change, mut dependencies) = (Change::default(), Dependencies::default());
+        values::visit(records, &mut |record| change.add(record, &mut dependencies))?;
+        change.revision = dependencies.revision();
+        for (shard, revision) in dependencies.needs() {
+            let highest = change.needs.get_or_insert_with(shard, || 0);
+            *highest = revision.max(*highest);
+        }
+        Ok(change)
+    }
+
+    fn add(&mut self, record: RawRecord<'_>, dependencies: &mut Dependencies) -> Result<(), Corrupt> {
+        match record.kind {
+            Some(records::PUT) => self.has_rows = true,
+            Some(records::TIME) => {
+                let micros = record.content.0.first_chunk().ok_or(Corrupt::Undecodable)?;
+                self.time = Time::from_micros(u64::from_le_bytes(*micros)).whole_ms();
+            }
+            Some(records::SHARD_STATE) => {
+                let (key, value) = record.state()?;
+                dependencies.add(key, value).ok_or(Corrupt::Undecodable)?;
+                self.has_catalog |= archived::is_definition(key);
+                if archived::is_transaction(key) {
+                    self.pending
+                        .insert(base64::prelude::BASE64_STANDARD.encode(key), !value.is_empty());
+                }
+            }
+            Some(_) | None => self.has_catalog |= tables::is_definition(record),
+        }
+        Ok(())
+    }
+}
+
+/// The summary of each group in a log.
+///
+/// # Errors
+/// [`Corrupt`] unless the log consists of whole, consecutive groups from the number `first` on.
+pub fn describe_log(log: &[u8], first: u64) -> Result<Vec<Change>, Corrupt> {
+    let groups = values::groups(log)?;
+    if groups.first().is_some_and(|(number, _)| *number != first) {
+        return Err(Corrupt::MissingGroup { number: first });
+    }
+    (groups
+        .into_iter()
+        .map(|(_, content)| Change::of(log.get(content).unwrap_or_default())))
+    .collect()
+}
+
+/// The summary of a base, and the segments that a restore may read. Indexes are rebuilt, and streams and tokens are not restored.
+///
+/// # Errors
+/// [`Corrupt`] unless this is the catalog of that root.
+pub fn describe_base(root: &Root, catalog: &[u8]) -> Result<(Change, Vec<Location>), Corrupt> {
+    let (records, mut runs) = (values::catalog(root, catalog)?, BaseRuns::new());
+    values::visit(records, &mut |record| runs.load(record))?;
+    let has_rows = runs.has_rows();
+    Ok((
+        Change {
+            has_rows,
+            ..Change::of(records)?
+        },
+        runs.segments(),
+    ))
+}
