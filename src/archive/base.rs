@@ -7,7 +7,7 @@ use super::values::RawRecord;
 use crate::ordered::OrderedMap;
 use crate::persistence::trees;
 use crate::rows::Base;
-use crate::runs::{Cache, Location, Log, Pager, Runs, Scan, Segment, SegmentPool, Sizes};
+use crate::runs::{Cache, Log, Pager, Runs, Scan, Segment, SegmentPool, Sizes};
 use crate::store::{Corrupt, records};
 use crate::table::TableId;
 use crate::value::key::KeyRange;
@@ -123,14 +123,13 @@ impl BaseRuns {
     }
 
     /// The segments of all layers.
-    pub fn segments(&self) -> Vec<Location> {
-        let mut locations = Vec::new();
-        let mut add = |segment: &Rc<Segment>| locations.extend(segment.location());
+    pub fn segments(&self) -> Vec<Rc<Segment>> {
+        let mut segments = OrderedMap::new();
+        let mut add =
+            |segment: &Rc<Segment>| segments.extend(segment.location().map(|at| (at.name, Rc::clone(segment))));
         self.rows.values().for_each(|base| base.segments(&mut add));
         self.histories.values().flat_map(Log::segments).for_each(add);
-        crate::sort::by(&mut locations, |a, b| a.name.cmp(&b.name));
-        locations.dedup();
-        locations
+        segments.values().cloned().collect()
     }
 
     /// The layers of a table, or those of its rows at the end of `second`. Returns `None` if it has no history for that.

@@ -4,7 +4,7 @@ use super::base::BaseRuns;
 use super::tables;
 use super::values::{self, RawRecord};
 use crate::ordered::OrderedMap;
-use crate::runs::Location;
+use crate::runs::Segment;
 use crate::shard::ShardNumber;
 use crate::shard::archived::{self, Dependencies};
 use crate::store::root::Root;
@@ -13,6 +13,7 @@ use crate::time::Time;
 use base64::Engine;
 use serde::{Serialize, Serializer};
 use std::ops::Not;
+use std::rc::Rc;
 
 /// The summary of a group, or of the state in a base.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -94,7 +95,7 @@ pub fn describe_log(log: &[u8], first: u64) -> Result<Vec<Change>, Corrupt> {
 ///
 /// # Errors
 /// [`Corrupt`] unless this is the catalog of that root.
-pub fn describe_base(root: &Root, catalog: &[u8]) -> Result<(Change, Vec<Location>), Corrupt> {
+pub fn describe_base(root: &Root, catalog: &[u8]) -> Result<(Change, Vec<Rc<Segment>>), Corrupt> {
     let (records, mut runs) = (values::catalog(root, catalog)?, BaseRuns::new());
     values::visit(records, &mut |record| runs.load(record))?;
     let has_rows = runs.has_rows();

@@ -50,8 +50,9 @@ pub fn describe_root(root: &[u8], generation: f64) -> Result<String, JsValue> {
 #[wasm_bindgen(js_name = describeBase)]
 pub fn describe_base(root: &[u8], generation: f64, catalog: &[u8]) -> Result<String, JsValue> {
     let (change, segments) = archive::describe_base(&decode_root(root, generation)?, catalog).map_err(corrupt)?;
-    let segments: Vec<_> = segments.into_iter().map(figures).collect();
-    Ok(json!({"change": change, "segments": segments}).to_string())
+    let heads: Vec<_> = segments.iter().map(|own| [own.head_bytes, own.head_checksum]).collect();
+    let segments: Vec<_> = segments.iter().map(|own| own.location().map(figures)).collect();
+    Ok(json!({"change": change, "segments": segments, "heads": heads}).to_string())
 }
 
 /// See [`archive::ShardReader`].

@@ -31,8 +31,10 @@ pub struct Segment {
     pub bytes: u32,
     /// Its length in the storage.
     pub stored_bytes: u32,
-    head_bytes: u32,
-    head_checksum: u32,
+    /// The length of its head.
+    pub head_bytes: u32,
+    /// The checksum of its head.
+    pub head_checksum: u32,
     location: Cell<Option<Location>>,
     head: RefCell<Weak<Head>>,
     /// Present until it is stored. Reads decode these bytes as if they came from the storage.

@@ -33,7 +33,7 @@ export interface ArchiveFormat {
   describeLog(log: Uint8Array, first: number): string;
   /** JSON: `{ group, catalog: Location }`. */
   describeRoot(root: Uint8Array, generation: number): string;
-  /** JSON: `{ change: Change, segments: Location[] }`, with the segments that a restore may read. */
+  /** JSON: `{ change: Change, segments: Location[], heads: [length, checksum][] }`, with the segments that a restore may read. */
   describeBase(root: Uint8Array, generation: number, catalog: Uint8Array): string;
   /** `options` are those of an engine, for its memory limit. */
   readonly ShardReader: new (

@@ -23,9 +23,12 @@ export const isIncomplete = ({ version, target }: SchemaState): boolean => targe
 
 const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
 
-export function schemaState(engine: Engine): SchemaState {
-  const [stored = '0'] = namesOf(engine, VERSION);
-  const [name = stored] = Number(stored) === INCOMPLETE ? namesOf(engine, UPGRADE) : [];
+export const schemaState = (engine: Engine): SchemaState => parseSchemaState((source) => namesOf(engine, source));
+
+/** `names` returns the names of a source's subscriptions. */
+export function parseSchemaState(names: (source: string) => string[]): SchemaState {
+  const [stored = '0'] = names(VERSION);
+  const [name = stored] = Number(stored) === INCOMPLETE ? names(UPGRADE) : [];
   const [version = 0, target = version] = name.split('-').map(Number);
   return { version, target };
 }
