@@ -80,6 +80,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "snapshot_read",
     "suspended",
     "paging",
+    "fill",
     "local",
     "deliver",
 ];

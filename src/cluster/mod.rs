@@ -34,6 +34,7 @@
 //! | `snapshot_read` | read requests on snapshots |
 //! | `suspended` | the reads and messages that are waiting for stored rows |
 //! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
+//! | `fill` | the catalog changes of a restore from an archive |
 //! | `local` | the cluster as the local storage of a shard |
 //! | `deliver` | message dispatch; starting and stopping actors |
 
@@ -48,6 +49,7 @@ mod deliver;
 mod expiry;
 mod fast_path;
 mod faults;
+pub mod fill;
 mod inspect;
 pub mod local;
 mod message;

@@ -104,6 +104,7 @@ impl Cluster {
         let tables = committed
             .tables
             .into_iter()
+            .filter(|(table, _)| !table.is_unfilled())
             .map(|(table, rows)| TableImage { table, rows });
         let history = |ShardChainSnapshot {
                            mut history,

@@ -25,6 +25,8 @@ pub enum BackupFault {
     TimeRange,
     /// A period for a recovery that is switched off.
     PeriodWhenDisabling,
+    /// A restore of a whole database would overwrite data.
+    TargetHasItems,
     /// A moment and the latest one.
     BothTimes,
     /// Neither a moment nor the latest one.
@@ -90,6 +92,7 @@ impl fmt::Display for BackupFault {
                 "{INVALID}Cannot specify RecoveryPeriodInDays when disabling point-in-time recovery."
             ),
             // The end of the sentence is ours.
+            BackupFault::TargetHasItems => f.write_str("The database has items, and a restore never overwrites data: restore into an empty one"),
             BackupFault::BothTimes => write!(
                 f,
                 "{INVALID}Both RestoreDateTime and UseLatestRestorableTime cannot be set for point-in-time restore request. Please specify only one of them"

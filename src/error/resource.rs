@@ -27,6 +27,8 @@ pub enum Unavailable {
         /// Why it cannot catch up.
         reason: String,
     },
+    /// The whole database is being restored from an archive.
+    Restoring,
     /// A shard of a spread database cannot serve the request.
     Shard {
         /// The whole message.
@@ -49,6 +51,7 @@ impl fmt::Display for Unavailable {
                 write!(f, "Writes are unavailable: {reason}. Reads still work")
             }
             Unavailable::Full { remedy } => write!(f, "The storage is full. {remedy}"),
+            Unavailable::Restoring => f.write_str("The database is being restored: see status()"),
             Unavailable::Shard { message } => f.write_str(message),
             Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),
         }

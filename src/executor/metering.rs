@@ -86,6 +86,7 @@ impl Footprint {
         match work {
             Work::Get(_) | Work::Write(_) | Work::Control(_) | Work::Answer => Footprint::Nothing,
             Work::BatchGet(gets) => Footprint::Many(gets.iter().map(Claim::get).collect()),
+            Work::BatchWrite(_) if work.is_restore() => Footprint::Nothing,
             Work::BatchWrite(writes) => Footprint::Many(writes.iter().map(Claim::write).collect()),
             Work::TransactWrite(transaction) => {
                 let claims = transaction.actions.iter();

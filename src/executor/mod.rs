@@ -13,6 +13,7 @@ mod observer;
 mod pending;
 mod planner;
 mod request;
+pub mod restore;
 mod snapshot_query;
 
 pub use action::ItemAction;

@@ -3,6 +3,7 @@
 use super::Request;
 use crate::error::Error;
 use crate::expression::ExpressionCache;
+use crate::features::Feature;
 use crate::request::authorize::{self, authorize};
 use crate::request::plan::{KnownPlans, Plan};
 use crate::request::{Context, Operation, dispatch};
@@ -24,6 +25,9 @@ impl Planner {
             operation,
             tree,
         } = request;
+        if Feature::Backups.is_built() && caller.is_some_and(|caller| caller.is_restore) {
+            return super::restore::plan(tree, catalog);
+        }
         // A trap in one fork leaves the shared caches borrowed forever.
         if self.expressions.try_borrow_mut().is_err() {
             self.expressions = Rc::default();
@@ -70,6 +74,10 @@ fn plan_and_cache(
     tree: &[u8],
     context: Context<'_>,
 ) -> Result<Plan, Error> {
+    // Stream subscriptions outlast a restore, which adds no records.
+    if !matches!(operation, Operation::GetRecords | Operation::GetShardIterator) {
+        context.catalog.check_available()?;
+    }
     let plan = dispatch(operation, tree, context)?;
     plans.keep(operation, tree, &plan);
     Ok(plan)

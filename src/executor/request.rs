@@ -16,6 +16,8 @@ pub struct Caller {
     pub principal: Option<Principal>,
     /// When and from where the request was received.
     pub environment: Environment,
+    /// Set for a restore job, whose input is [rows](super::restore) instead of a tree.
+    pub is_restore: bool,
 }
 
 /// An API request.

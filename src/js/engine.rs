@@ -54,6 +54,10 @@ enum Register {
 
 const REGISTERS: usize = 8;
 
+/// The operations of a restore job; the values are part of the boundary's contract.
+const RESTORE_ROWS: usize = 1100;
+const RESTORE_COMMAND: usize = 1101;
+
 /// Largest request area: room for three bytes a character of the longest body that AWS takes, several times over.
 const REQUEST_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// A smaller area is rounded up, so that requests of growing size rarely move it.
@@ -189,6 +193,12 @@ impl Engine {
                 let (log, request) = (open_log(self.request_log.as_deref()), Request::new(operation, tree));
                 handle(&mut self.database, log, now, request)
             }
+            (None, Some(rows)) if Feature::Backups.is_built() && operation == RESTORE_ROWS => {
+                self.database.restore_rows(now, rows)
+            }
+            (None, Some(command)) if Feature::Backups.is_built() && operation == RESTORE_COMMAND => {
+                self.database.restore_command(now, command)
+            }
             (None, Some(bytes)) => call_shard(&mut self.database, operation, bytes, now),
             (_, None) => CallResult::rejected(Error::UnknownOperationException),
         };
@@ -240,6 +250,7 @@ impl Engine {
                     origin: Origin::new(&call.region, &call.account),
                     principal: call.principal,
                     environment: call.environment,
+                    is_restore: false,
                 };
                 let request = Request {
                     caller: Some(&caller),

@@ -27,6 +27,8 @@ pub mod replay;
 #[cfg(feature = "metrics")]
 pub mod request_log;
 #[cfg(feature = "backups")]
+mod restore;
+#[cfg(feature = "backups")]
 mod salvage;
 #[cfg(feature = "spread")]
 mod shard;

@@ -383,6 +383,10 @@ impl Replay {
             Record::Answer(answer) => self.journal.dedup.load(*answer),
             Record::Subscription(change) => self.journal.subscriptions.load(*change),
             Record::EntryKey(id, key) => self.definition(id)?.entry_key = Some(Rc::from(key)),
+            Record::Restoring(id, restoring) => {
+                Feature::Backups.assert_built();
+                self.definition(id)?.restoring = Some(Rc::from(restoring));
+            }
             Record::ShardState(key, value) => {
                 Feature::Spread.assert_built();
                 self.shared_catalog = shard::stored_catalog(&key, &value).or(self.shared_catalog.take());

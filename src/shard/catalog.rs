@@ -65,6 +65,9 @@ impl Definitions {
                 Record::Settings(_, settings) => {
                     tables.last_mut().ok_or(Corrupt::Undecodable)?.regions = Some(Rc::from(settings));
                 }
+                Record::Restoring(_, restoring) => {
+                    tables.last_mut().ok_or(Corrupt::Undecodable)?.restoring = Some(Rc::from(restoring));
+                }
                 Record::Stream(stream) => catalog.streams_mut().push(Rc::from(stream)),
                 Record::Transfer(transfer) => catalog.set_transfer(Rc::from(transfer), 0),
                 Record::Extension(..) => {}

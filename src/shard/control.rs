@@ -18,7 +18,7 @@ use std::rc::Rc;
 const BACKFILL_WAIT: Span = Span::from_ms(2_000);
 
 /// Marks indexes as being filled.
-fn with_backfills(table: &Rc<Table>, is_filling: impl Fn(IndexId) -> bool) -> Rc<Table> {
+pub fn with_backfills(table: &Rc<Table>, is_filling: impl Fn(IndexId) -> bool) -> Rc<Table> {
     let mut table = Table::clone(table);
     for (_, _, status) in table
         .fed_statuses_mut()

@@ -12,7 +12,9 @@ use super::node::Node;
 use super::rollback::{self, Stamp};
 use super::state::{Role, decode, encode};
 use super::task::Task;
-use super::{catalog, destroy, outbox, publication, report, request, rows, salvage, split, transaction, verify, walk};
+use super::{
+    catalog, destroy, outbox, publication, report, request, restore, rows, salvage, split, transaction, verify, walk,
+};
 use crate::error::Error;
 use crate::ordered::OrderedMap;
 use serde::de::DeserializeOwned;
@@ -129,6 +131,8 @@ messages! {
     salvage::Identify -> Option<Route>,
     transaction::ShrinkingPrepare -> transaction::Vote,
     outbox::Prune -> (),
+    restore::RestoreRows -> (),
+    restore::DrainOutbox -> report::Report,
 }
 
 impl Kind {
@@ -150,6 +154,8 @@ impl Kind {
             | Kind::QueuedPrepare
             | Kind::ShrinkingPrepare
             | Kind::Prune
+            | Kind::RestoreRows
+            | Kind::DrainOutbox
             | Kind::Decide
             | Kind::Inquire
             | Kind::Propagate

@@ -16,6 +16,7 @@
 //! | `rollback`, `salvage` | detecting that a shard was restored; reading it nevertheless |
 //! | `split`, `destroy` | the life cycle of shards |
 //! | `archived` | interprets the stored state for the archive |
+//! | `restore` | writing the tables and rows of an archive |
 //! | `support` | rejects the features that are left out |
 
 pub mod archived;
@@ -32,6 +33,7 @@ mod publication;
 mod relay;
 mod report;
 mod request;
+mod restore;
 mod retry;
 mod rollback;
 mod routing;
@@ -104,6 +106,10 @@ pub enum Input<'a> {
     Verify,
     /// Erases all other shards. The root [is erased](Shard::is_erased) afterwards.
     Destroy,
+    /// In the root: a catalog change of a restore.
+    Restore(&'a crate::cluster::fill::Command),
+    /// In the root: [rows](crate::executor::restore) of a restore.
+    RestoreRows(&'a [u8]),
 }
 
 /// The shard of a region, if it is one. A build without the feature has none, so the compiler removes the code that uses it.
@@ -261,6 +267,11 @@ impl Shard {
             Input::ListShards => (false, Box::pin(report::list_shards(node))),
             Input::Verify => (false, Box::pin(verify::request(node))),
             Input::Destroy => (true, Box::pin(destroy::request(node))),
+            Input::Restore(command) => (true, Box::pin(restore::command(node, command.clone()))),
+            Input::RestoreRows(rows) => {
+                let writes = crate::executor::restore::writes(rows, &node.definitions().catalog);
+                (true, Box::pin(restore::write(node, writes)))
+            }
         };
         // The cluster's own tickets, which an unsplit database has issued, are far below these.
         self.last_ticket = self.last_ticket.wrapping_add(1);

@@ -45,6 +45,7 @@ impl Transition {
         let mut table = Table::clone(after.or(before)?);
         table.status = match (before, after) {
             (None, _) => TableStatus::Creating,
+            (Some(before), Some(_)) if before.is_unfilled() => TableStatus::Creating,
             (Some(_), Some(_)) => TableStatus::Updating,
             (Some(_), None) => TableStatus::Deleting,
         };
@@ -161,7 +162,14 @@ pub async fn plan(node: &Rc<Node>, request: Request<'_>) -> Reply<Result<Plan, E
     let changed = table.and_then(|name| view.get(name));
     // This also replaces errors such as "TimeToLive is already enabled", which a retry would take for success.
     Ok(match changed.filter(|_| is_change && !transitions.is_empty()) {
-        Some(table) if !matches!(planned, Err(Error::AccessDeniedException(_))) => table.check_idle().and(planned),
+        Some(table)
+            if !matches!(
+                planned,
+                Err(Error::AccessDeniedException(_) | Error::ServiceUnavailable(_))
+            ) =>
+        {
+            table.check_idle().and(planned)
+        }
         Some(_) | None => planned,
     })
 }

@@ -41,10 +41,10 @@ pub struct Report {
     pub range: HashRange,
     /// Its right neighbour.
     next: Option<Route>,
-    is_idle: bool,
+    pub is_idle: bool,
     /// The indexes that it has not filled yet.
     pub backfills: Vec<u32>,
-    bytes: u64,
+    pub bytes: u64,
     /// Of the table, each LSI and each other index.
     counts: Vec<Counts>,
     pub stream_shards: Vec<StreamShard>,
@@ -223,14 +223,20 @@ pub fn add_counts(Totals { measured, counts }: &Totals, table: &Table, statistic
     }
 }
 
-/// Lists all shards as JSON.
-pub async fn list_shards(node: Rc<Node>) -> Result<Vec<u8>, Error> {
-    rollback::admit(&node, true).await?;
+/// The reports of all shards, with their sizes.
+pub async fn measure(node: &Rc<Node>) -> Result<Vec<Report>, Error> {
     let message = Inspect {
         has_size: true,
         ..Inspect::default()
     };
-    let (reports, error) = gather(&node, message, TIMEOUT).await;
+    let (reports, error) = gather(node, message, TIMEOUT).await;
+    error.map_or(Ok(reports), Err)
+}
+
+/// Lists all shards as JSON.
+pub async fn list_shards(node: Rc<Node>) -> Result<Vec<u8>, Error> {
+    rollback::admit(&node, true).await?;
+    let reports = measure(&node).await?;
     let json = |report: &Report| {
         let Report {
             shard, bytes, is_idle, ..
@@ -239,5 +245,5 @@ pub async fn list_shards(node: Rc<Node>) -> Result<Vec<u8>, Error> {
         format!(r#"{{"number":{shard},"from":"{from}","to":"{to}","bytes":{bytes},"isIdle":{is_idle}}}"#)
     };
     let list = format!("[{}]", reports.iter().map(json).collect::<Vec<_>>().join(","));
-    error.map_or(Ok(list.into_bytes()), Err)
+    Ok(list.into_bytes())
 }

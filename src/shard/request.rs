@@ -44,6 +44,7 @@ impl Forward {
             origin: Origin::new(&self.origin.0, &self.origin.1),
             principal: None,
             environment: Environment::default(),
+            is_restore: false,
         };
         Ok(OwnedRequest::new(Request {
             caller: Some(&caller),
@@ -140,7 +141,8 @@ async fn route(node: &Rc<Node>, request: Request<'_>, is_forwarded: bool) -> Rep
     let (plan, lead) = if request.operation.service() == Service::Streams {
         streams::route(node, request, is_forwarded).await?
     } else {
-        let planned = match accesses_items(request.operation) {
+        // Only the root knows whether a restore has ended.
+        let planned = match accesses_items(request.operation) && !node.definitions().catalog.is_restoring() {
             true => node.executor().plan(request),
             false => Box::pin(publication::plan(node, request)).await?,
         };

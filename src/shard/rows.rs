@@ -212,6 +212,8 @@ fn is_throttled(node: &Node, rows: &[RowId], grows: bool) -> bool {
 /// Like [`admit_reads`], for rows that are to be written or locked.
 pub fn admit_writes(node: &Node, rows: &[RowId], grows: bool) -> Reply<()> {
     node.check_owner(rows.iter().map(RowId::hash))?;
+    // The request may have been planned before a restore began.
+    node.definitions().catalog.check_available()?;
     if rows.iter().any(|row| node.fence.holds(row.hash())) {
         return Err(Fault::Busy);
     }
@@ -267,7 +269,7 @@ pub async fn write(node: &Node, write: Rc<Write>) -> Reply<Outcome> {
 
 /// Executes the parts of a batch on their owners, concurrently, and follows redirects. `execute` gets a shard and the positions of its
 /// parts, and returns a result for each part, or `None` to repeat it. A part that cannot be executed gets an error.
-async fn scatter<T>(
+pub async fn scatter<T>(
     node: &Node,
     hashes: &[u64],
     execute: impl AsyncFn(ShardNumber, &[usize]) -> Reply<Vec<Option<Result<T, Error>>>>,
@@ -474,11 +476,11 @@ pub async fn batch_write(node: &Rc<Node>, mut writes: &[Write]) -> Reply<Outcome
 }
 
 /// The number of writes in the next slice, including the one that exceeds its size.
-fn slice_length(writes: &[Write]) -> usize {
+pub fn slice_length(writes: &[Write]) -> usize {
     let mut bytes = 0;
     let fits = |write: &&Write| {
         let fits = bytes < SLICE_BYTES;
-        if let Action::Put(item) = &write.action {
+        if let Action::Put(item) | Action::Migrate(Some(item)) = &write.action {
             bytes += item.size_bytes() * (1 + write.table.fed_indexes().count());
         }
         fits

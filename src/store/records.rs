@@ -42,6 +42,7 @@
 //! | 27 shard state | key:bytes value | a value of a shard's protocol state, or its removal if the value is empty (`shard/state.rs`) |
 //! | 28 tokens | newest:varint field* | in a catalog: the runs of one generation of idempotency tokens ([`super::token`]) |
 //! | 29 compressed | length:varint u8* | in a commit batch: other records ([`super::compressed`]) |
+//! | 30 restoring | table:varint definition | the table before is part of an unfinished restore from an archive |
 //! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
 //! | 129 transfer | definition | an export or an import was begun, or has become this |
 //! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
@@ -71,8 +72,8 @@ use crate::ordered::OrderedMap;
 use crate::rows::Row;
 use crate::store::snapshot::RegionRecord;
 use crate::table::{
-    Ancestors, Backup, ChangeStream, EntryKey, GlobalTable, History, IndexOverrides, Owed, Recovery, RegionSettings,
-    ReplicaSync, RowVersion, Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
+    Ancestors, Backup, BackupId, ChangeStream, EntryKey, Fill, GlobalTable, History, IndexOverrides, Owed, Recovery,
+    RegionSettings, ReplicaSync, Restoring, RowVersion, Scaling, StreamId, StreamRecord, Table, TableId, Transfer,
 };
 use crate::time::Time;
 use crate::value::Item;
@@ -159,6 +160,8 @@ pub enum Record {
     EntryKey(TableId, Box<EntryKey>),
     /// A key and a value of a shard's protocol state. An empty value removes the key.
     ShardState(Vec<u8>, Vec<u8>),
+    /// A table is part of an unfinished restore from an archive.
+    Restoring(TableId, Box<Restoring>),
     /// Encoded runs.
     Runs(RunsOf, Vec<u8>),
     /// An entry of [`Extensions`], or its removal if it is empty.
@@ -229,6 +232,7 @@ pub(crate) const ENTRY_KEY: u8 = 26;
 pub(crate) const SHARD_STATE: u8 = 27;
 const TOKEN_RUNS: u8 = 28;
 pub(super) const COMPRESSED: u8 = 29;
+const RESTORING: u8 = 30;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
@@ -243,6 +247,9 @@ const SET_BACK: u8 = 142;
 const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
 pub(crate) const SUBSCRIPTION: u8 = 155;
+
+/// The job, the source table, the backup and the restored time.
+type StoredRestoring = (Fill, v2::Table, Option<(u64, u32)>, u64);
 
 /// The space accounting of a commit batch.
 #[derive(Clone, Copy, Debug, Default)]
@@ -325,6 +332,17 @@ impl RecordWriter {
             self.kind(ENTRY_KEY);
             self.content.varint(table.id.0 as usize);
             self.definition::<(v2::KeySchema, bool)>(&(Stored::of(key.schema.clone()), key.is_vector))?;
+        }
+        if let Some((fill, restoring)) = table.fill().zip(table.restoring.as_ref()) {
+            let backup = restoring.backup.map(|id| (id.created_ms, id.mark));
+            self.kind(RESTORING);
+            self.content.varint(table.id.0 as usize);
+            self.definition::<StoredRestoring>(&(
+                fill,
+                Stored::of(Table::clone(&restoring.source)),
+                backup,
+                restoring.at_ms,
+            ))?;
         }
         if !Feature::GlobalTables.is_built() && !Feature::Metrics.is_built() {
             return Ok(());
@@ -720,7 +738,7 @@ fn next_supported(kind: u8, cursor: &mut Cursor<'_>) -> Result<Option<Record>, C
 /// The fields of a record; nothing for an unknown kind.
 fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
     Some(Some(match kind {
-        BACKUP | RECOVERY | REPLACED | HISTORY | SECOND | SET_BACK if !Feature::Backups.is_built() => {
+        BACKUP | RECOVERY | REPLACED | HISTORY | SECOND | SET_BACK | RESTORING if !Feature::Backups.is_built() => {
             Record::Missing(Feature::Backups)
         }
         GLOBAL | WRITTEN | SETTINGS | INDEXES | OWED | ANCESTORS | SYNC | EPOCH | WITNESSED | WITNESSED_ROW
@@ -735,6 +753,17 @@ fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             let (table, (schema, is_vector)) = (table(cursor)?, definition::<(v2::KeySchema, bool)>(cursor)?);
             let schema = schema.live();
             Record::EntryKey(table, Box::new(EntryKey { schema, is_vector }))
+        }
+        RESTORING => {
+            let (table, (fill, source, backup, at_ms)) = (table(cursor)?, definition::<StoredRestoring>(cursor)?);
+            let restoring = Restoring {
+                source: Rc::new(source.live()),
+                region: None,
+                backup: backup.map(|(created_ms, mark)| BackupId { created_ms, mark }),
+                at_ms,
+                fill: Some(fill),
+            };
+            Record::Restoring(table, Box::new(restoring))
         }
         SHARD_STATE => Record::ShardState(cursor.text().ok()?.to_vec(), rest(cursor)?.to_vec()),
         STORED => {

@@ -130,6 +130,49 @@ pub struct Restoring {
     pub backup: Option<BackupId>,
     /// The moment to which it is restored, in epoch milliseconds.
     pub at_ms: u64,
+    /// Set if the host supplies the rows, from an archive. Only then is all this stored.
+    pub fill: Option<Fill>,
+}
+
+/// Marks a table as part of a restore from an archive. It is stored with `postcard`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Fill {
+    /// The host's id of the job.
+    pub job: u32,
+    /// The extent of the restore.
+    pub scope: FillScope,
+}
+
+/// The extent of a restore from an archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum FillScope {
+    /// One table, while the others serve.
+    Table,
+    /// All tables. Requests are rejected.
+    Database,
+    /// The table is the application's. Requests are rejected while the shards check that it is empty.
+    Check,
+}
+
+impl Table {
+    /// Its part in a restore from an archive.
+    #[inline]
+    pub fn fill(&self) -> Option<Fill> {
+        let is_built = crate::features::Feature::Backups.is_built();
+        self.restoring.as_ref().filter(|_| is_built)?.fill
+    }
+
+    /// Whether it lacks rows that a restore job has yet to write. It stays CREATING until then.
+    #[inline]
+    pub fn is_unfilled(&self) -> bool {
+        self.fill().is_some_and(|fill| fill.scope != FillScope::Check)
+    }
+
+    /// Whether its whole database rejects requests.
+    #[inline]
+    pub fn blocks_requests(&self) -> bool {
+        self.fill().is_some_and(|fill| fill.scope != FillScope::Table)
+    }
 }
 
 #[cfg(test)]

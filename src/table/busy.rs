@@ -6,7 +6,7 @@
 use super::{Catalog, IndexChange, IndexStatus, Table, TableChange, TableName, TableStatus};
 use crate::error::resource::Transition;
 use crate::error::table::{ChangeFault, ReplicaFault};
-use crate::error::{Busy, Error, Exceeded};
+use crate::error::{Busy, Error, Exceeded, Unavailable};
 use crate::limits;
 
 /// What is done to an index while its table is used.
@@ -19,6 +19,18 @@ pub enum Online<'a> {
 }
 
 impl Catalog {
+    /// Rejects a request during a restore of the whole database.
+    ///
+    /// # Errors
+    /// ServiceUnavailable
+    #[inline]
+    pub fn check_available(&self) -> Result<(), Error> {
+        match self.is_restoring() {
+            true => Err(Error::ServiceUnavailable(Unavailable::Restoring)),
+            false => Ok(()),
+        }
+    }
+
     /// Refuses to make a table under a name that is taken, or one more than there may be.
     ///
     /// # Errors

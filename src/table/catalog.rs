@@ -31,6 +31,8 @@ pub struct Catalog {
     waiting: Option<TransferId>,
     /// The other regions of this world, and the names of their tables.
     regions: Vec<(Rc<str>, OrderedSet<Rc<str>>)>,
+    /// The number of tables that [block requests](Table::blocks_requests).
+    blocking: usize,
     /// Counts its changes.
     version: u64,
 }
@@ -56,13 +58,22 @@ impl Catalog {
         } else {
             self.replicated.remove(table.name.as_str());
         }
-        self.tables.insert(table.name.clone(), table);
+        self.blocking += usize::from(table.blocks_requests());
+        let replaced = self.tables.insert(table.name.clone(), table);
+        self.blocking -= usize::from(replaced.is_some_and(|table| table.blocks_requests()));
+    }
+    /// Whether the whole database is being restored from an archive.
+    #[inline]
+    pub fn is_restoring(&self) -> bool {
+        crate::features::Feature::Backups.is_built() && self.blocking > 0
     }
     /// Forgets a table that was deleted.
     pub fn remove(&mut self, name: &str) -> Option<Rc<Table>> {
         self.version += 1;
         self.replicated.remove(name);
-        self.tables.remove(name)
+        let removed = self.tables.remove(name)?;
+        self.blocking -= usize::from(removed.blocks_requests());
+        Some(removed)
     }
     /// The table that a caller means by `name_or_arn`, whatever its status.
     pub fn get(&self, name_or_arn: &str) -> Option<&Rc<Table>> {

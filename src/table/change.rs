@@ -157,9 +157,12 @@ pub fn apply_change(table: &Table, change: &TableChange, new_index: IndexId, now
 /// that only they used.
 pub fn settled(table: &Table) -> Table {
     let mut next = table.clone();
-    next.status = TableStatus::Active;
+    next.status = match table.is_unfilled() {
+        true => TableStatus::Creating,
+        false => TableStatus::Active,
+    };
     next.former = None;
-    next.restoring = None;
+    next.restoring.take_if(|_| table.fill().is_none());
     next.warm_updating = false;
     for index in &mut next.global_indexes {
         index.warm_updating = false;

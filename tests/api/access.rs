@@ -44,6 +44,7 @@ impl Guarded {
     fn call_in(&mut self, region: &str, who: &str, operation: Operation, body: Value) -> Result<(), Error> {
         let now = Time::from_ms(1_893_456_000_000.0);
         let caller = Caller {
+            is_restore: false,
             origin: Origin::new(region, "123456789012"),
             principal: Some(Principal { arn: who.to_owned() }),
             environment: Environment {

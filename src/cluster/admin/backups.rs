@@ -293,7 +293,9 @@ impl Admin {
 
     /// Lets a table that was made of rows be used, once everything of it is there.
     pub(super) fn finish_restore(&mut self, id: TableId, out: &mut Output<'_>) {
-        let Some(table) = self.table(id).cloned() else { return };
+        let Some(table) = self.table(id).filter(|table| !table.is_unfilled()).cloned() else {
+            return;
+        };
         if table.status == TableStatus::Creating && !self.is_filling(id) && !self.building.contains_key(&id) {
             self.settle_streams(id);
             self.publish(settled(&table), out);

@@ -7,6 +7,7 @@
 
 mod backups;
 mod builds;
+mod fill;
 mod growth;
 mod indexes;
 mod install;

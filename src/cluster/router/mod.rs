@@ -113,6 +113,7 @@ impl Router {
     pub fn admit(&mut self, ticket: Ticket, work: &mut Work, out: &mut Runtime) -> bool {
         self.contributors.begin(ticket, work);
         if let Some(admission) = &mut self.admission
+            && !work.is_restore()
             && let Some(result) = admission.admit(ticket, work, out.now())
         {
             self.complete(ticket, result, out);

@@ -218,6 +218,12 @@ pub struct Walk {
 }
 
 impl Work {
+    /// Whether it writes the rows of a restore, which consume no capacity.
+    #[inline]
+    pub fn is_restore(&self) -> bool {
+        matches!(self, Work::BatchWrite(writes) if writes.first().is_some_and(|write| write.table.is_unfilled()))
+    }
+
     /// Visits its writes of items.
     pub fn for_each_write(&self, visit: &mut dyn FnMut(&Write)) {
         match self {
@@ -511,6 +517,7 @@ impl RestoreSource {
             region: None,
             backup,
             at_ms,
+            fill: None,
         }
     }
 }

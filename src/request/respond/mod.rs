@@ -158,6 +158,9 @@ fn respond_to_others(mut reply: Reply, mut outcome: Outcome) -> Result<Vec<u8>, 
         (Reply::Backup(origin), Outcome::Backup(backup)) => backup::created(&backup, origin),
         (Reply::Recovery, Outcome::Recovery(state)) => backup::recovery(&state),
         (Reply::Transfer(origin), Outcome::Transfer(transfer)) => answer_transfer(&transfer, None, origin),
+        (Reply::Answered(_), Outcome::BatchWrote(written)) if crate::features::Feature::Backups.is_built() => {
+            written.into_iter().find_map(Result::err).map_or(Ok(Vec::new()), Err)
+        }
         (Reply::Answered(tree), Outcome::Answered | Outcome::Table(..)) => Ok(std::mem::take(tree)),
         (
             Reply::Get(_)

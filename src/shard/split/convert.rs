@@ -21,7 +21,8 @@ fn is_quiescent(node: &Node) -> bool {
     let executor = node.executor();
     let cluster = &executor.cluster;
     let is_settled = |table: &Rc<Table>| {
-        table.status == TableStatus::Active && table.fed_indexes().all(|index| index.status == IndexStatus::Active)
+        (table.status == TableStatus::Active || table.is_unfilled())
+            && table.fed_indexes().all(|index| index.status == IndexStatus::Active)
     };
     executor.pending.count() == 0
         && executor.write_rejection().is_none()

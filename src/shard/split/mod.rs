@@ -70,6 +70,11 @@ pub struct Splitter {
 }
 
 impl Splitter {
+    /// Whether rows are being copied to a child, or handed over.
+    pub fn is_copying(&self) -> bool {
+        self.unsent.is_some()
+    }
+
     /// Notes that a row has changed.
     pub fn record(&mut self, row: RowId, after: Option<&Row>) {
         if let Some(unsent) = &mut self.unsent {

@@ -1,0 +1,26 @@
+//! The exports for restore jobs (`pkg-config/src/archive/restore-target.ts`). Their rows and commands are operations of `Engine::call`.
+
+use super::engine::Engine;
+use crate::executor::restore::batch_bounds;
+use wasm_bindgen::prelude::*;
+
+#[wasm_bindgen]
+impl Engine {
+    /// The offsets that divide a piece into requests; `undefined` if it is malformed.
+    #[wasm_bindgen(js_name = restoreBounds)]
+    pub fn restore_bounds(&self, piece: &[u8]) -> Option<Vec<usize>> {
+        let bounds = batch_bounds(piece)?;
+        Some(match bounds.as_slice() {
+            [first, .., last] if self.database.region.executor.shared_catalog.is_some() => vec![*first, *last],
+            _ => bounds,
+        })
+    }
+
+    /// The names of the tables that a job is filling.
+    #[wasm_bindgen(js_name = unfilledTables)]
+    pub fn unfilled_tables(&self, job: u32) -> Vec<String> {
+        let tables = self.database.region.cluster().latest_catalog().after(None);
+        let own = tables.filter(|table| table.is_unfilled() && table.fill().is_some_and(|fill| fill.job == job));
+        own.map(|table| table.name.to_string()).collect()
+    }
+}
