@@ -9,6 +9,7 @@ use crate::shard::ShardNumber;
 use crate::shard::archived::{self, Dependencies};
 use crate::store::root::Root;
 use crate::store::{Corrupt, records};
+use crate::table::{Fill, FillScope};
 use crate::time::Time;
 use base64::Engine;
 use serde::{Serialize, Serializer};
@@ -27,6 +28,9 @@ pub struct Change {
     /// Whether it changes a definition, the schema version or the shard's range.
     #[serde(skip_serializing_if = "Not::not")]
     pub has_catalog: bool,
+    /// If it changes a table: whether the whole database is then being restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_restoring: Option<bool>,
     /// The shard's new revision.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
@@ -57,6 +61,16 @@ impl Change {
     fn add(&mut self, record: RawRecord<'_>, dependencies: &mut Dependencies) -> Result<(), Corrupt> {
         match record.kind {
             Some(records::PUT) => self.has_rows = true,
+            // A restore marks and unmarks all its tables at once, and no other table changes in between.
+            Some(records::TABLE | records::DROPPED) => {
+                self.has_catalog = true;
+                self.is_restoring.get_or_insert(false);
+            }
+            Some(records::RESTORING) => {
+                let (_, fill): (u32, Fill) =
+                    postcard::from_bytes(record.content.0).map_err(|_| Corrupt::Undecodable)?;
+                self.is_restoring = self.is_restoring.max(Some(fill.scope != FillScope::Table));
+            }
             Some(records::TIME) => {
                 let micros = record.content.0.first_chunk().ok_or(Corrupt::Undecodable)?;
                 self.time = Time::from_micros(u64::from_le_bytes(*micros)).whole_ms();
@@ -65,6 +79,9 @@ impl Change {
                 let (key, value) = record.state()?;
                 dependencies.add(key, value).ok_or(Corrupt::Undecodable)?;
                 self.has_catalog |= archived::is_definition(key);
+                // The first split is the exception.
+                let shared = crate::shard::stored_catalog(key, value);
+                self.is_restoring = self.is_restoring.max(shared.map(|catalog| catalog.is_restoring()));
                 if archived::is_transaction(key) {
                     self.pending
                         .insert(base64::prelude::BASE64_STANDARD.encode(key), !value.is_empty());

@@ -6,7 +6,7 @@ use crate::store::Corrupt;
 use crate::store::records::{self, Record, RecordWriter};
 use crate::store::subscription::{StoredSubscription, SubscriptionChange};
 use crate::store::value::Encoding;
-use crate::table::{Recovery, Table, TableId, settled};
+use crate::table::{FillScope, Recovery, Table, TableId, settled};
 use std::rc::Rc;
 
 /// The reserved subscriptions of `pkg-config/src/engine/schema-version.ts`.
@@ -69,6 +69,10 @@ impl Tables {
                 true,
             ),
             Record::Dropped(id) | Record::EntryKey(id, _) => drop(self.tables.remove(&id)),
+            // Its activation stores the definition again.
+            Record::Restoring(id, restoring) if restoring.fill?.scope != FillScope::Check => {
+                drop(self.tables.remove(&id))
+            }
             Record::Scaling(id, scaling) => self.tables.get_mut(&id)?.table.scaling = Some(Rc::from(scaling)),
             Record::Recovery(id, recovery) => self.tables.get_mut(&id)?.recovery = recovery,
             Record::Subscription(subscription) if VERSION_SOURCES.contains(&subscription.source.as_bytes()) => {

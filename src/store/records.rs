@@ -232,7 +232,7 @@ pub(crate) const ENTRY_KEY: u8 = 26;
 pub(crate) const SHARD_STATE: u8 = 27;
 const TOKEN_RUNS: u8 = 28;
 pub(super) const COMPRESSED: u8 = 29;
-const RESTORING: u8 = 30;
+pub(crate) const RESTORING: u8 = 30;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
