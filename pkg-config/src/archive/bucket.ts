@@ -34,6 +34,7 @@ export async function mapConcurrently<Item, Result>(
 export class ArchiveBucket {
   readonly #readRange: RangeReader | undefined;
   readonly #inFlight = new Set<(error: unknown) => void>();
+  #closed: Error | undefined;
 
   constructor(private readonly storage: StorageAdapter) {
     this.#readRange = rangeReader(storage);
@@ -77,7 +78,14 @@ export class ArchiveBucket {
     for (const abort of this.#inFlight) abort(reason);
   }
 
+  /** The same, and rejects all later calls. */
+  close(reason: Error): void {
+    this.#closed ??= reason;
+    this.abort(reason);
+  }
+
   #call<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
+    if (this.#closed !== undefined) return Promise.reject(this.#closed);
     let call: (Promise<Result> & { [abortRead]?(): void }) | undefined;
     let end: () => void;
     return new Promise<Result>((resolve, reject) => {

@@ -33,10 +33,16 @@ export function withRestorableTime({ message, key }: ArchiveDamage, time: number
 }
 
 export const archiveConflict = (key: string): StorageError =>
-  new StorageError(
-    'taken',
-    `the archive value "${key}" has commits that this database lacks: its storage was rolled back, or a copy of it uses the same archive`,
+  Object.assign(
+    new StorageError(
+      'taken',
+      `the archive value "${key}" has commits that this database lacks: its storage was rolled back, or a copy of it uses the same archive`,
+    ),
+    { key },
   );
+
+export const isArchiveConflict = (error: unknown): error is StorageError =>
+  error instanceof StorageError && error.reason === 'taken' && 'key' in error;
 
 const clientError = (name: string, message: string): Error =>
   serviceException({ name, message, status: 400, metadata: responseMetadata(400, 0, 0) });

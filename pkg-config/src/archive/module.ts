@@ -1,3 +1,3 @@
 // The entry of the lazy module `archive`. Other layers import only types from this folder, and reach the rest by `lazyModule('archive')`.
 
-export {};
+export { deleteArchived, Shipper } from './shipper.js';

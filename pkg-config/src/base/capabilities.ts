@@ -13,7 +13,7 @@ interface Capability {
 
 export const CAPABILITIES = {
   backups: { missingIn: ['spread', 'core'], methods: ['at'], options: ['history'] },
-  archive: { missingIn: ['browser', 'shared', 'worker', 'core'], options: ['archive'] },
+  archive: { missingIn: ['browser', 'shared', 'worker', 'core'], methods: ['flushArchive'], options: ['archive'] },
   snapshots: { missingIn: ['spread'], methods: ['snapshot', 'snapshotStream', 'fork'] },
   salvage: { missingIn: ['spread', 'core'] },
   readOnly: { missingIn: ['object', 'spread'] },

@@ -19,6 +19,7 @@ import { OpfsStorage } from '../storage/opfs.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { deleteShared } from '../tabs/deletion.js';
 import { rejectMissingFeatures } from '../template/core-support.js';
+import { lazyModule } from './lazy-modules.js';
 import { isNameOpen, Location, outdate } from './locations.js';
 import { migrate, readTemplate } from './migration.js';
 import type { DatabaseHandle } from './open.js';
@@ -106,11 +107,17 @@ async function deleteAt(location: Location | undefined, settings: Settings): Pro
   if (isStorageAdapter(storage)) {
     return borrow(storage, async () => {
       await closeAll();
-      await deleteStored(new ReadDeadline(settings).around(storage), name, mayHaveOwners(storage, name));
+      await deleteFrom(new ReadDeadline(settings).around(storage), settings, mayHaveOwners(storage, name));
     });
   }
   await closeAll();
-  await deleteFromDirectory(name, storage.directory);
+  await deleteFromDirectory(settings, storage.directory);
+}
+
+function deleteFrom(storage: StorageAdapter, settings: Settings, mayHaveOwners: boolean): Promise<void> {
+  const remove = () => deleteStored(storage, settings.name, mayHaveOwners);
+  if (isCore || settings.archive === undefined) return remove();
+  return lazyModule('archive').then(({ deleteArchived }) => deleteArchived(settings, storage, remove));
 }
 
 /** Only this thread can reach a MemoryStorage, though perhaps through another adapter that wraps it. */
@@ -125,7 +132,7 @@ async function deleteFromBrowser(name: string, storage: 'auto' | 'memory' | 'ind
   } else if (storage === 'indexeddb') throw noIndexedDb();
 }
 
-async function deleteFromDirectory(name: string, directory: string): Promise<void> {
+async function deleteFromDirectory(settings: Settings, directory: string): Promise<void> {
   if (isPageBuild) throw missingFeature('directories in its build for browsers');
   const { stat } = await nodeModule('node:fs/promises');
   const { join } = await nodeModule('node:path');
@@ -136,5 +143,5 @@ async function deleteFromDirectory(name: string, directory: string): Promise<voi
   );
   if (isMissing) return;
   const folder = await DirectoryStorage.open(directory);
-  await deleteStored(folder, name, false).finally(() => folder.close());
+  await deleteFrom(folder, settings, false).finally(() => folder.close());
 }

@@ -60,7 +60,8 @@ export const importArchive = isCore ? (undefined as never) : () => import('../ar
 /** The writers of a database: one engine in memory, the leader among tabs, a Durable Object, any number of instances, or one owner. */
 type DeploymentKind = 'memory' | 'tabs' | 'object' | 'shared' | 'single';
 
-const isDirectory = (storage: StorageAdapter): boolean => storage instanceof DirectoryStorage;
+const isDirectory = (storage: StorageAdapter): boolean =>
+  storage instanceof DirectoryStorage || storage instanceof FolderStorage;
 
 async function deploymentOf(settings: Settings, isRestore: boolean): Promise<DeploymentKind> {
   const { storage } = settings;
@@ -311,10 +312,13 @@ async function intoStorage(
     await backfilled(engine);
     const { empty, encryption, outer } = await target();
     persistence = persist(format, settings, adapter!, outer, engine, { ...empty, isSnapshot: true, refused: [] }, notify);
+    const stored = { module, engine, persistence, ...(encryption && { encryption }) };
+    const shipper =
+      !isCore && settings.archive && (await (await importArchive()).Shipper.attach(settings, stored, storage!, empty));
     await persistence.storeAll();
     // An interrupted restore may have left its data key.
     await encryption?.rewrap(settings.encryptionKey!);
-    return { module, engine, persistence, ...(encryption && { encryption }) };
+    return shipper ? shipper.start() : stored;
   } catch (error) {
     // Otherwise only this master key could create a database of that name.
     if (ownsKey && persistence === undefined) await storage!.delete(cipherKey(settings.name)).catch(() => {});
@@ -416,12 +420,15 @@ async function fromStorage(
     const reserve = new Reserve(storage, settings.name);
     if (found.engine !== undefined) await (encryption?.hasPlaintext ? reserve.resize(0) : reserve.read());
     persistence = persist(format, settings, adapter, storage, engine, found, notify, reserve.bytes);
+    const stored = { module, engine, persistence, ...(encryption && { encryption }) };
+    const shipper =
+      !isCore && settings.archive && (await (await importArchive()).Shipper.attach(settings, stored, given, found));
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     // Tabs rotate in `checkKey`.
     await encryption?.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
     if (tabKeys === undefined) await encryption?.rewrap(encryptionKey!);
-    return { module, engine, persistence, ...(encryption && { encryption }) };
+    return shipper ? shipper.start() : stored;
   } catch (error) {
     // Neither the storage's lock nor a retry of a write may outlive a failed attempt.
     await (persistence?.abandon(error) ?? release(storage));

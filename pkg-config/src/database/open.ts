@@ -47,6 +47,7 @@ export interface AllShards {
   readonly controls: ControlObjects;
   verify(): Promise<StorageProblem[]>;
   compact(): Promise<unknown>;
+  flushArchive?(): Promise<unknown>;
   storageStats(): Promise<StorageStats>;
 }
 

@@ -73,7 +73,7 @@ type Item = Record<string, AttributeValue>;
 export interface OpenOptions extends DatabaseOptions, SchemaOptions<Snowglobe> {}
 
 /** Identifies the database for {@link Snowglobe.delete}, with the defaults of {@link Snowglobe.open}. */
-export type DeleteOptions = Pick<OpenOptions, 'name' | 'storage' | 'readTimeoutMs'>;
+export type DeleteOptions = Pick<OpenOptions, 'name' | 'storage' | 'readTimeoutMs' | 'archive'>;
 
 /** The options of {@link Snowglobe.createFrom}. */
 export interface CreateFromOptions {
@@ -163,6 +163,7 @@ export class Snowglobe {
     const { backend, cluster, metrics } = this;
     const database: Controls['database'] = {
       flush: () => this.flush(),
+      flushArchive: (options: { restart?: boolean }) => this.flushArchive(options),
       snapshot: () => this.snapshot(),
       at: async (ms: number) => {
         const past = await this.at(ms);
@@ -535,6 +536,32 @@ export class Snowglobe {
   /** Resolves when every acknowledged write is stored. */
   flush(): Promise<void> {
     return this.backend.flush();
+  }
+
+  /**
+   * Resolves when every acknowledged write can be restored from the archive. If uploads have stopped because the archive has another
+   * history, `restart` starts a new archive beside it.
+   *
+   * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history
+   */
+  async flushArchive(options: { restart?: boolean } = {}): Promise<void> {
+    if (isCore) throw missingFeature('db.flushArchive()');
+    expect(isRecord(options), 'options', options, 'an object');
+    rejectUnknown('option', options, ['restart']);
+    const { restart = false } = options;
+    expect(
+      restart === false || (restart === true && !this.shards),
+      'restart',
+      restart,
+      'a boolean, and false with static spread',
+    );
+    this.backend.check();
+    const flush = async (session: Session): Promise<void> => {
+      const shipper = session.persistence?.shipper;
+      if (shipper === undefined) throw new TypeError('db.flushArchive() requires the option archive');
+      await session.track(shipper.flush({ restart }));
+    };
+    await (this.shards?.flushArchive?.() ?? this.backend.control('database.flushArchive', [options], flush));
   }
 
   /** Completes the requests in flight, stores the data and closes the database. Later calls fail. It is idempotent. */

@@ -16,7 +16,7 @@ import {
   watchedRemovals,
 } from '../storage/durable-object.js';
 import { GrowingValue } from '../storage/growing-value.js';
-import { allSegmentsPrefix, cipherKey, journalPrefix } from '../storage/keys.js';
+import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../storage/keys.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import type { Lease } from './lease.js';
 import { registry } from './registry.js';
@@ -217,7 +217,8 @@ export class GuardedStorage implements StorageAdapter {
       await this.storage.delete(key);
       throw emptiedError(this.database);
     }
-    if (this.#isReserve(key)) return;
+    // The archive's progress is overwritten too, and may be lost.
+    if (this.#isReserve(key) || key === archiveKey(this.database)) return;
     this.#hasWritten = true;
     if (mayHideGap) this.#witnesses = [...this.#witnesses, witness];
     else this.#noteWritten(witness);

@@ -1,8 +1,9 @@
 // A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
+import { isCore } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
-import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import type { Session } from '../engine/session.js';
@@ -224,9 +225,17 @@ export class ObjectDatabase implements EngineSource {
     this.#loaded = this.#overflow = undefined;
     registry.revoke(lease);
     this.#previous = lease.wasSaved ? guard : undefined;
+    if (!isCore && reason instanceof EvictedError) this.#reloadForArchive(loaded.shipper?.nextTime);
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
+  }
+
+  /** Without an alarm, unshipped commits would wait for the next request. */
+  #reloadForArchive(time = Number.POSITIVE_INFINITY): void {
+    if (this.settings.archiveHost !== undefined || !Number.isFinite(time)) return;
+    const reload = () => this.#writers.get(this.settings.name) === this && this.whenReady(() => {}).catch(() => {});
+    backgroundTimeout(reload, Math.max(time - Date.now(), HANDOVER_MS));
   }
 
   /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */

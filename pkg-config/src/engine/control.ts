@@ -18,6 +18,7 @@ export const controlMethods = {
   /** These are asynchronous on every backend, and idempotent: they are retried if the session is superseded. */
   database: [
     'flush',
+    'flushArchive',
     'snapshot',
     'at',
     'changeKey',

@@ -54,6 +54,11 @@ export class Journal {
     }
   }
 
+  /** The next batch gets a new value. */
+  seal(): void {
+    this.#endValue();
+  }
+
   #endValue(): void {
     this.#value = undefined;
     this.#attempt += 1;

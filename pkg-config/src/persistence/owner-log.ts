@@ -1,5 +1,6 @@
 // The commit protocol of a single owner: a journal and roots under keys of its own epoch, with a lock or with fencing.
 
+import { isCore } from '../base/edition.js';
 import { Queue } from '../base/queue.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
@@ -21,6 +22,7 @@ import { storedKeys } from '../storage/values.js';
 import type { CommitLog } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
+import type { LogObserver } from './log-observer.js';
 import { voids } from './recovery.js';
 import { Reserve } from './reserve.js';
 import { type ListedSegment, Segments } from './segments.js';
@@ -33,6 +35,7 @@ export class OwnerLog implements CommitLog {
   readonly segments: Segments;
   /** Resolves when the last change of the reserve has ended. */
   whenReserved: Promise<unknown> | undefined;
+  observer: LogObserver | undefined;
   readonly #journal: Journal;
   readonly #reserve: Reserve;
   /** The keys to delete, last first. */
@@ -64,20 +67,27 @@ export class OwnerLog implements CommitLog {
     this.#journal = new Journal(storage, database, this.fencing, format.valueHeaderBytes());
   }
 
+  get journal(): Journal {
+    return this.#journal;
+  }
+
   async claim(): Promise<number> {
     this.#garbage = await this.fencing.claim();
     return this.fencing.term!;
   }
 
   async commit(batches: Batches | undefined): Promise<'done' | 'appended'> {
+    if (!isCore && batches) this.observer?.beforeWrite(batches.last);
     // A write checks the lock by itself.
     const isAppended = await (batches === undefined ? lockOf(this.storage)?.confirmRead() : this.#journal.write(batches));
     if (this.fencing.isNeeded) await this.fencing.refuseIfOvertaken();
+    if (!isCore && batches) this.observer?.onBatches(batches);
     return isAppended === true ? 'appended' : 'done';
   }
 
   async unload(batches: Batches): Promise<void> {
     await this.#journal.write(batches, true);
+    if (!isCore) this.observer?.onBatches(batches);
   }
 
   reserve(bytes: number): Promise<number> {
@@ -96,12 +106,15 @@ export class OwnerLog implements CommitLog {
     await (this.segments.keys(location).length > 1 ? this.#batches.run(write) : write());
   }
 
-  async commitRoot({ generation, batch, value }: ActionOf<'commitRoot'>): Promise<void> {
+  async commitRoot(root: ActionOf<'commitRoot'>): Promise<void> {
+    const { generation, batch, value } = root;
+    if (!isCore && root.commits) this.observer?.beforeWrite(batch);
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
     this.#roots.add(key);
     await this.storage.put(key, value);
     this.#rootBatch = batch;
     this.#rootKey = key;
+    if (!isCore) this.observer?.onRoot(root);
   }
 
   /** Stores a close marker if this owner has written, and deletes those that it supersedes. All its batches must be acknowledged. */
@@ -182,10 +195,12 @@ export class OwnerLog implements CommitLog {
     const isCompacted = retained.length === 1 && batch === this.#rootBatch;
     const isReplaced = (value: JournalValue | undefined): boolean =>
       (value?.first ?? 0) <= batch || (isCompacted && value!.term < fencing.term!);
+    const held = isCore ? undefined : this.observer?.heldFrom({ roots: retained, batch });
+    const isHeld = (key: string): boolean => held !== undefined && (journalValue(database, base(key))?.first ?? -1) >= held;
     return [
       ...chunks,
       ...pages.filter((key) => !usedPages?.has(base(key))),
-      ...values.filter((key) => isReplaced(journalValue(database, base(key)))),
+      ...values.filter((key) => isReplaced(journalValue(database, base(key))) && (isCore || !isHeld(key))),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
       // Until this owner has a root, it may have written nothing that gets a close marker of its own.
       ...roots.filter((key) =>

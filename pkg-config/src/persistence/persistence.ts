@@ -178,6 +178,11 @@ export class Persistence<Engine extends StoredEngine> {
     ];
   }
 
+  /** For the archive. */
+  get parts(): { readonly log: OwnerLog; readonly driver: Driver } {
+    return { log: this.#log, driver: this.#driver };
+  }
+
   /** To be called after anything that may have changed the state. */
   touch(needsCheckpoint = false): void {
     this.#unload.touch();
@@ -355,9 +360,11 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#cleaning !== undefined) await this.#cleaning;
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
+      if (!isCore && this.#log.observer) await this.#log.observer.close();
       // A test may delete its directory before it closes the database.
       if (!isTaken(error) || !(await this.#lock?.isDataDeleted())) throw error;
     });
+    if (!isCore && this.#log.observer) await this.#log.observer.close();
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
     this.wake();
     await this.#working?.promise;
@@ -383,7 +390,9 @@ export class Persistence<Engine extends StoredEngine> {
     this.#setTimer();
     clearHostTimeout(this.#trimTimer);
     clearHostTimeout(this.#watchTimer);
+    const abandoning = isCore ? undefined : this.#log.observer?.abandon();
     await this.#driver.stop(new DatabaseClosedError());
+    if (abandoning) await abandoning;
     this.#log.segments.close();
     await release(this.#storage);
   }
@@ -469,6 +478,7 @@ export class Persistence<Engine extends StoredEngine> {
   }
 
   #onEvent(event: DatabaseEvent, error: unknown): void {
+    if (!isCore) this.#log.observer?.onEvent(event, error);
     if (event.kind === 'committed') this.#onCommit();
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
     else if (event.kind === 'space') this.#onSpace(event.isFull);

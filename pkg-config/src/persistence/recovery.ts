@@ -51,6 +51,7 @@ export interface Checkpoint {
   readonly group: number;
   /** The keys of its pages, in formats 3 to 9. */
   readonly pages: ReadonlySet<string>;
+  readonly root?: Uint8Array;
 }
 
 /** What was found in a storage. */
@@ -368,7 +369,7 @@ class Reader<Engine> {
     let journal: { readonly journalBytes: number; readonly journalValues: number };
     let group: number;
     try {
-      checkpoint = root === undefined ? undefined : await this.checkpoint(job, generation);
+      checkpoint = root && { ...(await this.checkpoint(job, generation)), root };
       journal = await this.journal(job, termOfGeneration(generation));
       let last = this.checked(() => job.replay());
       while (last === undefined) {

@@ -8,6 +8,7 @@
 // | `page/{epoch}-{number}` | in formats 3 to 9: rows, stream records, or a catalog |
 // | `journal/{epoch}-{first batch}-{attempt}{predecessor}` | commit batches; the predecessor appears only if writer epochs were skipped |
 // | `reserve/{number}` | random bytes that are deleted to free space in a full storage; not part of the data |
+// | `archive` | the progress of the archive |
 // | `key` | the wrapped data key of an encrypted database |
 // | `next-key` | the same data key, wrapped with the application's next key, during a key rotation across regions |
 // | `ballot/{round}-{owner}`, and with `.proposal` | a marker, and a proposal for `key`, during consensus in a storage without locks |
@@ -53,6 +54,8 @@ export const journalKey = (database: string, term: number, first: number, attemp
 export const cipherKey = (database: string): string => `${database}/key`;
 export const nextCipherKey = (database: string): string => `${database}/next-key`;
 
+export const archiveKey = (database: string): string => `${database}/archive`;
+
 export const ballotPrefix = (database: string): string => `${database}/ballot/`;
 export const ballotKey = (prefix: string, round: number, owner: number): string => `${prefix}${hex(round, 8)}-${hex(owner, 8)}`;
 
@@ -73,7 +76,7 @@ export const isTombstone = (key: string): boolean => key.endsWith('-deleted');
 
 /** The keys of all formats, and of `snowglobe/cloudflare`. */
 const OWN_KEY =
-  /^\/(?:key|next-key|object-id|template|(?:manifest|segment|page|journal|ballot|term|head|slot|draft|probe|reserve|chunk\/[0-9a-f]{16})\/[0-9a-f]{8,}(?:-[0-9a-f]+)*(?:-deleted|\.proposal|\.\d+)?)$/;
+  /^\/(?:key|next-key|object-id|archive|template|(?:manifest|segment|page|journal|ballot|term|head|slot|draft|probe|reserve|chunk\/[0-9a-f]{16})\/[0-9a-f]{8,}(?:-[0-9a-f]+)*(?:-deleted|\.proposal|\.\d+)?)$/;
 
 /** Whether a key that starts with a database's name is its own. It may be the application's, or that of a database such as `name/eu`. */
 export const isKeyOf = (database: string, key: string): boolean => OWN_KEY.test(key.slice(database.length));

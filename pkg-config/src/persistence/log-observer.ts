@@ -1,0 +1,16 @@
+import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/stored-format.js';
+
+/** Follows the commits of a single owner, for the archive. No method may throw. */
+export interface LogObserver {
+  /** Called before a batch, or a root that commits one, is written. */
+  beforeWrite(batch: number): void;
+  onBatches(stored: Batches): void;
+  onRoot(stored: ActionOf<'commitRoot'>): void;
+  /** Called before each garbage collection, which keeps the journal values that begin with the returned batch or later. */
+  heldFrom(retained: Retained): number;
+  onEvent(event: DatabaseEvent, error: unknown): void;
+  /** The database has stored its last commit. */
+  close(): Promise<void>;
+  /** Resolves when it no longer writes to the storage. */
+  abandon(): Promise<void>;
+}
