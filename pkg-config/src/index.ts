@@ -20,8 +20,10 @@ installEngine(async () => {
   };
 });
 
+export type { ArchiveSource, RestoreProgress } from './archive/local-restore.js';
 export { type ClockOption, type VirtualClockOption, virtualEpochMs } from './base/clock.js';
 export * from './base/errors.js';
+export type { RestorePointOptions } from './base/restore-point.js';
 export { StorageError, type StorageErrorReason } from './base/storage-error.js';
 export type { AbortSignalLike, CallOptions } from './client/caller.js';
 export type { DocumentClientOptions } from './client/client-options.js';

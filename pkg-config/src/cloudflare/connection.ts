@@ -1,7 +1,8 @@
 // `connect()`: the clients of a database in a Durable Object, for the Worker that calls it.
 
-import { expect } from '../base/checks.js';
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { DynamoDBServiceException, ResourceNotFoundException } from '../base/errors.js';
+import { RESTORE_POINT_OPTIONS, type RestorePointOptions, restorePointOf } from '../base/restore-point.js';
 import { type AbortSignalLike, type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { DocumentClient } from '../client/document-client.js';
@@ -20,7 +21,7 @@ import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { READY, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
+import { READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
@@ -104,6 +105,22 @@ export class ObjectConnection {
       bytes,
       storedBytes,
     }));
+  }
+
+  /**
+   * Restores all tables of the database named `from` from the archive, into this one, which must have no items. It resolves once the job is
+   * stored. Requests get `ServiceUnavailable` until it ends, and `status()` shows its progress.
+   *
+   * It can read any database of the namespace, so never take `from` from an untrusted client.
+   *
+   * @throws TypeError for invalid options; ValidationException; ResourceNotFoundException; InvalidRestoreTimeException
+   */
+  async restore(options: RestorePointOptions = {}): Promise<void> {
+    expect(isRecord(options), 'options', options, 'an object such as { from, at }');
+    rejectUnknown('restore option', options, RESTORE_POINT_OPTIONS);
+    const point = restorePointOf(options, this.#name);
+    const request = { ...point, source: this.#router.idOf(point.from) };
+    await this.#channel.inquire(RESTORE, new TextEncoder().encode(JSON.stringify(request)));
   }
 
   /** Undefined if the object does not know the operation, because it has no `spread` or is of an earlier release. */

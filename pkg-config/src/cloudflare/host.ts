@@ -11,6 +11,7 @@ import { type LazyModules, lazyModule } from '../database/lazy-modules.js';
 import { Snowglobe } from '../database/snowglobe.js';
 import type { ObjectDatabase } from '../durable-object/object-database.js';
 import type { ResponseReader } from '../engine/backend.js';
+import { blockingJob } from '../engine/restore-state.js';
 import { Session } from '../engine/session.js';
 import { type DatabaseOptions, rejectSchema, type Settings, settingsOf } from '../options/options.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
@@ -113,6 +114,8 @@ export class ObjectHost {
   #skipsTemplate = false;
   /** The part of the template that the last load has not applied. */
   #upgrade: TemplateUpgrade | undefined;
+  /** The storage of the last load. */
+  #guarded: StorageAdapter | undefined;
   #instance: Instance | undefined;
   #hasStarted = false;
   /** Why the first load has failed. */
@@ -179,6 +182,7 @@ export class ObjectHost {
       instance: () => this.instance,
       isEmpty: () => this.#state === 'destroyed',
       loaded: (use) => this.#loaded(use),
+      reapplyTemplate: (session, change) => this.#reapplyTemplate(session, change),
       identity: () => this.spread?.identity,
       shardNumbers: async () => this.spread?.shardNumbers() ?? [ROOT],
       callShard: (shard, operation, body) =>
@@ -245,7 +249,8 @@ export class ObjectHost {
   /** Runs on each engine before any request. Returns false if the engine has to be loaded again. */
   async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
     const settings = this.#settings;
-    const template = this.#template;
+    const template = blockingJob(engine) === undefined ? this.#template : undefined;
+    this.#guarded = storage;
     const mayApply = !this.#skipsTemplate;
     this.#skipsTemplate = false;
     this.#upgrade = undefined;
@@ -281,6 +286,19 @@ export class ObjectHost {
     } finally {
       await session.handOver();
     }
+  }
+
+  async #reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void> {
+    if (this.#template === undefined) return change();
+    const schema = await Schema.reset(this.#guarded!, this.#settings, this.#template);
+    // The first attempt reports an invalid template.
+    await schema.read().catch(() => {});
+    await change().finally(() => {
+      if (!session.isOpen || session.use(blockingJob) !== undefined) return;
+      this.#upgrade = new TemplateUpgrade(schema, this.alarm);
+      this.#upgrade.attach(session);
+      return this.#upgrade.run();
+    });
   }
 
   #whenLoaded(work: (session: Session) => void): Promise<void> {

@@ -32,6 +32,8 @@ export const STORED_BYTES = '#storedBytes';
 
 /** The readiness check. Its response is one byte: 1 if the database is ready. */
 export const READY = '#ready';
+/** Starts a restore from the archive. Repeating it while that runs has no effect. */
+export const RESTORE = '#restore';
 
 /** Whether the bodies of an operation's request and response are arbitrary bytes. */
 export const isOpaque = (operation: string | undefined): boolean => operation?.[0] === '#';

@@ -66,6 +66,11 @@ export class Router {
     this.#stubOptions = stubOptions;
   }
 
+  /** The id of the root of another database in the namespace. */
+  idOf(name: string): string {
+    return String(this.#namespace.idFromName(name));
+  }
+
   get #ids(): ObjectIds {
     this.#knownIds ??= ObjectIds.of(this.#namespace, this.#name);
     return this.#knownIds;

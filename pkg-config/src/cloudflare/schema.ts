@@ -1,7 +1,9 @@
 // Applies `static template` to a database, if the template has changed since it was last applied there.
+
 import { StorageError } from '../base/storage-error.js';
 import { jsonCaller } from '../client/caller.js';
 import { lazyModule } from '../database/lazy-modules.js';
+import { restoredTables } from '../engine/restore-state.js';
 import type { Session } from '../engine/session.js';
 import type { Settings } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
@@ -46,6 +48,12 @@ export class Schema {
     return applied?.join() === digest.join() ? undefined : new Schema(storage, settings, template);
   }
 
+  /** Makes every load apply the template again, until that has succeeded. */
+  static async reset(storage: StorageAdapter, settings: Settings, template: string | object): Promise<Schema> {
+    await storage.delete(templateKey(settings));
+    return new Schema(storage, settings, template);
+  }
+
   private constructor(
     private readonly storage: StorageAdapter,
     private readonly settings: Settings,
@@ -86,6 +94,7 @@ export class Schema {
     const target: UpgradeTarget = {
       call: (operation, input) => caller.call(caller.operation(operation), input),
       wait: () => session.sleepUntil(session.time() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
+      restored: session.use(restoredTables),
       // The alarm cannot advance a simulated clock.
       waitsFor: (table) => this.settings.clock !== 'real' || (isSmall(table) && !isSplit()),
     };

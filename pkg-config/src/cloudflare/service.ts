@@ -34,6 +34,8 @@ export interface ServiceHost {
   isEmpty(): boolean;
   /** Calls `use` while an engine is loaded. Unlike a request, it does not wait for the template, and is never retried. */
   loaded<Result>(use: (session: Session) => Result): Promise<Awaited<Result>>;
+  /** Runs a change that replaces the tables, and then adds what `static template` has and they lack. */
+  reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void>;
   /** That of the last engine. Undefined without `spread`, and before the first split. */
   identity(): ShardIdentity | undefined;
   /** The active shards in hash order; `[0]` for a single object. It fails if one is unreachable. */

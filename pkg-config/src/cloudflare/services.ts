@@ -1,10 +1,12 @@
 // The services of an object: dispatches their operations, and runs their share of the alarm.
+
 import type { Session } from '../engine/session.js';
 import { NEVER } from './alarm.js';
+import { ObjectRestores } from './restore.js';
 import type { ObjectService, OperationHandler, ServiceHost } from './service.js';
 
-function createServices(_host: ServiceHost): ObjectService[] {
-  return [];
+function createServices(host: ServiceHost): ObjectService[] {
+  return [new ObjectRestores(host)];
 }
 
 export class Services {

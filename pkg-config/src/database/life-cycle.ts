@@ -5,6 +5,7 @@ import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { nodeModule } from '../base/node-modules.js';
 import { StorageError } from '../base/storage-error.js';
+import { blockingJob, jobState, storedJobs } from '../engine/restore-state.js';
 import { newerVersionError } from '../engine/schema-version.js';
 import { hasSchema, type Settings } from '../options/options.js';
 import { deleteStored } from '../persistence/deletion.js';
@@ -38,6 +39,7 @@ export function openMigrated(settings: Settings, open: () => Promise<DatabaseHan
       const handle = await open();
       closeWhenCleared(settings, handle);
       try {
+        if (!isCore && !isPageBuild) resumeRestores(settings, handle);
         if (hasSchema(settings)) await migrate(handle, settings, tables);
       } catch (error) {
         const { opened, db, versionChange } = handle;
@@ -61,6 +63,28 @@ export function openMigrated(settings: Settings, open: () => Promise<DatabaseHan
       return handle.db;
     }
   });
+}
+
+/** Continues the restores of single tables. @throws StorageError if the restore of the whole database is incomplete */
+function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHandle): void {
+  const job = backend.session?.isOpen ? backend.session.use(blockingJob) : undefined;
+  if (job !== undefined) {
+    const { failure } = backend.session!.use((engine) => jobState(engine, job));
+    const state = failure === undefined ? 'is incomplete: repeat the restore to resume it' : `has failed: ${failure.message}`;
+    throw new StorageError('damaged', `the restore of the database "${settings.name}" from "${job.from}" ${state}`);
+  }
+  if (settings.readOnly) return;
+  let known: unknown;
+  const resume = (): void => {
+    const { session } = backend;
+    if (session === known || session?.isOpen !== true) return;
+    known = session;
+    if (session.use(storedJobs).length === 0) return;
+    void lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).runInBackground());
+  };
+  resume();
+  // A Durable Object's engine may be evicted and loaded again.
+  if (settings.archive !== undefined && backend.session !== backend) backend.onChange(resume, false);
 }
 
 /** For a single owner; other backends schedule their own work. An opening alone must not migrate the stored format. */

@@ -1,10 +1,12 @@
 // Applies the options `template`, `version` and `upgrade` to a database that has just been opened.
+
 import { isRecord } from '../base/checks.js';
 import { isPageBuild } from '../base/edition.js';
 import { StorageError } from '../base/storage-error.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
+import { restoredTables } from '../engine/restore-state.js';
 import { isIncomplete, newerVersionError, schemaState, setSchemaState } from '../engine/schema-version.js';
 import type { StoredEngine } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
@@ -48,8 +50,9 @@ export async function migrate(
       if (state === 'failing' || state === 'saved') full = reason === 'full' ? error : undefined;
     });
     const { call, wait } = targetOf(backend);
+    const restored = !isPageBuild && backend.session?.isOpen ? backend.session.use(restoredTables) : undefined;
     // A backfill makes no progress in a full storage.
-    return upgradeTables({ call, wait: () => (full === undefined ? wait() : Promise.reject(full)) }, tables)
+    return upgradeTables({ call, restored, wait: () => (full === undefined ? wait() : Promise.reject(full)) }, tables)
       .catch((cause: Error) => {
         throw isFull(cause) ? new StorageError('full', `the template cannot be applied: ${cause.message}`, { cause }) : cause;
       })

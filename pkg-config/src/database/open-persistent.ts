@@ -1,5 +1,6 @@
 // Opens the storage that an option selects on this host, and the database in it. `open.ts` imports this on first use.
 
+import type { ArchiveSource } from '../archive/local-restore.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
@@ -236,6 +237,31 @@ export async function restoreDatabase(
   });
   return openWithManyWriters(settings);
 }
+
+/** The restore has a single writer, so any other deployment is opened afterwards. */
+async function fromArchive(settings: Settings, seed: number | undefined, source: ArchiveSource): Promise<OpenDatabase> {
+  const deployment = await deploymentOf(settings, true);
+  const fill = await (await lazyModule('archive')).prepareRestore(source, settings);
+  const close = (opened: OpenDatabase) => opened.backend.drain(false).then(opened.close);
+  const restore = async (): Promise<OpenDatabase> => {
+    // In memory, the key is only that of the archive.
+    const opened = withSession(
+      await openAlone(deployment === 'memory' ? { ...settings, encryptionKey: undefined } : settings),
+      settings,
+    );
+    await fill(opened.backend.session!).catch(async (error) => {
+      await close(opened).catch(() => {});
+      throw error;
+    });
+    return opened;
+  };
+  if (deployment === 'memory' || deployment === 'single') return restore();
+  const store = () => restore().then(close);
+  await (isStorageAdapter(settings.storage) ? borrow(settings.storage, store) : store());
+  return openStored(settings, seed);
+}
+
+export const restoreArchived = (isCore || isPageBuild ? undefined : fromArchive) as typeof fromArchive;
 
 async function restored(
   deployment: DeploymentKind,

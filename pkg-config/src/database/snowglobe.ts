@@ -1,5 +1,6 @@
 // The public class of a database. It composes the features over one backend.
 
+import type { ArchiveSource } from '../archive/local-restore.js';
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { isCore, isPageBuild } from '../base/edition.js';
@@ -244,14 +245,27 @@ export class Snowglobe {
    * Restores a snapshot: in memory, or in the storage that the options name. That storage must not have a database of the same name.
    * The database gets the snapshot's version, and then `template`, `version` and `upgrade` apply as in {@link Snowglobe.open}.
    *
-   * @throws TypeError for invalid options; SnapshotError if the bytes are not a complete snapshot
+   * With `{ archive }`, it restores a state of an archived database into one without items. After an interruption, the same call resumes.
+   *
+   * @throws TypeError for invalid options; SnapshotError if the bytes are not a complete snapshot; StorageError;
+   * InvalidRestoreTimeException
    */
-  static async restore(bytes: SnapshotSource, options?: OpenOptions): Promise<Snowglobe> {
+  static async restore(bytes: SnapshotSource | ArchiveSource, options?: OpenOptions): Promise<Snowglobe> {
     const given = settingsOf(options);
     const settings: Settings = options?.storage === undefined ? { ...given, storage: 'memory' } : given;
+    if ('archive' in Object(bytes)) {
+      if (isCore || isPageBuild) throw missingFeature('archive');
+      const { restoreArchived } = await lazyModule('storing');
+      const open = async () => new Snowglobe(await restoreArchived(settings, options?.seed, bytes as ArchiveSource), settings);
+      return Snowglobe.migrated(settings, open, true);
+    }
     // The bytes may come from another realm, such as a test runner's file system.
     const isStream = 'getReader' in Object(bytes) || Symbol.asyncIterator in Object(bytes);
-    const snapshot = isStream ? bytes : typeof bytes === 'object' && bytes !== null ? binaryBytes(bytes) : undefined;
+    const snapshot = isStream
+      ? (bytes as SnapshotSource)
+      : typeof bytes === 'object' && bytes !== null
+        ? binaryBytes(bytes)
+        : undefined;
     if (snapshot === undefined)
       throw new TypeError('Snowglobe.restore() expects the bytes that db.snapshot() returned, or a stream of them');
     const { restoreDatabase } = await lazyModule('storing');

@@ -17,6 +17,8 @@ export interface Upgrade {
 export interface UpgradeTarget extends Target {
   /** Whether to wait until a table and its indexes are ACTIVE, which is the default. Otherwise the updates that need that are left out. */
   readonly waitsFor?: (table: TableDescription) => boolean;
+  /** Existing tables whose TTL stays off, because it would delete restored items. */
+  readonly restored?: readonly string[] | undefined;
 }
 
 type Update = readonly [operation: OperationName, input: object, addsIndex?: true];
@@ -45,6 +47,7 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
     return definition && { ...definition, recovery: wanted.recovery && (await recoveryAt(target.call, TableName)) };
   };
   let existing = await current();
+  const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     existing = { ...wanted, expiry: undefined, recovery: undefined };
     await createTable(target, existing);
@@ -52,7 +55,7 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   const rejections: string[] = [];
   let state = await stateAfterWait(target, TableName);
   let isUnfinished = false;
-  for (const [operation, input, addsIndex] of updates(existing, wanted)) {
+  for (const [operation, input, addsIndex] of updates(existing, allowed)) {
     if (state === 'changing' || (state === 'backfilling' && addsIndex)) {
       isUnfinished = true;
       continue;
