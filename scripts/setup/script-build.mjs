@@ -161,7 +161,14 @@ async function bundle(dist, publicNames) {
   const options = (name) => ({
     ...bundleOptions(BUNDLES[name], dist, name),
     plugins: [shared[name], bundleLinks(name), folderInStorageChunk],
-    ...(name === 'index.js' && { preserveEntrySignatures: 'allow-extension' }),
+    ...(name === 'index.js' && {
+      preserveEntrySignatures: 'allow-extension',
+      // Otherwise the modules that several chunks share may get a file of their own, which every import would read.
+      output: {
+        ...bundleOptions(BUNDLES[name], dist, name).output,
+        codeSplitting: { groups: [{ name: 'index', tags: ['$initial'] }] },
+      },
+    }),
   });
   const { 'cloudflare.js': _, ...others } = BUNDLES;
   try {

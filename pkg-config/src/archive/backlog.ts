@@ -199,7 +199,8 @@ export class Backlog {
   }
 
   beginIncarnation(): void {
-    this.state = initialState(this.primary.now, this.state.isEncrypted);
+    const { incarnation, isEncrypted } = this.state;
+    this.state = initialState(Math.max(this.primary.now, Number.parseInt(incarnation, 16) + 1), isEncrypted);
     // An earlier checkpoint would overlap the times of the previous incarnation.
     this.restart(this.stored);
   }

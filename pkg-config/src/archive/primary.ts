@@ -1,12 +1,14 @@
 // Reads logs and bases back from a database's own storage. A result of undefined means that the data is gone or damaged.
 
 import { joined } from '../base/bytes.js';
+import { clockStart } from '../base/clock.js';
 import { type Deferred, deferred } from '../base/deferred.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import type { ArchiveFormat } from '../engine/archive-format.js';
 import type { DatabaseEvent, Location, StoredEngine } from '../engine/stored-format.js';
+import type { Settings } from '../options/options.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import { checked, isDamage } from '../persistence/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
@@ -47,7 +49,9 @@ function skipDamage(error: unknown): undefined {
 }
 
 export class Primary {
+  readonly name: string;
   readonly headerBytes: number;
+  readonly #openedAt: number;
   readonly #format: ShippingFormat;
   /** It decrypts. */
   readonly #values: StorageAdapter;
@@ -57,10 +61,12 @@ export class Primary {
   constructor(
     readonly database: StoredDatabase,
     readonly storage: StorageAdapter,
-    readonly name: string,
+    { name, clock }: Settings,
     openedKeys: Iterable<string>,
   ) {
     for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) database.persistence.parts.log.journal.keys.add(key);
+    this.name = name;
+    this.#openedAt = clockStart(clock).startMs;
     this.#format = database.module.archive as ShippingFormat;
     this.#values = database.encryption ?? storage;
     this.headerBytes = database.module.stored!.valueHeaderBytes();
@@ -71,9 +77,9 @@ export class Primary {
     return this.database.persistence.parts.driver.use((engine) => call(engine as ShippedEngine));
   }
 
-  /** On the database's clock. */
+  /** On the database's clock, which the engine learns only with its first call. */
   get now(): number {
-    return Math.floor(this.use((engine) => engine.now()) ?? 0);
+    return Math.floor(Math.max(this.use((engine) => engine.now()) ?? 0, this.#openedAt));
   }
 
   /** The state before the first batch. */

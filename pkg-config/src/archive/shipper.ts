@@ -97,7 +97,7 @@ export class Shipper implements LogObserver {
       await storage.delete(archiveKey(settings.name));
       state = undefined;
     }
-    const primary = new Primary(database, storage, settings.name, found.keys);
+    const primary = new Primary(database, storage, settings, found.keys);
     const bytesMax = HELD_BYTES_MAX[settings.storage instanceof DurableObjectStorage ? 'object' : 'directory'];
     const shipper = new Shipper(settings, primary, new Backlog(primary, found, state, bytesMax));
     Object.assign(database.persistence, { shipper }).parts.log.observer = shipper;
