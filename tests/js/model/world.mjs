@@ -219,7 +219,10 @@ export class World {
       ...this.upgrades?.options(),
       ...this.options,
     };
-    for (const encryptionKey of this.keys) {
+    const rotates = has.keyLists && has.keyChanges && this.keys[0] !== undefined;
+    // An instance that is still opening would lack the new key.
+    if (rotates && this.instances.length === 0) this.keys = [this.newKey(), ...this.keys];
+    for (const encryptionKey of rotates ? [this.keys] : this.keys) {
       const instance = new Instance(this, ++this.#opened);
       this.log(
         `open ${instance.name} ${regions} ${JSON.stringify({ ...options, template: undefined })}${encryptionKey ? ' with a key' : ''}`,
@@ -233,7 +236,9 @@ export class World {
       instance.isDisturbed ||= this.#outages.size > 0 || this.hasReadFaults || (isConcurrent && this.isDisturbed);
       const { isDone, error } = await instance.open(regions, { ...options, ...(encryptionKey && { encryptionKey }) });
       if (isDone) {
-        this.keys = [encryptionKey];
+        if (!rotates) this.keys = [encryptionKey];
+        // An opening succeeds even if its rotation fails.
+        else if (!instance.isDisturbed && !this.quota) this.keys = [encryptionKey[0]];
         this.upgrades?.acknowledge(options.version);
         if (instance.regions) instance.setLatency(random.pick(REGION_LATENCIES_MS));
         if (has.observers) observe(this, instance);

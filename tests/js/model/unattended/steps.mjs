@@ -47,7 +47,7 @@ function sourceOf(world) {
   for (const method of ['put', 'delete', 'batch', 'append', 'create'].filter((name) => name in storage)) {
     storage[method] = () => world.fail(`a reader has called ${method}()`);
   }
-  return { storage, name: 'db', region: world.config.regions[0], ...(world.keys[0] && { encryptionKey: world.keys[0] }) };
+  return { storage, name: 'db', region: world.config.regions[0], ...(world.keys[0] && { encryptionKey: world.keys }) };
 }
 
 const scanOrders = async (db) => (await db.documentClient().scan({ TableName: 'Orders', ConsistentRead: true })).Items;
