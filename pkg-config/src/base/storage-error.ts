@@ -41,7 +41,8 @@ const KNOWN_ERRORS: readonly (readonly [StorageErrorReason, string, readonly str
 
 /** Wraps an error of the host's storage. `store` describes the storage in the message, such as "the database folder /data". */
 export function storageError(store: string, cause: unknown): StorageError {
-  if (cause instanceof StorageError) return cause;
+  // The bundle of the command line has its own copy of the class.
+  if ((cause as StorageError | undefined)?.code === 'StorageError') return cause as StorageError;
   const { name = '', code, message = String(cause) } = (cause ?? {}) as { name?: string; code?: unknown; message?: string };
   const known = KNOWN_ERRORS.find(([, , codes]) => codes.includes(name) || codes.includes(String(code)));
   const [reason, description] = known ?? ['failed', 'cannot be used'];

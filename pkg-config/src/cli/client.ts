@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRecord } from '../base/checks.js';
 import { excerpt } from '../formats/visible.js';
-import { type Identity, isAws, resolveIdentity } from './credentials.js';
+import { awsDomain, type Identity, isAws, resolveIdentity } from './credentials.js';
 import { signPost } from './signature.js';
 import { UsageError } from './usage.js';
 
@@ -69,11 +69,11 @@ export async function backOff(attempt: number): Promise<void> {
   await sleep(Math.random() * Math.min(WAIT_MS_MAX, WAIT_MS * 2 ** attempt));
 }
 
-/** The endpoint that the environment sets for DynamoDB, with the precedence of AWS's SDKs. @throws UsageError */
-export function endpointFromEnvironment(): string | undefined {
+/** The endpoint that the environment sets for a service, with the precedence of AWS's SDKs. @throws UsageError */
+export function endpointFromEnvironment(service: 'DYNAMODB' | 'S3' = 'DYNAMODB'): string | undefined {
   const { env } = process;
   if (env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS']?.toLowerCase() === 'true') return undefined;
-  const variable = ['AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL'].find((name) => env[name]);
+  const variable = [`AWS_ENDPOINT_URL_${service}`, 'AWS_ENDPOINT_URL'].find((name) => env[name]);
   return variable && urlOf(variable, env[variable]!).href;
 }
 
@@ -89,8 +89,7 @@ export class EndpointClient implements Client {
   static async open(option: string, address: string, region?: string): Promise<EndpointClient> {
     const url = address === 'aws' ? undefined : urlOf(option, address);
     const identity = await resolveIdentity(url === undefined || isAws(url.hostname), region);
-    const domain = identity.region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com';
-    return new EndpointClient(url ?? new URL(`https://dynamodb.${identity.region}.${domain}`), identity);
+    return new EndpointClient(url ?? new URL(`https://dynamodb.${identity.region}.${awsDomain(identity.region)}`), identity);
   }
 
   /** Uses the given identity instead of the environment's. @throws UsageError */

@@ -6,6 +6,7 @@ import { type Client, EndpointClient, endpointFromEnvironment } from './client.j
 import { CopyState } from './copy-state.js';
 import { isAws } from './credentials.js';
 import { parseFilter } from './filter.js';
+import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
 import { LocalClient } from './local-client.js';
 import { RateLimiter } from './rate-limiter.js';
 import { type CopyOptions, InterruptedError, TableCopy } from './table-copy.js';
@@ -20,6 +21,7 @@ Rerun the same command to resume an interrupted copy. Table names can contain *,
   --data DIR              copy to the database in this directory
   --name NAME             database name within the directory (default snowglobe)
   --no-compression        write uncompressed data to --data
+  --key-file FILE         ${keyHelp}
   --to URL                copy to this endpoint, such as http://127.0.0.1:8000
   --access-key ID:SECRET  credentials for --to, if it requires them
   --file FILE             write a snapshot for Snowglobe.restore()
@@ -37,6 +39,7 @@ export async function copyTables(args: string[]): Promise<void> {
     args,
     allowPositionals: true,
     options: {
+      ...keyOptions,
       from: { type: 'string' },
       data: { type: 'string' },
       name: { type: 'string' },
@@ -64,6 +67,7 @@ export async function copyTables(args: string[]): Promise<void> {
   }
   if (keys !== undefined && (filter !== undefined || limit !== undefined))
     throw new UsageError('--keys cannot be combined with --filter or --limit');
+  if (data === undefined && values['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
   const units = values['read-units'];
   const options: CopyOptions = {
     limit: limit === undefined ? Number.POSITIVE_INFINITY : integer('--limit', limit, Number.MAX_SAFE_INTEGER, 1),
@@ -101,7 +105,7 @@ export async function copyTables(args: string[]): Promise<void> {
   if (file !== undefined) await rm(stagingDirectory(file), { recursive: true });
 }
 
-interface Destination {
+interface Destination extends KeyFlags {
   readonly data?: string | undefined;
   readonly name?: string | undefined;
   readonly 'no-compression'?: boolean | undefined;
@@ -118,6 +122,7 @@ async function openTarget(source: EndpointClient, destination: Destination): Pro
   if (to === undefined) {
     return LocalClient.open({
       storage: { directory: data ?? stagingDirectory(file!) },
+      ...(data !== undefined && (await readKeys(destination))),
       compression: !destination['no-compression'],
       ...(name === undefined ? {} : { name }),
     });

@@ -16,28 +16,34 @@ export function isAws(host: string): boolean {
   return /(?:^|\.)(?:amazonaws\.com(?:\.cn)?|api\.aws|api\.amazonwebservices\.com\.cn)$/i.test(host);
 }
 
+export const awsDomain = (region: string): string => (region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com');
+
 /**
- * Local endpoints accept any credentials, so the SDK is consulted for them only if the environment names a profile.
+ * Local endpoints accept any credentials, so the SDK is consulted for them only if the environment names a profile. If no region is
+ * configured, `fallback` gives that of a local endpoint, and the advice for AWS.
  *
  * @throws UsageError if credentials are required and missing
  */
-export async function resolveIdentity(isRequired: boolean, region: string | undefined): Promise<Identity> {
+export async function resolveIdentity(
+  isRequired: boolean,
+  region: string | undefined,
+  fallback = { region: 'local-1', advice: 'use --region, or set AWS_REGION' },
+): Promise<Identity> {
+  const missingRegion = (): never => {
+    throw new UsageError(`A region is required: ${fallback.advice}`);
+  };
   const { env } = process;
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_SESSION_TOKEN: token } = env;
   const named = region ?? env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'];
   if (accessKeyId && secretAccessKey) {
     const credentials = { accessKeyId, secretAccessKey, sessionToken: token || undefined };
-    return { region: named ?? (isRequired ? missingRegion() : 'local-1'), credentials: async () => credentials };
+    return { region: named ?? (isRequired ? missingRegion() : fallback.region), credentials: async () => credentials };
   }
   if (!isRequired && !env['AWS_PROFILE']) {
-    return { region: named ?? 'local-1', credentials: async () => ({ accessKeyId: 'local', secretAccessKey: 'local' }) };
+    return { region: named ?? fallback.region, credentials: async () => ({ accessKeyId: 'local', secretAccessKey: 'local' }) };
   }
   const config = await sdkConfig(named);
   return { region: named ?? (await config.region().catch(missingRegion)), credentials: () => config.credentials() };
-}
-
-function missingRegion(): never {
-  throw new UsageError('A region is required: use --region, or set AWS_REGION');
 }
 
 interface SdkConfig {

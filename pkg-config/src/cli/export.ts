@@ -47,7 +47,7 @@ export async function exportItems(args: string[]): Promise<void> {
   const [unsupported] = UNSUPPORTED_EXTENSION.exec(out ?? '') ?? [];
   if (unsupported !== undefined)
     console.error(`snowglobe: cannot export ${unsupported} files, so ${out} will contain ${format}`);
-  await withTable(values, async (target) => {
+  await withTable(values, 'read', async (target) => {
     const progress = new Progress(target.table);
     let done = 0;
     const items = (async function* () {

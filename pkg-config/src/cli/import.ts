@@ -55,7 +55,7 @@ export async function importItems(args: string[]): Promise<void> {
   const options = readOptions(values);
   const missing = files.find((file) => file !== '-' && !existsSync(file));
   if (missing !== undefined) throw new UsageError(`File not found: ${missing}`);
-  await withTable(values, async (found) => {
+  await withTable(values, 'write', async (found) => {
     const target = { ...found, known: await sampleAttributeNames(found) };
     for (const file of files) await importFile(target, file, options, files.length === 1);
   });

@@ -1,9 +1,12 @@
 #!/usr/bin/env node
 // The command `snowglobe`.
 import { readFile } from 'node:fs/promises';
+import { archiveCommand } from './archive/commands.js';
+import { restoreCommand } from './archive/restore.js';
 import { copyTables } from './copy.js';
 import { exportItems } from './export.js';
 import { importItems } from './import.js';
+import { keyAdvice } from './keys.js';
 import { salvageDatabase, verifyDatabase } from './maintenance.js';
 import { rehearseLoad } from './rehearse.js';
 import { serveHelp } from './serve/options.js';
@@ -21,6 +24,8 @@ const help = `snowglobe: a DynamoDB-compatible database and emulator
   snowglobe shake     rerun a test command with faults that can occur on AWS
   snowglobe verify    check a database directory for damage
   snowglobe salvage   copy the readable data of a damaged database
+  snowglobe restore   restore a database from its archive, as of any time
+  snowglobe archive   list, verify or prune an archive
 
 Run 'snowglobe COMMAND --help' for the options of a command.
 
@@ -33,6 +38,8 @@ const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {
   shake: shakeCommand,
   verify: verifyDatabase,
   salvage: salvageDatabase,
+  restore: restoreCommand,
+  archive: archiveCommand,
   rehearse: (args) => rehearseLoad(args, () => import('../rehearsal/rehearsal.js')),
 };
 
@@ -54,6 +61,7 @@ main().catch((error: unknown) => {
   const message = error instanceof Error ? error.message : String(error);
   // Drops Node's hint about positional arguments that start with a dash, which does not apply here.
   console.error(`snowglobe: ${message.replace(/(?<=^Unknown option '.*'\.) To specify .*/s, '')}`);
+  if ((error as { reason?: string }).reason === 'key') console.error(keyAdvice);
   const [name = ''] = process.argv.slice(2);
   if (isUsage) console.error(`Try 'snowglobe ${Object.hasOwn(COMMANDS, name) ? `${name} ` : ''}--help'.`);
   process.exitCode = isUsage ? 2 : 1;

@@ -1,9 +1,10 @@
 // `snowglobe verify` and `snowglobe salvage`: check a database in a directory, and copy what is readable of it.
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type OpenOptions, type SalvageLoss, type SalvageReport, Snowglobe } from 'snowglobe';
+import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
 import { count, UsageError } from './usage.js';
 
 /** A longer list of outdated items goes to a file. */
@@ -11,7 +12,7 @@ const PRINTED_ITEMS_MAX = 20;
 
 const commonHelp = `  --data DIR        the directory of the database
   --name NAME       database name within the directory (default snowglobe)
-  --key-file FILE   a file with the 32 bytes of the encryption key
+  --key-file FILE   ${keyHelp}
   -h, --help        show this help
 `;
 
@@ -32,22 +33,14 @@ ${commonHelp}`;
 const commonOptions = {
   data: { type: 'string' },
   name: { type: 'string', default: 'snowglobe' },
-  'key-file': { type: 'string' },
+  ...keyOptions,
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-async function sourceOf({
-  data,
-  name,
-  'key-file': keyFile,
-}: {
-  data?: string;
-  name: string;
-  'key-file'?: string;
-}): Promise<OpenOptions> {
+async function sourceOf({ data, name, ...flags }: KeyFlags & { data?: string; name: string }): Promise<OpenOptions> {
   if (!data) throw new UsageError('--data is required');
   if (!existsSync(join(data, 'entries'))) throw new Error(`${data} is not a database directory`);
-  return { name, storage: { directory: data }, ...(keyFile !== undefined && { encryptionKey: await readFile(keyFile) }) };
+  return { name, storage: { directory: data }, ...(await readKeys(flags)) };
 }
 
 export async function verifyDatabase(args: string[]): Promise<void> {

@@ -12,20 +12,21 @@ export class Progress {
   constructor(private readonly title: string) {}
 
   /** @param fraction from 0 to 1; undefined if the total is unknown */
-  show(items: number, fraction: number | undefined, noun?: string): void {
+  show(items: number | undefined, fraction: number | undefined, noun?: string): void {
     const { isTTY } = process.stderr;
     const now = Date.now();
     if (now - this.shownAt < (isTTY ? BAR_MS : LINE_MS)) return;
     this.shownAt = now;
     const clamped = fraction === undefined ? undefined : Math.min(1, fraction);
-    const percent = clamped === undefined ? '' : `${Math.floor(clamped * 100)} %, `;
+    const percent = clamped !== undefined && `${Math.floor(clamped * 100)} %`;
+    const text = [percent, items !== undefined && count(items, noun)].filter(Boolean).join(', ');
     if (!isTTY) {
-      process.stderr.write(`${this.title}: ${percent}${count(items, noun)}\n`);
+      process.stderr.write(`${this.title}: ${text}\n`);
       return;
     }
     const full = Math.round((clamped ?? 0) * BAR_LENGTH);
     const bar = clamped === undefined ? '' : `${'█'.repeat(full)}${'░'.repeat(BAR_LENGTH - full)} `;
-    process.stderr.write(`\r\x1b[K${this.title} ${bar}${percent}${count(items, noun)}`);
+    process.stderr.write(`\r\x1b[K${this.title} ${bar}${text}`);
     this.isVisible = true;
   }
 

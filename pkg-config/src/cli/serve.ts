@@ -1,14 +1,20 @@
 // `snowglobe serve`: serves a database over HTTP until SIGINT or SIGTERM.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import { signedRegion } from '../client/http.js';
 import type { Endpoint, RouteOptions, ServedDatabase } from '../server/routes.js';
 import { DelayedTables } from '../server/table-delays.js';
+import { archiveStorage } from './archive/location.js';
 import { Forks } from './forks/forks.js';
+import { readKeys } from './keys.js';
 import { serve } from './listener/server.js';
 import { damageLog } from './serve/damage-log.js';
 import { foreignDataWarnings } from './serve/foreign-data.js';
 import { type Command, parseCommand } from './serve/options.js';
 import { SeparateDatabases } from './serve/separate-databases.js';
+
+/** Below the 30 seconds after which Kubernetes and ECS kill a container. */
+const FLUSH_MS = 20_000;
 
 /** `args` include the word `serve`, which may follow its options. Returns without serving for --help and --version. */
 export async function serveDatabase(args: string[]): Promise<'help' | 'version' | undefined> {
@@ -16,13 +22,22 @@ export async function serveDatabase(args: string[]): Promise<'help' | 'version' 
   if (typeof command === 'string') return command;
   if (command.directory !== undefined)
     for (const warning of await foreignDataWarnings(command.directory)) console.error(`snowglobe: ${warning}`);
-  const databases = new Databases(command);
+  const databases = new Databases({ ...command, open: await openOptions(command) });
   try {
     await run(command, databases);
+    await databases.flushArchive();
   } finally {
     await databases.close();
   }
   return undefined;
+}
+
+async function openOptions({ open, directory, keyFile, archive }: Command): Promise<OpenOptions> {
+  if (directory === undefined) return open;
+  const options = { ...open, ...(await readKeys({ 'key-file': keyFile })) };
+  if (archive === undefined) return options;
+  const { location, ...schedule } = archive;
+  return { ...options, archive: { ...schedule, storage: await archiveStorage(location) } };
 }
 
 async function run(command: Command, databases: Databases): Promise<void> {
@@ -67,6 +82,7 @@ class Databases {
   startFaults!: () => void;
   /** Of the default database, with --control. */
   forks: Forks | undefined;
+  #archived: Snowglobe | undefined;
   readonly #command: Command;
   readonly #opened: { close(): Promise<void> }[] = [];
 
@@ -85,6 +101,11 @@ class Databases {
     if (regions !== undefined) return this.#openRegions(regions);
     const { db, served } = await this.#openOne(open);
     this.#opened.push(db);
+    if (open.archive !== undefined) this.#archived = db;
+    if (this.#command.restartsArchive)
+      db.flushArchive({ restart: true }).catch(({ message }: Error) =>
+        console.error(`snowglobe: --archive-restart: ${message}`),
+      );
     this.#offerForks(db);
     if (separate === undefined) return served;
     const others = await SeparateDatabases.open(separate, open, directory, served.endpoint, (options) =>
@@ -96,6 +117,17 @@ class Databases {
       (request) => others.select(request),
       () => others.served,
     );
+  }
+
+  /** `close()` does not report a failed upload, but the exit code must: the directory may not outlive this process. */
+  async flushArchive(): Promise<void> {
+    if (this.#archived === undefined) return;
+    const timeout = sleep(FLUSH_MS, undefined, { ref: false }).then(() =>
+      Promise.reject(new Error(`the upload did not finish within ${FLUSH_MS / 1_000} seconds`)),
+    );
+    await Promise.race([this.#archived.flushArchive(), timeout]).catch(({ message }: Error) => {
+      throw new Error(`the latest writes are only in ${this.#command.directory}, not in the archive: ${message}`);
+    });
   }
 
   async close(): Promise<void> {

@@ -2,10 +2,12 @@
 import { existsSync } from 'node:fs';
 import type { TableKeys } from '../formats/reader.js';
 import { type Client, type Document, EndpointClient, endpointFromEnvironment, ServiceError } from './client.js';
+import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
 import { LocalClient } from './local-client.js';
 import { UsageError } from './usage.js';
 
 export const targetOptions = {
+  ...keyOptions,
   table: { type: 'string' },
   data: { type: 'string' },
   name: { type: 'string' },
@@ -18,11 +20,12 @@ export const targetHelp = `  --table TABLE     table name
   --data DIR        use the database in this directory
   --name NAME       database name within the directory (default snowglobe)
   --no-compression  write uncompressed data to --data
+  --key-file FILE   ${keyHelp}
   --endpoint URL    use this endpoint, such as http://127.0.0.1:8000, or 'aws' (default AWS_ENDPOINT_URL)
   --region NAME     region used to sign requests (default AWS_REGION)
 `;
 
-interface TargetFlags {
+interface TargetFlags extends KeyFlags {
   readonly table?: string | undefined;
   readonly data?: string | undefined;
   readonly name?: string | undefined;
@@ -39,17 +42,26 @@ export interface Target extends TableKeys {
 }
 
 /** Opens the client, calls `work` with the table, and closes the client. */
-export async function withTable<Result>(flags: TargetFlags, work: (target: Target) => Promise<Result>): Promise<Result> {
+export async function withTable<Result>(
+  flags: TargetFlags,
+  access: 'read' | 'write',
+  work: (target: Target) => Promise<Result>,
+): Promise<Result> {
   const { table, data, name, endpoint = data === undefined ? endpointFromEnvironment() : undefined } = flags;
   if (table === undefined) throw new UsageError('--table is required');
   if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
   if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
   if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
+  if (data === undefined && flags['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
+  const keys = data === undefined ? {} : await readKeys(flags);
   const client =
     data === undefined
       ? await EndpointClient.open('--endpoint', endpoint!, flags.region)
       : await LocalClient.open({
           storage: { directory: data },
+          ...keys,
+          // An export must not encrypt the database, or rotate its key.
+          readOnly: access === 'read' && keys.encryptionKey !== undefined,
           compression: !flags['no-compression'],
           ...(name === undefined ? {} : { name }),
         });

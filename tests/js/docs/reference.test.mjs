@@ -48,7 +48,7 @@ test('options.md has every option of a database and of the command', async () =>
   const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
   const network = await known(() => checkNetwork(unknown));
   const thresholds = await known(() => Snowglobe.open({ cluster: { thresholds: unknown } }));
-  const helps = ['serve', 'import', 'export', 'copy', 'rehearse'].map((name) =>
+  const helps = ['serve', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse'].map((name) =>
     promisify(execFile)(process.execPath, [cli, name, '--help']),
   );
   const stdout = (await Promise.all(helps)).map((help) => help.stdout).join('');

@@ -7,6 +7,8 @@ import { parseArgs } from 'node:util';
 import type { OpenOptions, RegionNetworkOptions } from 'snowglobe';
 import type { ServedBuckets } from '../../server/buckets.js';
 import type { TableDelays } from '../../server/table-delays.js';
+import { DAYS_MAX, locationHelp } from '../archive/location.js';
+import { keyHelp, keyOptions } from '../keys.js';
 import { accessKey, assignment, integer, UsageError } from '../usage.js';
 import { checkDynaliteOptions, emulatorHelp, emulatorOptions, tableDelaysOf, withEmulatorFlags } from './emulator-flags.js';
 import type { SeparateOptions } from './separate-databases.js';
@@ -22,6 +24,12 @@ Serve a database and its console over HTTP.
   --read-only             serve the database in --data without locking or changing it
   --cache-bytes N         size of the block cache with --data (default 33554432)
   --no-compression        write uncompressed data to --data
+  --key-file FILE         ${keyHelp}
+  --archive URL           back up --data continuously to ${locationHelp}
+  --archive-days N        number of days that can be restored (default 35)
+  --archive-interval-ms N
+                          delay before a write is uploaded (default 10000)
+  --archive-restart       resume archiving after --data was rolled back or copied
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
@@ -52,6 +60,10 @@ ${emulatorHelp}`;
 
 const EXCLUSIVE = [
   ['memory', 'data'],
+  ['archive', 'memory'],
+  ['archive', 'read-only'],
+  ['archive', 'regions'],
+  ['archive', 'separate-databases'],
   ['read-only', 'regions'],
   ['read-only', 'separate-databases'],
   ['read-only', 'optimizeDbBeforeStartup'],
@@ -63,10 +75,21 @@ const EXCLUSIVE = [
   ['transient-states', 'deleteTableMs'],
 ] as const;
 
+const REQUIRES = [
+  ['key-file', 'data'],
+  ['archive', 'data'],
+  ['archive-days', 'archive'],
+  ['archive-restart', 'archive'],
+  ['archive-interval-ms', 'archive'],
+] as const;
+
 export interface Command {
   readonly open: OpenOptions;
   /** Undefined if the data is in memory. */
   readonly directory: string | undefined;
+  readonly keyFile: string | undefined;
+  readonly archive: { readonly location: string; readonly days?: number; readonly intervalMs?: number } | undefined;
+  readonly restartsArchive: boolean;
   /** Whether each database is compacted before it is served. */
   readonly compact: boolean;
   /** Undefined if all clients share a database. */
@@ -105,6 +128,11 @@ function parse(args: string[]): Command | 'help' | 'version' {
     allowPositionals: true,
     options: {
       ...emulatorOptions,
+      ...keyOptions,
+      archive: { type: 'string' },
+      'archive-restart': { type: 'boolean' },
+      'archive-days': { type: 'string' },
+      'archive-interval-ms': { type: 'string' },
       port: { type: 'string', default: '8000' },
       host: { type: 'string', default: '127.0.0.1' },
       data: { type: 'string' },
@@ -148,6 +176,9 @@ function parse(args: string[]): Command | 'help' | 'version' {
     const areBothSet = [values[one], values[other]].every((value) => value !== undefined && value !== false);
     if (areBothSet) throw new UsageError(`--${one} and --${other} are mutually exclusive`);
   }
+  for (const [one, other] of REQUIRES) {
+    if (values[one] !== undefined && values[other] === undefined) throw new UsageError(`--${one} requires --${other}`);
+  }
   checkDynaliteOptions(values);
   if (values.data === '') throw new UsageError('--data requires a directory');
   if (values['read-only'] && values.data === undefined) throw new UsageError('--read-only requires --data');
@@ -179,6 +210,9 @@ function parse(args: string[]): Command | 'help' | 'version' {
   return {
     open,
     directory: values.data,
+    keyFile: values['key-file'],
+    archive: archiveOf(values),
+    restartsArchive: values['archive-restart'] === true,
     compact: values.optimizeDbBeforeStartup === true,
     separate: separateOf(values, open),
     tableDelays: tableDelaysOf(values),
@@ -196,6 +230,16 @@ function parse(args: string[]): Command | 'help' | 'version' {
     parameters: Object.fromEntries(values.parameter.map((text) => assignment('--parameter', text))),
     buckets,
     isStorageDefault: values.data === undefined && !values.memory,
+  };
+}
+
+function archiveOf(values: { archive?: string; 'archive-days'?: string; 'archive-interval-ms'?: string }): Command['archive'] {
+  const { archive: location, 'archive-days': days, 'archive-interval-ms': interval } = values;
+  if (location === undefined) return undefined;
+  return {
+    location,
+    ...(days !== undefined && { days: integer('--archive-days', days, DAYS_MAX, 1) }),
+    ...(interval !== undefined && { intervalMs: integer('--archive-interval-ms', interval, 86_400_000, 1) }),
   };
 }
 
