@@ -202,7 +202,9 @@ export class Shipper implements LogObserver {
     try {
       const [id, { progress }] = [await this.identity(), state];
       if (this.#mayPrune && (state.failure !== undefined || backlog.shipped >= this.#target)) await this.#prune(id);
-      await this.#uploader.step(id, this.#target);
+      const step = () => this.#uploader.step(id, this.#target);
+      const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
+      await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
       if (backlog.shipped >= this.#headAt) {
         this.#headAt = NEVER;
         await this.#uploader.markHead();

@@ -2,6 +2,7 @@
 //
 // Setting it writes a billed row. So the database only ever moves it earlier, and each run sets the next one from the state at its end.
 import { type Deferred, deferred } from '../base/deferred.js';
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { putRecord } from '../storage/durable-object.js';
 import type { ObjectStorage } from './platform.js';
 
@@ -24,7 +25,8 @@ const WORK_RETRY_MS = 60_000;
 const APPLICATION_RETRY_MS = 2_000;
 const RETRY_MS_MAX = 3_600_000;
 
-const retryTime = (firstMs: number, failures: number): number => Date.now() + Math.min(firstMs * 2 ** failures, RETRY_MS_MAX);
+export const retryTime = (firstMs: number, failures: number): number =>
+  Date.now() + Math.min(firstMs * 2 ** failures, RETRY_MS_MAX);
 const clamped = (time: number, now: number): number => Math.ceil(Math.min(Math.max(time, now), now + WAIT_MS_MAX));
 const logFailure = (error: unknown): void => console.error('snowglobe: the alarm could not be set', error);
 
@@ -53,6 +55,7 @@ export class SharedAlarm {
   #applicationRun: Promise<void> | undefined;
   /** Set during a run. Resolving it ends the run early. */
   #interruption: Deferred | undefined;
+  #runLimit: { readonly time: number; readonly timer: ReturnType<typeof hostTimeout> } | undefined;
   #nextRun: Deferred | undefined;
   /** True if the fields above may differ from the storage: a write has failed, or the application's transaction may have been rolled back. */
   #isInDoubt = false;
@@ -99,6 +102,15 @@ export class SharedAlarm {
     this.#interruption?.resolve();
     this.require(this.#continuationTime);
     return this.#nextRun.promise;
+  }
+
+  /** Ends the current run, if there is one, at `time`, so that the next can begin. Its work continues. A later call replaces the time. */
+  endRunBy(time: number): void {
+    if (time === (this.#runLimit?.time ?? NEVER)) return;
+    clearHostTimeout(this.#runLimit?.timer);
+    const interrupt = time === NEVER ? undefined : this.#interruption?.resolve;
+    const ms = Math.min(Math.max(time - Date.now(), 0), RETRY_MS_MAX);
+    this.#runLimit = interrupt && { time, timer: hostTimeout(() => interrupt(), ms) };
   }
 
   /** Ends the waits of {@link nextRun}. */
@@ -152,6 +164,11 @@ export class SharedAlarm {
 
   async setApplicationTime(time: number | null): Promise<void> {
     await this.#store(time === null ? undefined : { time, failures: 0 });
+    await this.reschedule();
+  }
+
+  /** Sets the alarm from the current state, also to a later time. */
+  async reschedule(): Promise<void> {
     // A database that is not loaded may depend on the stored alarm.
     if (this.#work.nextTime() === undefined) await this.refresh();
     const next = Math.min(this.#applicationTime, this.#continuationTime, this.#work.nextTime() ?? this.#scheduled);
@@ -196,6 +213,7 @@ export class SharedAlarm {
       throw error;
     } finally {
       this.#interruption = undefined;
+      this.endRunBy(NEVER);
     }
     // Work that has failed may still be due. In the same millisecond, the host could take the next alarm for this one.
     const soonest = Date.now() + (workRetryTime === undefined ? 1 : WORK_RETRY_MS);

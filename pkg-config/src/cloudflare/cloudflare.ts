@@ -1,5 +1,6 @@
 // The bundle behind both entries of `snowglobe/cloudflare`.
 
+export type { DestroyOptions } from './archive/object-archive.js';
 export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
 export { watchRemovals } from './removals.js';

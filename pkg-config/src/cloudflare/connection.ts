@@ -21,7 +21,7 @@ import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
+import { FLUSH_ARCHIVE, READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 
@@ -121,6 +121,17 @@ export class ObjectConnection {
     const point = restorePointOf(options, this.#name);
     const request = { ...point, source: this.#router.idOf(point.from) };
     await this.#channel.inquire(RESTORE, new TextEncoder().encode(JSON.stringify(request)));
+  }
+
+  /**
+   * Resolves when every write that was acknowledged before the call can be restored from the archive. It needs every shard.
+   *
+   * @throws TypeError without the option `archive`; InternalServerError if an upload fails, with a StorageError as its `cause`
+   */
+  async flushArchive(): Promise<void> {
+    await this.#channel.inquire(FLUSH_ARCHIVE).catch((error) => {
+      throw error.cause instanceof TypeError ? error.cause : error;
+    });
   }
 
   /** Undefined if the object does not know the operation, because it has no `spread` or is of an earlier release. */

@@ -19,6 +19,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage } from '../storage/durable-object.js';
 import type { StreamHandler, SubscribeOptions } from '../streams/streams.js';
 import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
+import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
 import { Cleanup } from './cleanup.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
@@ -105,6 +106,7 @@ export class ObjectHost {
   /** Undefined with a virtual clock, which does not advance by waiting. */
   readonly #cleanup: Cleanup | undefined;
   readonly #trigger: StreamTrigger | undefined;
+  readonly #archive: ObjectArchive;
   readonly #services: Services;
   readonly #template: Application['template'];
   readonly #parseHint = hintParser();
@@ -147,7 +149,9 @@ export class ObjectHost {
 
   /** An empty object of a spread class may be a future or a deleted shard. Only a request tells whether it is to be a new database. */
   async #loadFirst(): Promise<void> {
-    if (this.spread !== undefined && !(await hasDatabase(this.#ctx, this.#settings))) this.#state = 'destroyed';
+    const wasDestroyed = this.#settings.archive !== undefined && (await this.#archive.disposal.load());
+    if ((this.spread !== undefined || wasDestroyed) && !(await hasDatabase(this.#ctx, this.#settings)))
+      this.#state = 'destroyed';
     else await this.#whenLoaded(() => {});
   }
 
@@ -184,15 +188,19 @@ export class ObjectHost {
       loaded: (use) => this.#loaded(use),
       reapplyTemplate: (session, change) => this.#reapplyTemplate(session, change),
       identity: () => this.spread?.identity,
+      isRoot: () => this.spread?.isRoot ?? true,
       shardNumbers: async () => this.spread?.shardNumbers() ?? [ROOT],
       callShard: (shard, operation, body) =>
         this.spread?.callPeer(shard, operation, body) ?? this.#services.shardOperations.get(operation)!(body),
     };
-    this.#services = new Services(serviceHost);
+    this.#archive = new ObjectArchive(serviceHost);
+    Object.assign(this.#settings, { archiveHost: this.#archive.uploads });
+    this.#services = new Services(serviceHost, this.#archive);
     this.spread =
       spread &&
       new Spread(spread.namespace, {
         ...serviceHost,
+        archive: this.#archive,
         shardOperations: this.#services.shardOperations,
         template,
         trigger: this.#trigger,
@@ -241,7 +249,7 @@ export class ObjectHost {
     const db: Snowglobe = Reflect.construct(Snowglobe, [
       database,
       this.#settings,
-      this.spread && allShards(this.spread, backend),
+      this.spread && { ...allShards(this.spread, backend), flushArchive: () => this.#archive.flush() },
     ]);
     return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend, this.spread?.live) };
   }
@@ -352,7 +360,7 @@ export class ObjectHost {
   }
 
   #nextTime(): number | undefined {
-    if (this.#state === 'destroyed') return NEVER;
+    if (this.#state === 'destroyed') return this.#archive.disposal.nextTime;
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
     if (!isKnown) return undefined;
@@ -361,7 +369,7 @@ export class ObjectHost {
   }
 
   async #work(until: number, interrupted: Promise<void>): Promise<void> {
-    if (this.#state === 'destroyed') return;
+    if (this.#state === 'destroyed') return this.#services.run(until);
     const { database } = this.instance;
     const { backend } = database;
     const { discards } = database;
@@ -384,11 +392,14 @@ export class ObjectHost {
       const timeout = new Promise((resolve) => {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
       });
-      await Promise.race([
-        Promise.all([this.#trigger?.run(backend), this.spread?.run(), this.#upgrade?.run(), this.#services.run(until)]),
-        timeout,
-        interrupted,
+      const work = Promise.all([
+        this.#trigger?.run(backend),
+        this.spread?.run(),
+        this.#upgrade?.run(),
+        this.#services.run(until),
       ]);
+      this.#archive.uploads.limitRun();
+      await Promise.race([work, timeout, interrupted]);
       // It waits for queued requests, which may wait for a call.
       await Promise.race([backend.flush(), interrupted]);
     } catch (error) {
@@ -399,15 +410,19 @@ export class ObjectHost {
     }
   }
 
-  async destroy(): Promise<void> {
-    if (this.spread !== undefined) return this.spread.destroy();
+  async destroy(options?: DestroyOptions): Promise<void> {
+    const deletesArchive = this.#archive.deletes(options);
+    if (this.spread !== undefined) return this.spread.destroy(deletesArchive);
     // The other shards would stay forever.
     if (this.#lacksSpread) throw this.#loadError;
-    return this.#eraseAll();
+    return this.#archive.destroy(deletesArchive, false, () => this.#eraseAll());
   }
 
   #eraseAll(): Promise<void> {
-    return this.#erase(() => Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]));
+    return this.#archive.erase(
+      (remove) => this.#erase(remove),
+      () => Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]),
+    );
   }
 
   /** Keeps what the application has stored. With the default name, its alarm has the database's prefix. */

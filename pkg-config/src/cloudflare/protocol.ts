@@ -30,6 +30,9 @@ export const WITH_STORED_BYTES = 1;
 /** The stored size of one object. Its response is a JSON number. */
 export const STORED_BYTES = '#storedBytes';
 
+/** `flushArchive()`. Both bodies are empty. */
+export const FLUSH_ARCHIVE = '#flushArchive';
+
 /** The readiness check. Its response is one byte: 1 if the database is ready. */
 export const READY = '#ready';
 /** Starts a restore from the archive. Repeating it while that runs has no effect. */
@@ -47,7 +50,11 @@ export const TOO_LARGE: Failure = {
   message: 'The request exceeds the limit of 16 MB',
 };
 
-const GONE: Failure = { name: 'ShardUnavailableException', status: 503, message: 'The object is not a shard of this database' };
+export const GONE: Failure = {
+  name: 'ShardUnavailableException',
+  status: 503,
+  message: 'The object is not a shard of this database',
+};
 
 const malformed = (what: string): Failure => ({
   name: 'SerializationException',

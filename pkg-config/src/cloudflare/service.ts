@@ -38,6 +38,8 @@ export interface ServiceHost {
   reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void>;
   /** That of the last engine. Undefined without `spread`, and before the first split. */
   identity(): ShardIdentity | undefined;
+  /** False in a child, also while it begins and after its erasure. */
+  isRoot(): boolean;
   /** The active shards in hash order; `[0]` for a single object. It fails if one is unreachable. */
   shardNumbers(): Promise<number[]>;
   /** Executes a shard operation at most once: here, or in another shard with a timeout of 30 seconds. */

@@ -2,11 +2,12 @@
 
 import type { Session } from '../engine/session.js';
 import { NEVER } from './alarm.js';
+import type { ObjectArchive } from './archive/object-archive.js';
 import { ObjectRestores } from './restore.js';
 import type { ObjectService, OperationHandler, ServiceHost } from './service.js';
 
-function createServices(host: ServiceHost): ObjectService[] {
-  return [new ObjectRestores(host)];
+function createServices(host: ServiceHost, archive: ObjectArchive): ObjectService[] {
+  return [...archive.services, new ObjectRestores(host)];
 }
 
 export class Services {
@@ -16,8 +17,8 @@ export class Services {
   /** A run outlasts an alarm that times out or is interrupted, and the next alarm waits for it. */
   readonly #runs = new Map<ObjectService, Promise<void>>();
 
-  constructor(host: ServiceHost) {
-    this.#all = createServices(host);
+  constructor(host: ServiceHost, archive: ObjectArchive) {
+    this.#all = createServices(host, archive);
     this.operations = new Map(this.#all.flatMap(({ operations = {} }) => Object.entries(operations)));
     this.shardOperations = new Map(this.#all.flatMap(({ shardOperations = {} }) => Object.entries(shardOperations)));
   }

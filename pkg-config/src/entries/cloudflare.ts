@@ -1,7 +1,14 @@
 // `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
 import { DurableObject } from 'cloudflare:workers';
 import type { DocumentClient } from '../client/document-client.js';
-import { ObjectHost, type ObjectOptions, rootIdOf, type SpreadOptions, watchRemovals } from '../cloudflare/cloudflare.js';
+import {
+  type DestroyOptions,
+  ObjectHost,
+  type ObjectOptions,
+  rootIdOf,
+  type SpreadOptions,
+  watchRemovals,
+} from '../cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
@@ -10,7 +17,7 @@ import type { StreamEvent } from '../types/streams.js';
 import './workerd.js';
 
 export * from './cloudflare-client.js';
-export type { ObjectOptions, SpreadOptions };
+export type { DestroyOptions, ObjectOptions, SpreadOptions };
 
 type State = ConstructorParameters<typeof DurableObject>[0];
 /** `DurableObjectId`, for an application that has Cloudflare's types. */
@@ -164,10 +171,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   /**
    * Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. With
-   * `spread`, it does so for every shard.
+   * `spread`, it does so for every shard. An archive gets the last writes and is retained, unless `archive` is `'delete'`.
    */
-  destroy(): Promise<void> {
-    return this.#host.destroy();
+  destroy(options?: DestroyOptions): Promise<void> {
+    return this.#host.destroy(options);
   }
 
   /** The RPC method that `connect()` calls. */

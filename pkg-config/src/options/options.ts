@@ -86,6 +86,8 @@ export interface ArchiveHost {
   identity(): Promise<{ source: string; shard: number; incarnation?: string | undefined }>;
   /** Called synchronously with the epoch milliseconds of the next upload, before each write that needs one and when it moves. */
   onDue(time: number): void;
+  /** Runs an upload of about so many bytes, once there is memory for it. */
+  admit(bytes: number, upload: () => Promise<void>): Promise<void>;
 }
 
 /** Progress of loading a persistent database, in bytes. */

@@ -50,6 +50,8 @@ async function buildOf(importModule) {
   const { lazyModule } = await importModule('database/lazy-modules.js');
   const { engineModule } = await importModule('engine/engine.js');
   await Promise.all([engineModule(), ...['storing', 'template', 'encryption'].map(lazyModule)]);
+  // An earlier release lacks it.
+  await (async () => lazyModule('archive'))().catch(() => {});
   return { ...(await importModule('cloudflare/cloudflare.js')), engineModule };
 }
 

@@ -1,5 +1,6 @@
 // The host's data in the first message of a split: the id of the root, and the options that the new shard must share with its parent.
 import type { Settings } from '../../options/options.js';
+import { putRecord } from '../../storage/durable-object.js';
 import type { ObjectId, ObjectState } from '../platform.js';
 import { digestOf } from '../schema.js';
 import { SHARD_PREFIX } from '../shard-map.js';
@@ -7,6 +8,8 @@ import { checkSpread } from './options.js';
 
 /** A child stores the id of its root outside the database, because `options()` may need it to open that. */
 export const ROOT_KEY = `${SHARD_PREFIX}root`;
+/** Likewise the incarnation of the root's archive. */
+export const INCARNATION_KEY = `${SHARD_PREFIX}incarnation`;
 
 export interface Begin {
   readonly root: string;
@@ -14,6 +17,13 @@ export interface Begin {
   /** A digest. */
   readonly credentials: string;
   readonly message: readonly number[];
+  /** Set if the database has an archive. */
+  readonly incarnation?: string | undefined;
+}
+
+export async function storeBegin({ storage }: ObjectState, { root, incarnation }: Begin): Promise<void> {
+  await putRecord(storage, ROOT_KEY, root);
+  if (incarnation !== undefined) await putRecord(storage, INCARNATION_KEY, incarnation);
 }
 
 /** The id of the database's root object; undefined in a child that has not begun. @throws TypeError for an invalid `spread` */
@@ -39,6 +49,7 @@ export async function checkOptions(begin: Begin, settings: Settings): Promise<vo
   const own = await beginOf(begin.root, settings, []);
   const rule = 'options() must be the same in all shards, so use this.rootId instead of this.ctx.id';
   if (own.options !== begin.options) throw new Error(`${rule}. A new shard has ${own.options} instead of ${begin.options}`);
+  if (begin.incarnation !== undefined && settings.archive === undefined) throw new Error(`${rule}. A new shard has no archive`);
   // A random secret may be meant to reject all signed requests.
   if (own.credentials !== begin.credentials) {
     console.warn(`snowglobe: ${rule}. A new shard has other credentials than its parent, and may reject signed requests`);

@@ -224,7 +224,10 @@ export class Carrier {
     await session.whenStored('write');
     if (to === undefined) return NO_BYTES;
     if (!isBegin) return this.#peers.call(identity!, to, 'peer', bytes);
-    return this.#peers.call(identity!, to, 'begin', encodeJson(await beginOf(identity!.root, this.#settings, bytes)));
+    const begin = await beginOf(identity!.root, this.#settings, bytes);
+    const shipper = session.persistence?.shipper;
+    const incarnation = shipper && (await shipper.identity()).incarnation;
+    return this.#peers.call(identity!, to, 'begin', encodeJson({ ...begin, incarnation }));
   }
 
   #logFailure(error: unknown): undefined {

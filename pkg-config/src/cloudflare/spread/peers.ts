@@ -4,7 +4,7 @@ import { errorOf } from '../../base/serialized-error.js';
 import type { SharedAlarm } from '../alarm.js';
 import { withinDepth } from '../call-depth.js';
 import type { Namespace, ObjectId, Socket } from '../platform.js';
-import { parseResponse, requestFrame } from '../protocol.js';
+import { GONE, parseResponse, requestFrame } from '../protocol.js';
 import { ROOT, shardName } from '../shard-map.js';
 import type { ShardIdentity } from './engine.js';
 
@@ -40,6 +40,9 @@ export function within<Result>(ms: number, work: Promise<Result>, expired: () =>
 function failure({ database }: ShardIdentity, shard: number, problem: string, options?: ErrorOptions): Error {
   return new Error(`The ${shard === ROOT ? 'root shard' : `shard ${shardName(database, shard)}`} ${problem}`, options);
 }
+
+/** Whether a call has reached an object that is not, or no longer, that shard. */
+export const isGoneShard = (error: Error): boolean => error.message.endsWith(GONE.message!);
 
 export class Peers {
   readonly #namespace: Namespace;

@@ -6,8 +6,8 @@ import { engineModule } from '../../engine/engine.js';
 import { Pending } from '../../engine/pending.js';
 import { Session } from '../../engine/session.js';
 import { engineOptions, type Settings } from '../../options/options.js';
-import { putRecord } from '../../storage/durable-object.js';
 import { NEVER } from '../alarm.js';
+import type { ObjectArchive } from '../archive/object-archive.js';
 import type { Namespace } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, WITH_STORED_BYTES, withRouting } from '../protocol.js';
 import type { Schema } from '../schema.js';
@@ -17,7 +17,7 @@ import { storedBytesOf } from '../stored-bytes.js';
 import type { StreamTrigger } from '../stream-trigger.js';
 import type { TemplateUpgrade } from '../template-upgrade.js';
 import { type CrossCheck, type Maintainer, type MaintenanceTask, maintenanceTasks } from './all-shards.js';
-import { type Begin, checkOptions, ROOT_KEY } from './begin.js';
+import { type Begin, checkOptions, storeBegin } from './begin.js';
 import { Carrier } from './carrier.js';
 import { identityOf, type ShardIdentity, ShardOperation } from './engine.js';
 import { LiveForwarder } from './live.js';
@@ -27,6 +27,7 @@ import { SpreadTemplate } from './template.js';
 
 /** The parts of the `ObjectHost`. */
 export interface ShardObject extends ServiceHost {
+  readonly archive: ObjectArchive;
   readonly shardOperations: ReadonlyMap<string, OperationHandler>;
   readonly template: string | object | undefined;
   readonly trigger: StreamTrigger | undefined;
@@ -99,6 +100,10 @@ export class Spread implements Maintainer {
     return this.#object.loaded(() => use(this.#carrier!));
   }
 
+  get isRoot(): boolean {
+    return this.#role === 'root';
+  }
+
   get identity(): ShardIdentity | undefined {
     return this.#carrier?.identity;
   }
@@ -139,7 +144,7 @@ export class Spread implements Maintainer {
       case 'peer':
         return successFrame(await this.#receive(call, bytes));
       case 'destroy':
-        if (await this.#isShard(call)) await this.destroy();
+        if (await this.#isShard(call)) await this.destroy(bytes[0] === 1);
         return successFrame(NO_BYTES);
       case 'template':
         return this.#respond(call, () => this.#template.confirm(bytes));
@@ -214,7 +219,7 @@ export class Spread implements Maintainer {
     const settings = await object.settingsFor(begin.root);
     await checkOptions(begin, settings);
     this.#role = 'child';
-    await object.restart(settings, () => putRecord(object.ctx.storage, ROOT_KEY, begin.root));
+    await object.restart(settings, () => storeBegin(object.ctx, begin));
   }
 
   async #receive(addressee: Addressee, message: Uint8Array): Promise<Uint8Array> {
@@ -261,14 +266,17 @@ export class Spread implements Maintainer {
   }
 
   /** Deletes every shard, the root last. Once the root has begun, it finishes even if this call fails. */
-  async destroy(): Promise<void> {
-    if (this.#object.isEmpty()) return this.#erase();
-    await this.#loaded(async (carrier) => {
-      const { identity } = carrier;
-      if (identity === undefined) await this.#erase();
-      else if (identity.number === ROOT) await carrier.execute(ShardOperation.Destroy, NO_BYTES);
+  async destroy(deletesArchive: boolean): Promise<void> {
+    const { archive } = this.#object;
+    const destroyHere = async (): Promise<unknown> =>
+      this.#object.isEmpty()
+        ? this.#erase()
+        : this.#loaded((carrier) => (carrier.identity ? carrier.execute(ShardOperation.Destroy, NO_BYTES) : this.#erase()));
+    if (this.#object.isEmpty()) return archive.destroy(deletesArchive, false, destroyHere);
+    await this.#loaded(async ({ identity, isRetired }) => {
+      if (identity === undefined || identity.number === ROOT) await archive.destroy(deletesArchive, isRetired, destroyHere);
       // This shard's engine is erased before the root responds.
-      else await this.#peers.callUntimed(identity, ROOT, 'destroy', NO_BYTES);
+      else await this.#peers.callUntimed(identity, ROOT, 'destroy', Uint8Array.of(Number(deletesArchive)));
     });
   }
 

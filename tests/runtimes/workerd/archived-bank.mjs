@@ -1,0 +1,46 @@
+// The Worker of recovery-drill.test.mjs: a spread, encrypted database with an archive in R2.
+
+import { R2Storage } from 'snowglobe';
+import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { TEMPLATE } from '../../support/ledger.mjs';
+
+const ids = new Set();
+
+export class Bank extends SnowglobeObject {
+  static template = TEMPLATE;
+  static spread = { binding: 'BANK', splitBytes: 8_000 };
+
+  options() {
+    ids.add(`${this.ctx.id}`);
+    return {
+      archive: { storage: new R2Storage(this.env.BUCKET), intervalMs: 2_000 },
+      encryptionKey: Uint8Array.from(this.env.KEY),
+    };
+  }
+
+  abort() {
+    this.ctx.abort('reset by the test');
+  }
+}
+
+const methodsOf = ({ BANK }, name) => ({
+  id: () => `${BANK.idFromName(name)}`,
+  db: (method, ...args) => connect(BANK, name)[method](...args),
+  doc: (method, input) => connect(BANK, name).documentClient()[method](input),
+  destroy: (options) => BANK.getByName(name).destroy(options),
+  reset: (number) =>
+    BANK.get(BANK.idFromString([...ids][number % ids.size]))
+      .abort()
+      .catch(() => {}),
+});
+
+export default {
+  async fetch(request, env) {
+    const [name, method, ...args] = await request.json();
+    try {
+      return Response.json({ result: await methodsOf(env, name)[method](...args) });
+    } catch ({ name, message }) {
+      return Response.json({ error: { name, message } });
+    }
+  },
+};
