@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,directory,slow-storage,
-// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,soak`
+// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 // docs/performance.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -8,6 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { measureArchive } from './archive.mjs';
 import { measureBrowserQuota } from './browser-quota.mjs';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
@@ -60,7 +61,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -104,6 +105,7 @@ if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
 if (sections.has('browser-quota')) await measureBrowserQuota({ isQuick: options.quick });
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
+if (sections.has('archive')) await measureArchive({ rounds: options.quick ? 2 : 12 });
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('directory')) await inDirectory();
