@@ -193,7 +193,7 @@ export class Backlog {
   /** Ends this incarnation, because the bucket has another history. */
   stop(conflict: string): void {
     if (this.state.conflict !== undefined) return;
-    this.state.conflict = `${conflict}. Call db.flushArchive({ restart: true }) to start a new archive beside it`;
+    this.state.conflict = `${conflict}. To start a new archive beside it, call db.flushArchive({ restart: true }) or run snowglobe serve --archive-restart`;
     console.error(`snowglobe: the database "${this.primary.name}" is no longer archived: ${this.state.conflict}`);
     void this.save();
   }

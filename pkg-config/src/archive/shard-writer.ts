@@ -38,7 +38,7 @@ export interface WriterOptions {
   readonly days: number;
   /** Set if the database is encrypted. {@link ShardWriter.putKey} must precede all other uploads. */
   readonly dataKey: Uint8Array | undefined;
-  /** The last batch in the primary storage. An archived one beyond it proves a rollback or a second writer. */
+  /** The last batch that earlier calls or owners may have archived. One beyond it proves a rollback or a second writer. */
   readonly storedGroup: () => number;
 }
 
@@ -82,7 +82,8 @@ export class ShardWriter {
     const other = await this.#create(logKey(this.id, log), header, body);
     if (other !== undefined) {
       const isOwn = other.header.chain !== header.chain || haveSameStart(await this.#body(other), body);
-      if (!isOwn || lastGroup(other.header) > this.options.storedGroup()) throw archiveConflict(other.key);
+      const lastOwn = Math.max(this.options.storedGroup(), other.header.chain === header.chain ? lastGroup(header) : 0);
+      if (!isOwn || lastGroup(other.header) > lastOwn) throw archiveConflict(other.key);
     }
     this.#advance(log, other?.header ?? header);
   }
@@ -128,7 +129,7 @@ export class ShardWriter {
         other = await this.#create(logKey(id, log), header);
       }
       previous = other?.header ?? header;
-      if (lastGroup(previous) > this.options.storedGroup()) throw archiveConflict(logKey(id, log));
+      if (previous.chain !== chain && lastGroup(previous) > this.options.storedGroup()) throw archiveConflict(logKey(id, log));
       if (previous.chain === chain || lastGroup(previous) > group) break;
     }
     // These follow the first log value, so a shard that is listed without one is damaged.

@@ -201,7 +201,7 @@ export class Shipper implements LogObserver {
     if (this.#dueAt <= Date.now()) this.#takeDue();
     try {
       const [id, { progress }] = [await this.identity(), state];
-      if (this.#mayPrune && (state.failure !== undefined || backlog.shipped >= this.#target)) await this.#prune(id);
+      if (this.#mayPrune) await this.#prune(id);
       const step = () => this.#uploader.step(id, this.#target);
       const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
       await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());

@@ -21,6 +21,9 @@ const STEP_SEGMENTS = 4;
 export class Uploader {
   #writer: ShardWriter | undefined;
   #checkedAt: number | undefined;
+  #isLogTurn = false;
+  /** No upload of this database that has ended had a later batch. */
+  #attempted: number;
   #base: { readonly pending: PendingBase; readonly stored: StoredBase; readonly missing: Location[] } | undefined;
 
   constructor(
@@ -28,7 +31,9 @@ export class Uploader {
     private readonly backlog: Backlog,
     private readonly bucket: ArchiveBucket,
     private readonly days: number,
-  ) {}
+  ) {
+    this.#attempted = backlog.stored;
+  }
 
   get isKeyPending(): boolean {
     const [{ encryption }, { progress, key }] = [this.primary.database, this.backlog.state];
@@ -45,7 +50,7 @@ export class Uploader {
     this.#checkedAt = undefined;
   }
 
-  /** Works towards `target`, and then on an extra base. Calls must not overlap. */
+  /** Works towards `target`, or on an extra base. Calls must not overlap. */
   async step(id: ShardId, target: number): Promise<void> {
     const { backlog } = this;
     const { state } = backlog;
@@ -53,7 +58,9 @@ export class Uploader {
       const writer = await this.#checkedWriter(id);
       if (this.isKeyPending) await this.#putKey(writer);
       const mustRestart = state.restartFrom !== undefined || state.chains[0]?.group === backlog.shipped + 1;
-      if (backlog.shipped < Math.max(target, state.extra?.group ?? -1)) {
+      // Under a steady load a log is always due, so they take turns.
+      this.#isLogTurn = !this.#isLogTurn || state.extra === undefined;
+      if (backlog.shipped < Math.max(this.#isLogTurn ? target : -1, state.extra?.group ?? -1)) {
         await (mustRestart ? this.#startChain(writer) : this.#appendLog(writer));
       } else if (state.extra !== undefined) await this.#putExtra(writer, state.extra);
     } catch (error) {
@@ -71,7 +78,7 @@ export class Uploader {
     const { backlog, days } = this;
     const { progress } = backlog.state;
     if (this.#writer?.id !== id) {
-      const options = { days, dataKey: this.primary.database.encryption?.dataKey, storedGroup: () => backlog.stored };
+      const options = { days, dataKey: this.primary.database.encryption?.dataKey, storedGroup: () => this.#attempted };
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
       this.recheck();
     }
@@ -102,12 +109,18 @@ export class Uploader {
     const readAt = Date.now();
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
-    await writer.appendLog(log.body, log.changes);
+    await this.#attempt(shipped + log.changes.length, writer.appendLog(log.body, log.changes));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
     state.base!.logBytes += Math.max(log.body.length, LOG_WEIGHT_MIN);
     this.#planExtra();
     await this.#save(writer);
+  }
+
+  #attempt(group: number, upload: Promise<void>): Promise<void> {
+    return upload.finally(() => {
+      this.#attempted = Math.max(this.#attempted, group);
+    });
   }
 
   #planExtra(): void {
@@ -134,7 +147,7 @@ export class Uploader {
       if (pending.generation > 0 && pending.generation === backlog.root?.generation) throw this.#damage();
       return backlog.restart(Math.max(pending.group, 1), 'a checkpoint was deleted or damaged before its upload');
     }
-    await writer.startChain(base, state.firstTime);
+    await this.#attempt(base.group, writer.startChain(base, state.firstTime));
     backlog.advance(writer.progress!, 0);
     state.base = { group: base.group, time: this.primary.now, logBytes: 0 };
     await this.#save(writer);

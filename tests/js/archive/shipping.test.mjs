@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { cp, readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { MemoryStorage } from 'snowglobe';
-import { OPTIONS } from '../../released/program.mjs';
+import { ENCRYPTION_KEY, OPTIONS } from '../../released/program.mjs';
 import { fallBehind, SHIPPING } from '../../released/shipping.mjs';
 import { until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
@@ -89,7 +89,7 @@ describe('uploads', () => {
   test('start at 4 MB; a base follows 16 MB, and logs overtake it', async (t) => {
     const { site } = await withFirstUpload(t, { compression: false });
     const large = { text: 'x'.repeat(300_000) };
-    await site.write(30, large);
+    await site.write(45, large);
     await until(() => site.store.keys('log').length > 2);
     await site.db.compact();
     let isHeld = false;
@@ -101,8 +101,10 @@ describe('uploads', () => {
       return released;
     };
     for (let n = 0; !isHeld; n += 1) {
-      assert.ok(n < 1_000);
+      assert.ok(n < 200);
       await put(site.db, 5, { ...large, n });
+      // The simulated directory never reaches the event loop.
+      await new Promise((resolve) => setTimeout(resolve));
     }
     await site.write();
     const flushed = site.db.flushArchive();
@@ -128,13 +130,14 @@ describe('uploads', () => {
     await assert.rejects(site.restored(first), IN_GAP);
   });
 
-  for (const release of ['f818af5', '22eaf85', 'b84d15f', 'format-10']) {
+  for (const [index, release] of ['f818af5', '22eaf85', 'b84d15f', 'format-10'].entries()) {
     test(`start from a database of ${release}`, async (t) => {
       const [directory, archive] = [await temporaryDirectory(t), { storage: new Store().adapter() }];
       await cp(new URL(`../../released/fixtures/${release}/folder`, import.meta.url), directory, { recursive: true });
-      const db = await Snowglobe.open({ ...OPTIONS, storage: { directory }, archive });
+      const options = { ...OPTIONS, ...(index >= 2 && { encryptionKey: ENCRYPTION_KEY }) };
+      const db = await Snowglobe.open({ ...options, storage: { directory }, archive });
       await db.flushArchive();
-      const copy = await Snowglobe.restore({ archive }, OPTIONS);
+      const copy = await Snowglobe.restore({ archive }, options);
       const rows = async (from) => new Set((await from.scan({ TableName: 'Readings' })).Items);
       assert.deepEqual(await rows(copy), await rows(db));
       await Promise.all([db.close(), copy.close()]);
@@ -323,24 +326,27 @@ test('after encryption is enabled, no upload has plaintext, and a new key reache
   assert.equal(await site.restored({}, { encryptionKey: third }), site.count);
 });
 
-test('a rollback stops the uploads and the hold until a restart', async (t) => {
-  const { site } = await withFirstUpload(t);
-  await site.db.close();
-  const copy = site.volume.copy('/data');
-  const undone = await (await site.open()).write(10);
-  await site.db.close();
-  site.volume.remove('/data');
-  site.volume.restore(copy);
-  site.count -= 10;
-  await site.open();
-  await site.write(2);
-  await assert.rejects(site.db.flushArchive(), { reason: 'taken', message: /restart: true/ });
-  await site.db.compact();
-  assert.ok((await site.storedBytes('journal')) < 1_000);
-  assert.equal((await site.reopen()).shipper.status().isStopped, true);
-  await site.db.flushArchive({ restart: true });
-  await assertRestorable(site, [undone]);
-});
+for (const kind of ['log', 'base'])
+  test(`a rollback past a ${kind} stops the uploads and the hold until a restart`, async (t) => {
+    const { site } = await withFirstUpload(t);
+    await site.db.close();
+    const copy = site.volume.copy('/data');
+    await site.open();
+    if (kind === 'base') await site.db.session.persistence.storeAll();
+    const undone = await site.write(10);
+    await site.db.close();
+    site.volume.remove('/data');
+    site.volume.restore(copy);
+    site.count -= 10;
+    await site.open();
+    await site.write(2);
+    await assert.rejects(site.db.flushArchive(), { reason: 'taken', message: /restart: true/ });
+    await site.db.compact();
+    assert.ok((await site.storedBytes('journal')) < 1_000);
+    assert.equal((await site.reopen()).shipper.status().isStopped, true);
+    await site.db.flushArchive({ restart: true });
+    await assertRestorable(site, [undone]);
+  });
 
 test('Snowglobe.delete() lets the archive expire, and the next database has its own', async (t) => {
   const { site, first } = await withFirstUpload(t);
