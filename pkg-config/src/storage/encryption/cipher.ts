@@ -26,15 +26,18 @@ function webCrypto(): SubtleCrypto {
   throw new Error('Encryption requires a secure context: browsers do not provide WebCrypto to pages served over plain HTTP');
 }
 
+/** With `nodejs_compat`, workerd passes for Node. Its `node:crypto` cannot seal an empty value. */
+const hasNodeCipher = (): boolean => isNode() && !('WebSocketPair' in globalThis);
+
 /** The cipher for the application's key. */
 export async function cipherOf(key: Uint8Array | CryptoKey): Promise<Cipher> {
-  if (ArrayBuffer.isView(key)) return isNode() ? nodeCipher(key) : webCipher(await importKey(key));
+  if (ArrayBuffer.isView(key)) return hasNodeCipher() ? nodeCipher(key) : webCipher(await importKey(key));
   return webCipher(key);
 }
 
 /** A cipher whose key is derived with HKDF. */
 export async function derivedCipher(key: Uint8Array, salt: Uint8Array): Promise<Cipher> {
-  if (isNode()) {
+  if (hasNodeCipher()) {
     const { hkdfSync } = await nodeModule('node:crypto');
     return nodeCipher(new Uint8Array(hkdfSync('sha256', key, salt, INFO, KEY_BYTES)));
   }
