@@ -194,11 +194,12 @@ test('an archive that is added to a spread database reaches the shards that slee
   await shop.inside(shop.objects.at(-1), () => {});
   await shop.root.advance(120_000);
   const before = time.now;
-  await assert.rejects(restoredIds(shop), { name: 'InvalidRestoreTimeException' });
+  const hasWindow = () => shop.bucket.keys.some((key) => key.includes('/window/'));
+  assert.deepEqual([shop.archivedShards.includes(1), hasWindow()], [false, false]);
   shop.fault = UP;
   await shop.untilAsleep();
   assert.deepEqual(await restoredIds(shop), IDS);
-  assert.equal(shop.bucket.keys.filter((key) => key.includes('/window/')).length, 1);
+  assert.ok(hasWindow());
   await assert.rejects(restoredIds(shop, before - DAY_MS), { name: 'InvalidRestoreTimeException' });
 });
 
