@@ -39,11 +39,13 @@ pub use shared::Shortage;
 use crate::cluster::{ImageVersion, Ticket, paging};
 use crate::error::Error;
 use crate::executor::{CallResult, Completed, Request, Response};
+use crate::features::Feature;
 use crate::job::JobStatus;
 use crate::persistence::{Fallback, Journal, Loss};
 use crate::region::Region;
 use crate::runs::Round;
 use crate::time::Time;
+use crate::transfer::BackupRequests;
 use std::rc::Rc;
 use writer::Writer;
 
@@ -61,6 +63,8 @@ pub struct Database {
     revision: u32,
     /// The state that has this revision.
     version: Version,
+    /// Present if the host has an archive.
+    pub backup_requests: Option<Box<BackupRequests>>,
     writer: Option<Box<Writer>>,
     violation: Option<Violation>,
 }
@@ -86,6 +90,7 @@ impl Database {
             response: Freshness::default(),
             revision: 0,
             version: Version::default(),
+            backup_requests: None,
             writer: None,
             violation: None,
         }
@@ -139,7 +144,10 @@ impl Database {
     #[inline]
     pub fn handle(&mut self, now: Time, request: Request<'_>) -> CallResult {
         let Database { region, fallback, .. } = self;
-        let (result, is_stored) = if fallback.is_active() {
+        let backups = self.backup_requests.as_mut().filter(|_| Feature::Backups.is_built());
+        let (result, is_stored) = if let Some(result) = backups.and_then(|backups| backups.intercept(region, request)) {
+            (result, false)
+        } else if fallback.is_active() {
             (fallback.call(region, now, request), true)
         } else {
             let result = region.handle(now, request);
@@ -163,6 +171,15 @@ impl Database {
             revision: None,
         };
         result
+    }
+
+    /// Whether a backup request or a shard has a job for the host's archive.
+    #[inline]
+    pub fn has_backup_job(&self) -> bool {
+        let backups = self.backup_requests.as_ref().filter(|_| Feature::Backups.is_built());
+        backups.is_some_and(|backups| {
+            backups.has_new() || self.region.shard.get().is_some_and(|shard| shard.has_archive_job())
+        })
     }
 
     /// A read on a snapshot need not wait for the commits of later writes.

@@ -168,6 +168,11 @@ pub enum NoBackup {
         /// The table's name.
         table: String,
     },
+    /// A time that the archive does not cover.
+    NotArchived {
+        /// The archive's explanation.
+        message: String,
+    },
     /// A moment that is not kept.
     Time {
         /// The moment asked for.
@@ -192,6 +197,7 @@ impl fmt::Display for NoBackup {
             NoBackup::RecoveryOff { table } => {
                 write!(f, "Point in time recovery is not enabled for table '{table}'")
             }
+            NoBackup::NotArchived { message } => f.write_str(message),
             NoBackup::Time {
                 asked,
                 earliest,

@@ -8,6 +8,8 @@ use std::fmt;
 pub enum Unsupported {
     Backups,
     PointInTimeRecovery,
+    Exports,
+    IncrementalExports,
     Transfers,
     GlobalTables,
     AutoScaling,
@@ -44,7 +46,9 @@ impl fmt::Display for Unsupported {
         f.write_str(match self {
             Unsupported::Backups => "backups",
             Unsupported::PointInTimeRecovery => "point-in-time recovery",
-            Unsupported::Transfers => "S3 exports, imports or bulk operations",
+            Unsupported::Exports => "S3 exports",
+            Unsupported::IncrementalExports => "incremental exports",
+            Unsupported::Transfers => "S3 imports or bulk operations",
             Unsupported::GlobalTables => "global tables",
             Unsupported::AutoScaling => "auto scaling",
             Unsupported::Kinesis => "Kinesis destinations",
@@ -56,11 +60,23 @@ impl fmt::Display for Unsupported {
 }
 
 impl Unsupported {
+    /// Whether the option `archive` provides it.
+    pub fn is_archived(self) -> bool {
+        matches!(
+            self,
+            Unsupported::Backups | Unsupported::PointInTimeRecovery | Unsupported::Exports
+        )
+    }
+
     /// The alternative, as a sentence to append.
     fn alternative(self) -> &'static str {
         match self {
-            Unsupported::Backups | Unsupported::Transfers => ". Use snowglobe export, import or copy",
-            Unsupported::PointInTimeRecovery | Unsupported::Kinesis => ". Record changes with onStream()",
+            Unsupported::Backups | Unsupported::PointInTimeRecovery | Unsupported::Exports => {
+                " without an archive. Add the option archive"
+            }
+            Unsupported::IncrementalExports => ". Use a full export, or record changes with onStream()",
+            Unsupported::Transfers => ". Use snowglobe import or copy",
+            Unsupported::Kinesis => ". Record changes with onStream()",
             Unsupported::LiveScans => ". A live query needs one partition key",
             Unsupported::GlobalTables
             | Unsupported::AutoScaling
@@ -72,11 +88,13 @@ impl Unsupported {
     /// How a database stops using it.
     fn removal(self) -> &'static str {
         match self {
-            Unsupported::Backups => "delete them with DeleteBackup",
+            Unsupported::Backups => "delete them with DeleteBackup, or add the option archive",
             Unsupported::PointInTimeRecovery => {
-                "disable it with UpdateContinuousBackups, and remove it from the template"
+                "disable it with UpdateContinuousBackups, and remove it from the template, or add the option archive"
             }
-            Unsupported::Transfers => "wait until they have ended",
+            Unsupported::Exports | Unsupported::IncrementalExports | Unsupported::Transfers => {
+                "wait until they have ended"
+            }
             Unsupported::Kinesis => "disable them with DisableKinesisStreamingDestination",
             Unsupported::ContributorInsights => "disable it with UpdateContributorInsights",
             Unsupported::GlobalTables

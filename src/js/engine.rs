@@ -45,7 +45,7 @@ enum Register {
     Length = 2,
     Ticket = 3,
     /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is, 16 if
-    /// the shard needs the host, 32 if a write waits for the storage's budgets, 64 if a cleanup is due.
+    /// the shard needs the host, 32 if a write waits for the storage's budgets, 64 if a cleanup is due, 256 if a backup job waits.
     Timed = 4,
     Recorded = 5,
     Noted = 6,
@@ -520,6 +520,7 @@ impl Engine {
                 self.database.fallback.disable();
             }
         }
+        flags |= u32::from(self.database.has_backup_job()) << 8;
         self.set(Register::Timed, flags);
     }
 

@@ -2,6 +2,8 @@
 
 #[cfg(feature = "backups")]
 mod archive;
+#[cfg(feature = "transfers")]
+pub mod backups;
 mod budget;
 #[cfg(feature = "simulation")]
 mod cluster;

@@ -54,6 +54,7 @@ struct SpreadOptions {
     address: String,
     entropy: f64,
     salvage: Option<bool>,
+    has_archive: Option<bool>,
 }
 
 /// How the clock starts.
@@ -201,6 +202,7 @@ impl EngineOptions {
             address: options.address.clone(),
             entropy: options.entropy as u64,
             is_salvaging: options.salvage == Some(true),
+            has_archive: options.has_archive == Some(true),
         })
     }
 

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::executor::CallResult;
 use crate::request::respond::answer_transfer;
 use crate::request::wire;
-use crate::table::{Ending, Failure, TransferCounts, TransferId};
+use crate::table::{Ending, Failure, Transfer, TransferCounts, TransferId};
 use crate::time::Time;
 use crate::transfer::{self, ExportWriter, ImportReader};
 use wasm_bindgen::prelude::*;
@@ -20,10 +20,7 @@ impl Engine {
     #[wasm_bindgen(js_name = takeTransfer)]
     pub fn take_transfer(&mut self) -> Option<String> {
         let transfer = jobs::start_next(self.database.region.cluster_mut())?;
-        let mut text = format!("{} ", transfer.id).into_bytes();
-        let tree = answer_transfer(&transfer, None, &transfer.origin).ok()?;
-        wire::write_body(&tree, &mut text).ok()?;
-        String::from_utf8(text).ok()
+        Some(format!("{} {}", transfer.id, describe(&transfer)?))
     }
 
     /// The content of an export; `undefined` if it was given out before.
@@ -104,6 +101,13 @@ impl Engine {
     }
 }
 
+/// The description of a job, in JSON.
+pub(super) fn describe(transfer: &Transfer) -> Option<String> {
+    let (tree, mut text) = (answer_transfer(transfer, None, &transfer.origin).ok()?, Vec::new());
+    wire::write_body(&tree, &mut text).ok()?;
+    String::from_utf8(text).ok()
+}
+
 fn failure_of(told: Vec<String>) -> Option<Failure> {
     let mut told = told.into_iter();
     Some(Failure {
@@ -114,7 +118,7 @@ fn failure_of(told: Vec<String>) -> Option<Failure> {
 
 /// The lines of an export.
 #[wasm_bindgen]
-pub struct ExportJob(ExportWriter);
+pub struct ExportJob(pub(super) ExportWriter);
 
 #[wasm_bindgen]
 impl ExportJob {

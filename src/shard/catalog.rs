@@ -14,7 +14,7 @@ use crate::store::Corrupt;
 use crate::store::records::{self, Record, RecordWriter};
 use crate::store::snapshot::RegionRecord;
 use crate::store::value::Encoding;
-use crate::table::{Catalog, ChangeStream, IndexId, IndexStatus, Table, TableId, Transfer};
+use crate::table::{Catalog, ChangeStream, IndexId, IndexStatus, Table, TableId};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::rc::Rc;
@@ -34,12 +34,13 @@ pub struct Definitions {
 }
 
 impl Definitions {
+    /// It takes the jobs and the PITR settings from `rest`.
     pub fn new<'a>(
         version: u64,
         counters: &RegionRecord,
         tables: impl Iterator<Item = &'a Rc<Table>>,
         streams: impl Iterator<Item = &'a Rc<ChangeStream>>,
-        transfers: &[Rc<Transfer>],
+        rest: &Catalog,
     ) -> Result<Definitions, Error> {
         let write = || -> Result<Vec<u8>, Corrupt> {
             let mut out = RecordWriter::new();
@@ -47,9 +48,16 @@ impl Definitions {
                 now_ms: 0,
                 ..counters.clone()
             })?;
-            tables.into_iter().try_for_each(|table| out.table(table))?;
+            for table in tables {
+                out.table(table)?;
+                if let Some(recovery) = rest.recovery(table.id) {
+                    out.recovery(table.id, Some(recovery));
+                }
+            }
             streams.into_iter().try_for_each(|stream| out.stream(stream))?;
-            transfers.iter().try_for_each(|transfer| out.transfer(transfer))?;
+            rest.transfers()
+                .iter()
+                .try_for_each(|transfer| out.transfer(transfer))?;
             Ok([encode(&version), out.into_bytes()].concat())
         };
         (write().ok().and_then(|bytes| Definitions::decode(&bytes))).ok_or(Error::InternalServerError)
@@ -70,6 +78,7 @@ impl Definitions {
                 }
                 Record::Stream(stream) => catalog.streams_mut().push(Rc::from(stream)),
                 Record::Transfer(transfer) => catalog.set_transfer(Rc::from(transfer), 0),
+                Record::Recovery(table, recovery) => catalog.set_recovery(table, recovery),
                 Record::Extension(..) => {}
                 _ => return Err(Corrupt::Undecodable),
             }

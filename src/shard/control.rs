@@ -6,11 +6,12 @@ use super::node::Node;
 use super::publication::{self, published};
 use super::report;
 use super::retry::{REQUEST_TIMEOUT, unconfirmed};
+use crate::cluster::backup::{archived, jobs};
 use crate::cluster::{Cluster, ClusterOptions, RETENTION};
 use crate::error::Error;
 use crate::replica::{Canary, is_in};
 use crate::request::plan::{Control, Outcome, TableAsk, Work};
-use crate::table::{ChangeStream, IndexId, IndexStatus, StreamStatus, Table, TableName, TableStatus};
+use crate::table::{Catalog, ChangeStream, IndexId, IndexStatus, StreamStatus, Table, TableName, TableStatus};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
@@ -38,14 +39,16 @@ fn apply(
 ) -> Result<(Outcome, Option<(Definitions, TableName)>), Error> {
     let name: TableName = match &control {
         Control::Create(spec) => spec.name.clone(),
-        Control::Of(table, _) => table.name.clone(),
-        Control::Shared(_)
+        // The backup would be lost with the scratch cluster.
+        Control::Of(_, TableAsk::BackUp(_))
+        | Control::Shared(_)
         | Control::DeleteBackup(_)
         | Control::Restore(_)
         | Control::Import(_)
         | Control::CancelTransfer(_) => {
             return Err(Error::InternalServerError);
         }
+        Control::Of(table, _) => table.name.clone(),
     };
     let (catalog, counters) = (
         &current.catalog,
@@ -56,6 +59,12 @@ fn apply(
     if let Some(table) = existing {
         let restored = cluster.restore(cluster.begin_restore(Table::clone(table)));
         restored.map_err(|_| Error::InternalServerError)?;
+        archived::set_recovery(&mut cluster, table.id, catalog.recovery(table.id).copied());
+    }
+    if matches!(control, Control::Of(_, TableAsk::Export(_))) {
+        for job in catalog.transfers() {
+            jobs::publish(&mut cluster, Rc::clone(job));
+        }
     }
     for stream in catalog.streams().iter().filter(|stream| stream.table_name == name) {
         cluster.restore_stream(ChangeStream::clone(stream), Vec::new());
@@ -82,13 +91,14 @@ fn apply(
         .iter()
         .filter(|stream| stream.table_name != name && !has_expired(stream, now));
     let streams = others.chain(committed.streams.iter().map(|(stream, _)| stream));
-    let next = Definitions::new(
-        current.version + 1,
-        &committed.region,
-        tables,
-        streams,
-        catalog.transfers(),
-    )?;
+    let (mut rest, scratch) = (Catalog::clone(catalog), cluster.latest_catalog());
+    for table in &changed {
+        rest.set_recovery(table.id, scratch.recovery(table.id).copied());
+    }
+    if let Outcome::Transfer(job) = &outcome {
+        rest.set_transfer(Rc::clone(job), now.whole_ms());
+    }
+    let next = Definitions::new(current.version + 1, &committed.region, tables, streams, &rest)?;
     Ok((outcome, Some((next, name))))
 }
 

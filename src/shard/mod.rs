@@ -17,10 +17,12 @@
 //! | `split`, `destroy` | the life cycle of shards |
 //! | `archived` | interprets the stored state for the archive |
 //! | `restore` | writing the tables and rows of an archive |
+//! | `backups` | moving backups to the archive; exports from it |
 //! | `support` | rejects the features that are left out |
 
 pub mod archived;
 mod backfill;
+mod backups;
 mod catalog;
 mod control;
 mod destroy;
@@ -91,6 +93,8 @@ pub struct Settings {
     pub entropy: u64,
     /// Whether a shard that was rolled back serves reads.
     pub is_salvaging: bool,
+    /// Whether the host has an archive, on which backups, PITR and exports depend.
+    pub has_archive: bool,
 }
 
 /// The input of a shard.
@@ -242,7 +246,7 @@ impl Shard {
     /// # Errors
     /// ValidationException if the request needs a feature that is left out; otherwise that of `planned`.
     pub fn admit_unsplit(&self, now: Time, request: Request<'_>, planned: Result<Plan, Error>) -> Result<Plan, Error> {
-        let plan = support::check(request, planned)?;
+        let plan = support::check(&self.node, request, planned)?;
         if let Some(hash) = request::first_hash(&plan.work) {
             self.node.load.borrow_mut().record(now, hash, &self.node.settings);
         }

@@ -14,7 +14,7 @@ use super::task::Scheduler;
 use super::tracker::Tracker;
 use super::transaction::Transactions;
 use super::verify::Comparisons;
-use super::{backfill, publication};
+use super::{backfill, backups, publication};
 use crate::cluster::{Purpose, Random};
 use crate::error::Error;
 use crate::error::spread::Unsupported;
@@ -37,6 +37,7 @@ pub struct Node {
     pub splitter: RefCell<Splitter>,
     pub load: RefCell<Load>,
     pub detector: Detector,
+    pub host_jobs: RefCell<backups::HostJobs>,
     pub comparisons: RefCell<Comparisons>,
     pub last_counts: RefCell<LastCounts>,
     /// Why the last push of the catalog has failed.
@@ -81,6 +82,7 @@ impl Node {
             splitter: RefCell::default(),
             load: RefCell::default(),
             detector: Detector::default(),
+            host_jobs: RefCell::default(),
             comparisons: RefCell::default(),
             last_counts: RefCell::default(),
             publication_error: RefCell::default(),
@@ -249,6 +251,7 @@ impl Node {
                     || self.transactions.borrow().is_busy()
                     || backfill::is_running(self)
                     || publication::is_running(self)
+                    || backups::unfinished_export(self).is_some()
                     || !self.comparisons.borrow().is_empty()
             }
         }

@@ -92,7 +92,7 @@ pub fn begin(node: &Node, next: Definitions, tables: &[TableName]) -> Result<(),
             Some(transition) => transition.before.clone(),
             None => {
                 let table = current.catalog.get(name).into_iter();
-                ByteBuf::from(Definitions::new(current.version, counters, table, [].iter(), &[])?.bytes)
+                ByteBuf::from(Definitions::new(current.version, counters, table, [].iter(), &Catalog::new())?.bytes)
             }
         };
         let (table, version) = (name.to_owned(), next.version);
@@ -231,7 +231,7 @@ fn activate(node: &Node, is_filled: impl Fn(IndexId) -> bool) -> Option<()> {
         Rc::new(table)
     };
     let tables: Vec<_> = catalog.after(None).map(activated).collect();
-    let (streams, transfers) = (catalog.streams().iter(), catalog.transfers());
-    let next = Definitions::new(current.version + 1, counters, tables.iter(), streams, transfers);
+    let streams = catalog.streams().iter();
+    let next = Definitions::new(current.version + 1, counters, tables.iter(), streams, catalog);
     begin(node, next.ok()?, &changed).ok()
 }

@@ -6,13 +6,16 @@ use crate::value::Item;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The client errors without members that the operations of a spread database can return.
-const NAMES: [&str; 8] = [
+const NAMES: [&str; 11] = [
     "ResourceNotFoundException",
     "ResourceInUseException",
     "LimitExceededException",
     "TableNotFoundException",
     "PolicyNotFoundException",
     "ContinuousBackupsUnavailableException",
+    "PointInTimeRecoveryUnavailableException",
+    "InvalidExportTimeException",
+    "ExportConflictException",
     "ExpiredIteratorException",
     "TrimmedDataAccessException",
 ];

@@ -146,7 +146,7 @@ async fn route(node: &Rc<Node>, request: Request<'_>, is_forwarded: bool) -> Rep
             true => node.executor().plan(request),
             false => Box::pin(publication::plan(node, request)).await?,
         };
-        let plan = support::check(request, planned)?;
+        let plan = support::check(node, request, planned)?;
         let lead = lead(node, &plan.work);
         (plan, lead)
     };

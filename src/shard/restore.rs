@@ -175,13 +175,7 @@ async fn change(
         let tables: Vec<_> =
             (tables.map(|table| with_backfills(table, |id| current.backfilling.contains(&id)))).collect();
         let (region, streams) = (cluster.committed(counters.seed).region, after.streams().iter());
-        let next = Definitions::new(
-            current.version + 1,
-            &region,
-            tables.iter(),
-            streams,
-            catalog.transfers(),
-        )?;
+        let next = Definitions::new(current.version + 1, &region, tables.iter(), streams, catalog)?;
         publication::begin(node, next, &changed)?;
     }
     let version = node.definitions().version;

@@ -6,8 +6,8 @@ use crate::error::Error;
 use crate::error::spread::{SpreadFault, Unsupported};
 use crate::executor::Request;
 use crate::request::Operation;
-use crate::request::plan::{Control, Plan, RecoveryChange, TableAsk, Work};
-use crate::table::{Annotation, KinesisStatus, Progress};
+use crate::request::plan::{Control, ExportSpan, Plan, RecoveryChange, TableAsk, Work};
+use crate::table::{Annotation, KinesisStatus, Progress, TransferKind};
 use crate::value::flat::Map;
 
 /// Planning may reject these for another reason first, which would hide the cause.
@@ -16,9 +16,8 @@ fn of_request(request: Request<'_>) -> Option<Unsupported> {
     Some(match request.operation {
         Operation::CreateBackup | Operation::RestoreTableFromBackup => Unsupported::Backups,
         Operation::RestoreTableToPointInTime => Unsupported::PointInTimeRecovery,
-        Operation::ExportTableToPointInTime | Operation::ImportTable | Operation::StartBulkPutItems => {
-            Unsupported::Transfers
-        }
+        Operation::ExportTableToPointInTime => Unsupported::Exports,
+        Operation::ImportTable | Operation::StartBulkPutItems => Unsupported::Transfers,
         Operation::EnableKinesisStreamingDestination => Unsupported::Kinesis,
         Operation::UpdateTableReplicaAutoScaling => Unsupported::AutoScaling,
         Operation::CreateGlobalTable => Unsupported::GlobalTables,
@@ -35,6 +34,9 @@ fn of_work(work: &Work) -> Option<Unsupported> {
     };
     match ask {
         TableAsk::Recovery(Some(RecoveryChange::On(_))) => Some(Unsupported::PointInTimeRecovery),
+        TableAsk::Export(export) if matches!(export.1, ExportSpan::Incremental { .. }) => {
+            Some(Unsupported::IncrementalExports)
+        }
         TableAsk::Replicas(_) => Some(Unsupported::GlobalTables),
         TableAsk::Annotate(change) if matches!(**change, Annotation::Insights { mode: Some(_), .. }) => {
             Some(Unsupported::ContributorInsights)
@@ -44,32 +46,38 @@ fn of_work(work: &Work) -> Option<Unsupported> {
 }
 
 /// Passes a plan through, unless its request needs a feature that is left out.
-pub fn check(request: Request<'_>, planned: Result<Plan, Error>) -> Result<Plan, Error> {
+pub fn check(node: &Node, request: Request<'_>, planned: Result<Plan, Error>) -> Result<Plan, Error> {
     let is_denied = matches!(planned, Err(Error::AccessDeniedException(_)));
-    match of_request(request).or_else(|| of_work(&planned.as_ref().ok()?.work)) {
+    let is_missing = |feature: &Unsupported| !(feature.is_archived() && node.settings.has_archive);
+    let of_plan = || of_work(&planned.as_ref().ok()?.work).filter(is_missing);
+    match of_request(request).filter(is_missing).or_else(of_plan) {
         Some(feature) if !is_denied => Err(Error::invalid(SpreadFault::Requested(feature))),
         Some(_) | None => planned,
     }
 }
 
-fn in_use(cluster: &Cluster) -> Option<Unsupported> {
+fn in_use(cluster: &Cluster, has_archive: bool) -> Option<Unsupported> {
     let catalog = cluster.latest_catalog();
     let tables = || catalog.after(None);
     let has_kinesis = tables()
         .flat_map(|table| &table.kinesis)
         .any(|known| known.status != KinesisStatus::Disabled);
-    let has_transfer = catalog
-        .transfers()
-        .iter()
-        .any(|job| !matches!(job.progress, Progress::Ended(_)));
+    let is_running = |is_export| {
+        let mut jobs = catalog.transfers().iter();
+        jobs.any(|job| (job.kind == TransferKind::Export) == is_export && !matches!(job.progress, Progress::Ended(_)))
+    };
     let has_partitions = cluster
         .layout()
         .iter()
         .any(|(_, partitions)| partitions.all().len() > 1);
     let uses = [
-        (!catalog.recoveries().is_empty(), Unsupported::PointInTimeRecovery),
-        (!catalog.backups().is_empty(), Unsupported::Backups),
-        (has_transfer, Unsupported::Transfers),
+        (
+            !has_archive && !catalog.recoveries().is_empty(),
+            Unsupported::PointInTimeRecovery,
+        ),
+        (!has_archive && !catalog.backups().is_empty(), Unsupported::Backups),
+        (!has_archive && is_running(true), Unsupported::Exports),
+        (is_running(false), Unsupported::Transfers),
         (
             tables().any(|table| table.global.is_some() || table.sync.is_some() || !table.owed.is_empty()),
             Unsupported::GlobalTables,
@@ -93,7 +101,7 @@ pub fn check_database(node: &Node, cluster: &Cluster) -> Result<(), Error> {
     }
     let version = cluster.latest_catalog().version();
     let cached = node.conflict.get().filter(|(checked, _)| *checked == version);
-    let conflict = cached.map_or_else(|| in_use(cluster), |(_, conflict)| conflict);
+    let conflict = cached.map_or_else(|| in_use(cluster, node.settings.has_archive), |(_, conflict)| conflict);
     let known = node.conflict.replace(Some((version, conflict)));
     let Some(feature) = conflict else { return Ok(()) };
     let error = Error::invalid(SpreadFault::InUse(feature));

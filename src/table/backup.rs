@@ -62,6 +62,11 @@ pub struct Backup {
 }
 
 impl Backup {
+    /// The name of the system backup of a deleted table.
+    pub fn system_name(table: &Table) -> Rc<str> {
+        format!("{}$DeletedTableBackup", table.name).into()
+    }
+
     /// The table that its rows are stored as: nobody can name it, and it has no indexes.
     pub fn rows_table(&self) -> Table {
         Table {

@@ -41,6 +41,15 @@ impl ExportWriter {
     pub fn start(cluster: &mut Cluster, id: TransferId) -> Option<Self> {
         let transfer = Rc::clone(cluster.catalog().transfer(id)?);
         let (table, rows) = jobs::take_export(cluster, id)?;
+        Some(ExportWriter::new(&transfer, table, rows))
+    }
+
+    /// Starts a full export whose rows are passed to [`ExportWriter::lines_of`].
+    pub fn without_rows(transfer: &Transfer, table: Rc<Table>) -> Self {
+        ExportWriter::new(transfer, table, ExportRows::Full(TableSnapshot::default()))
+    }
+
+    fn new(transfer: &Transfer, table: Rc<Table>, rows: ExportRows) -> Self {
         let input = tree::decode::<ExportTableToPointInTime<'_>>(&transfer.request).ok();
         let format = input.as_ref().and_then(|input| input.export_format);
         let content = match rows {
@@ -51,14 +60,24 @@ impl ExportWriter {
                 Content::Incremental(changes, view.unwrap_or(ExportViewType::NewAndOldImages))
             }
         };
-        Some(ExportWriter {
-            filter: plan_filter(&transfer, &table),
+        ExportWriter {
+            filter: plan_filter(transfer, &table),
             table,
             content,
             is_ion: format == Some(ExportFormat::Ion),
-            manifest: manifest(&transfer),
+            manifest: manifest(transfer),
             items: 0,
-        })
+        }
+    }
+
+    /// The lines of those rows that pass the filter.
+    pub fn lines_of(&mut self, rows: impl Iterator<Item = Row>) -> Vec<u8> {
+        let (filter, mut lines) = (self.filter.as_ref(), Vec::new());
+        for row in rows.filter(|row| filter.is_none_or(|filter| filter.matches(row))) {
+            write_row(&project(filter, &row), self.is_ion, &mut lines);
+            self.items += 1;
+        }
+        lines
     }
 
     /// The S3 key of the manifest.

@@ -3,11 +3,15 @@
 //! The host reads and writes the buckets. It takes a job with [`jobs::start_next`], moves its data through an [`ExportWriter`], an
 //! [`ImportReader`] or [`put_line`], and then finishes the job. It converts Ion and CSV input to DynamoDB JSON.
 
+mod archived_export;
+mod backup_requests;
 mod bulk;
 mod export;
 mod import;
 mod ion;
 
+pub use archived_export::LastImages;
+pub use backup_requests::{BackupRequests, BackupValue, Step};
 pub use bulk::put_line;
 pub use export::ExportWriter;
 pub use import::ImportReader;
@@ -38,7 +42,11 @@ pub fn add_processed_bytes(cluster: &Cluster, id: TransferId, bytes: u64) {
 pub fn finish(region: &mut Region, now: Time, id: TransferId, ending: Ending) {
     region.step(now);
     let at_ms = now.whole_ms();
-    jobs::finish(region.cluster_mut(), id, Ending { at_ms, ..ending });
+    let ending = Ending { at_ms, ..ending };
+    match region.shard.get().filter(|shard| shard.is_split()) {
+        Some(shard) => shard.end_export(id, ending),
+        None => jobs::finish(region.cluster_mut(), id, ending),
+    }
 }
 
 /// A catalogue to plan requests against a table that the region does not have: an exported one may be deleted, an imported one not

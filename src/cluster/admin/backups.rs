@@ -9,7 +9,7 @@ use crate::features::Feature;
 use crate::replica::State;
 use crate::request::plan::{Outcome, RecoveryChange, RecoveryState, Restore, RestoreSource};
 use crate::table::{
-    Backup, BackupId, BackupKind, Counts, RECOVERY_DAYS, Recovery, Second, Table, TableId, TableStatistics,
+    Backup, BackupId, BackupKind, Catalog, Counts, RECOVERY_DAYS, Recovery, Second, Table, TableId, TableStatistics,
     TableStatus, settled,
 };
 use crate::time::{Span, Time};
@@ -103,7 +103,7 @@ impl Admin {
         out.send(ActorId::Router, ControlMessage::Backups { request, outcome });
     }
 
-    pub(super) fn forget_backup(&mut self, rows: TableId, out: &mut Output<'_>) {
+    pub(in crate::cluster) fn forget_backup(&mut self, rows: TableId, out: &mut Output<'_>) {
         Feature::Backups.assert_built();
         if self.catalog.remove_backup(rows).is_some() {
             out.effects.push(Effect::Backup(BackupEffect::Delete(rows)));
@@ -122,7 +122,7 @@ impl Admin {
         out.effects.push(Effect::Backup(BackupEffect::Create(Box::new(BackUp {
             request: None,
             table: Rc::clone(table),
-            name: format!("{}$DeletedTableBackup", table.name).into(),
+            name: Backup::system_name(table),
             kind: BackupKind::System,
         }))));
         self.switch_recovery(table.id, None, out);
@@ -205,7 +205,7 @@ impl Admin {
     #[inline(never)]
     pub(super) fn restore_from(&mut self, request: RequestId, mut restore: Restore, out: &mut Output<'_>) {
         Feature::Backups.assert_built();
-        if let Err(error) = self.resolve_source(&mut restore.source, out.runtime.now()) {
+        if let Err(error) = resolve_source(&self.catalog, &mut restore.source, out.runtime.now()) {
             return out.fail(request, error);
         }
         if self.catalog.get(restore.spec.name.as_str()).is_some() {
@@ -214,37 +214,6 @@ impl Admin {
         }
         out.effects
             .push(Effect::Backup(BackupEffect::Restore(request, Box::new(restore))));
-    }
-
-    /// Checks that a source can be restored now, and replaces "the latest restorable time" with that second.
-    pub(in crate::cluster) fn resolve_source(&self, source: &mut RestoreSource, now: Time) -> Result<(), Error> {
-        match source {
-            RestoreSource::Copy(..) => {}
-            RestoreSource::Backup(backup) => {
-                if self.catalog.backup(&backup.table.name, backup.id).is_none() {
-                    let arn = backup.id.to_string();
-                    return Err(Error::BackupNotFoundException(NoBackup::Absent { arn }));
-                }
-            }
-            RestoreSource::Table(table, second) => {
-                let Some(recovery) = self.catalog.recovery(table.id) else {
-                    let table = table.name.to_string();
-                    return Err(Error::PointInTimeRecoveryUnavailableException(NoBackup::RecoveryOff {
-                        table,
-                    }));
-                };
-                let window = recovery.window(now.whole_ms());
-                let asked = *second.get_or_insert(window.latest);
-                if !(window.earliest..=window.latest).contains(&asked) {
-                    return Err(Error::InvalidRestoreTimeException(NoBackup::Time {
-                        asked: Second(asked).to_string(),
-                        earliest: Second(window.earliest).to_string(),
-                        latest: Second(window.latest).to_string(),
-                    }));
-                }
-            }
-        }
-        Ok(())
     }
 
     /// The table that a restore makes, before anything of it is there.
@@ -303,6 +272,37 @@ impl Admin {
             self.warm_up(id, out);
         }
     }
+}
+
+/// Checks that a source can be restored now, and replaces "the latest restorable time" with that second.
+pub fn resolve_source(catalog: &Catalog, source: &mut RestoreSource, now: Time) -> Result<(), Error> {
+    match source {
+        RestoreSource::Copy(..) => {}
+        RestoreSource::Backup(backup) => {
+            if catalog.backup(&backup.table.name, backup.id).is_none() {
+                let arn = backup.id.to_string();
+                return Err(Error::BackupNotFoundException(NoBackup::Absent { arn }));
+            }
+        }
+        RestoreSource::Table(table, second) => {
+            let Some(recovery) = catalog.recovery(table.id) else {
+                let table = table.name.to_string();
+                return Err(Error::PointInTimeRecoveryUnavailableException(NoBackup::RecoveryOff {
+                    table,
+                }));
+            };
+            let window = recovery.window(now.whole_ms());
+            let asked = *second.get_or_insert(window.latest);
+            if !(window.earliest..=window.latest).contains(&asked) {
+                return Err(Error::InvalidRestoreTimeException(NoBackup::Time {
+                    asked: Second(asked).to_string(),
+                    earliest: Second(window.earliest).to_string(),
+                    latest: Second(window.latest).to_string(),
+                }));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn unavailable(table: &Table) -> Error {

@@ -29,6 +29,7 @@ mod tables;
 mod transfers;
 
 pub use backups::BackUp;
+pub(super) use backups::resolve_source;
 pub(super) use output::Output;
 pub use output::{BackupEffect, Effect};
 pub use transfers::Exported;

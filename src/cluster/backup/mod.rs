@@ -3,6 +3,7 @@
 //! The admin actor validates requests and keeps the definitions; [`BackupStore`] holds the rows, as [`TableSnapshot`]s. So a backup costs a
 //! pointer per partition, and later the space of the rows that have changed since. Restoring one is as cheap.
 
+pub mod archived;
 pub mod jobs;
 mod net_changes;
 mod pitr;
@@ -12,7 +13,7 @@ pub use net_changes::{NetChange, NetChanges};
 pub use pitr::{PitrHistory, UndoBatch};
 pub use store::{BackupStore, ExportRows};
 
-use super::admin::BackupEffect;
+use super::admin::{BackupEffect, resolve_source};
 use super::{Cluster, TableBuilder};
 use crate::error::Error;
 use crate::features::Feature;
@@ -85,7 +86,7 @@ pub(super) fn close_second(cluster: &mut Cluster) {
 /// # Errors
 /// The service's error if the source cannot be restored.
 pub fn source_rows(cluster: &mut Cluster, source: &mut RestoreSource) -> Result<TableSnapshot, Error> {
-    cluster.admin.resolve_source(source, cluster.now())?;
+    resolve_source(cluster.latest_catalog(), source, cluster.now())?;
     Ok(with_store(cluster, |store, cluster| store.restore_source(cluster, source)).unwrap_or_default())
 }
 

@@ -247,6 +247,7 @@ impl<'a> Host<'a> {
             address: format!("object {number}"),
             entropy: self.network.dice.below(1 << 53),
             is_salvaging: false,
+            has_archive: false,
         };
         let (region, state) = (
             &mut object.node.database.region,
