@@ -5,6 +5,7 @@ export { openBucket } from './bucket.js';
 export { listArchives } from './discovery.js';
 export { ignoreDamage } from './errors.js';
 export { prepareRestore } from './local-restore.js';
+export { ArchiveOperation } from './operations.js';
 export { restoresOf } from './restores.js';
 export { erase, eraseShard, prune } from './retention.js';
 export { deleteArchived, Shipper } from './shipper.js';

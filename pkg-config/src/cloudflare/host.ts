@@ -166,7 +166,7 @@ export class ObjectHost {
       if (spread === undefined) return settings;
       const conflict = conflictOf(settings);
       if (conflict !== undefined) throw conflict;
-      return { ...settings, spread: spread.engineOption };
+      return { ...settings, spread: () => ({ ...spread.engineOption(), hasArchive: settings.archive !== undefined }) };
     };
     this.#settings = settingsFrom(options);
     this.#template = template;

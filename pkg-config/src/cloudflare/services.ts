@@ -3,11 +3,12 @@
 import type { Session } from '../engine/session.js';
 import { NEVER } from './alarm.js';
 import type { ObjectArchive } from './archive/object-archive.js';
+import { objectBackups } from './archive/object-backups.js';
 import { ObjectRestores } from './restore.js';
 import type { ObjectService, OperationHandler, ServiceHost } from './service.js';
 
 function createServices(host: ServiceHost, archive: ObjectArchive): ObjectService[] {
-  return [...archive.services, new ObjectRestores(host)];
+  return [...archive.services, new ObjectRestores(host), objectBackups(host, archive)];
 }
 
 export class Services {

@@ -50,6 +50,7 @@ import { inheritedOptions, sharedOptions } from '../tabs/options.js';
 import type { TemplateTable } from '../template/create.js';
 import type { Parameters } from '../template/open-names.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
+import { runLocalBackups } from './backups.js';
 import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
 import { lazyModule } from './lazy-modules.js';
 import { compact, type SalvageReport, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
@@ -143,6 +144,7 @@ export class Snowglobe {
     backend.onSession((session) => {
       watchJobs(session);
       if (!isCore) runTransfers(session, settings.buckets);
+      if (!isCore) runLocalBackups(session, settings);
     });
     opened.onRewind?.(() => this.streams.rewind());
     const { versionChange = new VersionChangeSignal() } = opened;

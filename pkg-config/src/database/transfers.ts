@@ -1,6 +1,18 @@
 import type { Session } from '../engine/session.js';
 import type { BucketsOption } from '../storage/bucket.js';
+import type { TransferHost } from '../transfers/host.js';
 import { lazyModule } from './lazy-modules.js';
+
+export const transferHost = (session: Session, buckets: BucketsOption): TransferHost => ({
+  use: (use) => session.use(use),
+  useLoaded: (use) => session.useLoaded(use),
+  change: (change) => session.change(change),
+  putLine: (id, line) => session.putLine(id, line),
+  whenReserved: () => session.persistence?.whenReserved?.(),
+  now: () => session.clock.now(),
+  isOpen: () => session.isOpen,
+  buckets,
+});
 
 /** Runs the exports, imports and bulk operations that a session's engine starts. */
 export function runTransfers(session: Session, buckets: BucketsOption): void {
@@ -11,16 +23,7 @@ export function runTransfers(session: Session, buckets: BucketsOption): void {
     await session.whenRecovered();
     runTransfers(session, buckets);
     if (!session.isOpen) return;
-    await beginTransfers({
-      use: (use) => session.use(use),
-      useLoaded: (use) => session.useLoaded(use),
-      change: (change) => session.change(change),
-      putLine: (id, line) => session.putLine(id, line),
-      whenReserved: () => session.persistence?.whenReserved?.(),
-      now: () => session.clock.now(),
-      isOpen: () => session.isOpen,
-      buckets,
-    });
+    await beginTransfers(transferHost(session, buckets));
   };
   session.onTransfer = () => {
     session.onTransfer = undefined;

@@ -18,6 +18,7 @@ export const Flag = {
   Shard: 16,
   Holding: 32,
   NeedsCleanup: 64,
+  BackupJob: 256,
 } as const;
 
 /** One database inside the module. Times are epoch milliseconds. */

@@ -173,6 +173,8 @@ export class Session extends Backend implements EncodedResponse {
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
   onTransfer: (() => void) | undefined;
+  /** Called when a backup job waits for the host. */
+  onBackupJob: (() => void) | undefined;
   /** Called when the engine has trapped. */
   onFailure: ((failure: Error) => void) | undefined;
   /** Called by {@link isOpen}, so that the session of an engine that was evicted without notice is superseded in time. */
@@ -500,6 +502,11 @@ export class Session extends Backend implements EncodedResponse {
     return result;
   }
 
+  /** Reports the result of the host's work. It never throws, and also works while the session drains. */
+  completeWith(report: (engine: Engine) => void): void {
+    this.resume(() => report(this.engine));
+  }
+
   eventLog(after: number): EventLog {
     return this.hasFailed ? { noted: after, notes: [] } : (this.engine.trace(after) as EventLog);
   }
@@ -729,6 +736,7 @@ export class Session extends Backend implements EncodedResponse {
     this.isHolding = (flags & Flag.Holding) !== 0;
     if (this.isHolding) this.persistence?.wake?.();
     if ((flags & Flag.NeedsCleanup) !== 0) void this.persistence?.cleanUp?.();
+    if ((flags & Flag.BackupJob) !== 0) this.onBackupJob?.();
   }
 
   /** Resolves after the next event that is due. */

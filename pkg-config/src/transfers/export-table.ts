@@ -1,6 +1,7 @@
 // ExportTableToPointInTime: compresses the engine's lines, and writes the data files and manifests in AWS's layout.
 import { md5 } from '@noble/hashes/legacy.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
+import type { ExportSource } from '../engine/backup-jobs.js';
 import type { ExportLines } from '../engine/engine.js';
 import { gzip } from '../formats/compression.js';
 import type { Bucket } from '../storage/bucket.js';
@@ -20,15 +21,20 @@ export interface ExportResult {
 
 const encoder = new TextEncoder();
 
+function localSource(host: TransferHost, id: string): ExportSource {
+  const lines = host.use((engine) => engine.startExport(id));
+  if (lines === undefined) throw new Error('The export has already started');
+  return { lines, nextPiece: () => host.useLoaded(() => lines.nextPiece()) };
+}
+
 export async function exportTable(
   host: TransferHost,
   id: string,
   job: Serialized<ExportDescription>,
   bucket: Bucket,
+  { lines, nextPiece }: ExportSource = localSource(host, id),
 ): Promise<ExportResult> {
   const { use } = host;
-  const lines = use((engine) => engine.startExport(id));
-  if (lines === undefined) throw new Error('The export has already started');
   const manifest = use(() => lines.manifest());
   const root = manifest.slice(0, manifest.lastIndexOf('/'));
   const isIncremental = job.ExportType === 'INCREMENTAL_EXPORT';
@@ -44,7 +50,7 @@ export async function exportTable(
       let read = 0;
       const chunks = async function* (): AsyncGenerator<Uint8Array> {
         while (read < FILE_BYTES) {
-          const chunk = await host.useLoaded(() => lines.nextPiece());
+          const chunk = await nextPiece();
           isDone = chunk.length === 0;
           if (isDone) return;
           read += chunk.length;

@@ -1,9 +1,10 @@
 // Runs exports, imports and bulk operations. The engine produces and consumes lines; this module does the I/O. It is loaded on first use.
 
+import type { ExportJob, ExportSource } from '../engine/backup-jobs.js';
 import { type Bucket, type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { BulkOperationDescription, ExportDescription, ImportTableDescription } from '../types/api.js';
 import { putObjects } from './bulk-put.js';
-import { exportTable } from './export-table.js';
+import { type ExportResult, exportTable } from './export-table.js';
 import { failureOf, noSuchBucket } from './failure.js';
 import { FolderBucket } from './folder-bucket.js';
 import type { Serialized, TransferHost } from './host.js';
@@ -29,11 +30,17 @@ interface Job {
   readonly BulkOperationDescription?: Serialized<BulkOperationDescription>;
 }
 
-async function runJob(host: TransferHost, id: string, job: Job): Promise<void> {
+type ReadExport = (write: (source?: ExportSource) => Promise<ExportResult>) => Promise<ExportResult>;
+
+/** Runs an export whose rows are not in the engine. */
+export const runExport = (host: TransferHost, { id, description }: ExportJob, read: ReadExport): Promise<void> =>
+  runJob(host, id, JSON.parse(description), read);
+
+async function runJob(host: TransferHost, id: string, job: Job, read: ReadExport = (write) => write()): Promise<void> {
   try {
     if (job.ExportDescription !== undefined) {
       const bucket = await openBucket(host.buckets, job.ExportDescription.S3Bucket as string);
-      const done = await exportTable(host, id, job.ExportDescription, bucket);
+      const done = await read((source) => exportTable(host, id, job.ExportDescription!, bucket, source));
       host.change((engine) => engine.endTransfer(id, engine.now(), done.items, 0, done.billedBytes, []));
     } else if (job.BulkOperationDescription !== undefined) {
       await bulkPut(host, id, job.BulkOperationDescription);
@@ -41,7 +48,7 @@ async function runJob(host: TransferHost, id: string, job: Job): Promise<void> {
       await importTable(host, id, job.ImportTableDescription);
     }
   } catch (error) {
-    // The job is marked as failed when the database is reopened.
+    // The job is marked as failed, or repeated from the archive, when the database is reopened.
     if (!host.isOpen()) return;
     const { code, message } = failureOf(error);
     host.change((engine) => engine.endTransfer(id, engine.now(), 0, 0, 0, [code, message]));
