@@ -3,17 +3,19 @@
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
+import { mapBucket, pitr } from '../js/archive/operations-support.mjs';
 import { time } from '../js/cloudflare/simulated-object.mjs';
-import { INDEXED, PLAIN, range, Shop } from '../js/cloudflare/spread-support.mjs';
+import { INDEXED, PLAIN, range, Shop, TableName } from '../js/cloudflare/spread-support.mjs';
 
 const fileOf = (name) => new URL(`${name}.json`, import.meta.url);
 export const FIXTURE_IDS = range(0, 30);
 
 /** Gives the objects of a namespace the stored values of a fixture. */
 export async function loadFixture(shop, fixture) {
-  const { now, objects } = JSON.parse(await readFile(fileOf(fixture), 'utf8'));
+  const { now, objects, bucket = {} } = JSON.parse(await readFile(fileOf(fixture), 'utf8'));
   time.now = Math.max(time.now, now);
   const decoded = ([key, value]) => [key, value.plain ?? new Uint8Array(Buffer.from(value, 'base64'))];
+  for (const entry of Object.entries(bucket)) shop.bucket.values.set(...decoded(entry));
   for (const [name, { alarm, values }] of Object.entries(objects)) {
     shop.object(name).disk = {
       values: new Map(Object.entries(values).map(decoded)),
@@ -51,9 +53,25 @@ async function rolledBack() {
   return shop;
 }
 
+/** A backup and PITR history from before the first split, a later backup, and an unfinished export. */
+async function withBackups() {
+  const [bucket, exports] = [mapBucket(), mapBucket()];
+  const shop = new Shop({ template: { ...PLAIN, ...pitr(true) }, splitBytes: undefined, options: {} });
+  await shop.put(FIXTURE_IDS, { version: 1 });
+  await shop.wait(shop.db.createBackup({ TableName, BackupName: 'local' }));
+  await shop.root.advance(60_000);
+  await shop.deploy({ splitBytes: 6_000, options: { archive: { storage: bucket }, buckets: { exports } } });
+  await shop.put(FIXTURE_IDS, { version: 2 });
+  await shop.settledShards();
+  const { BackupArn } = (await shop.wait(shop.db.createBackup({ TableName, BackupName: 'archived' }))).BackupDetails;
+  exports.before = () => new Promise(() => {});
+  await shop.wait(shop.db.exportTableToPointInTime({ TableArn: BackupArn.split('/backup/')[0], S3Bucket: 'exports' }));
+  return Object.assign(shop, { bucket });
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const name = process.argv[2];
-  const shop = await { 'spread-v10': unfinishedWork, 'spread-revisions': rolledBack }[name]();
+  const shop = await { 'spread-v10': unfinishedWork, 'spread-revisions': rolledBack, 'spread-backups': withBackups }[name]();
   const encoded = ([key, value]) => [
     key,
     value instanceof Uint8Array ? Buffer.from(value).toString('base64') : { plain: value },
@@ -63,5 +81,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     { alarm: disk.alarm?.time, values: Object.fromEntries([...disk.values].map(encoded)) },
   ];
   const objects = Object.fromEntries(shop.stored.map(stored));
-  await writeFile(fileOf(name), `${JSON.stringify({ now: time.now, objects }, undefined, 2)}\n`, { flag: 'wx' });
+  const bucket = shop.bucket && Object.fromEntries([...shop.bucket.values].map(encoded));
+  await writeFile(fileOf(name), `${JSON.stringify({ now: time.now, objects, bucket }, undefined, 2)}\n`, { flag: 'wx' });
 }

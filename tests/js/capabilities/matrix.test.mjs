@@ -22,7 +22,7 @@ const RESETS = { browser: 'reset on failover', object: 'reset on eviction', ...i
 
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
-  backups: ['[Backups, PITR](backups.md)'],
+  backups: ['[Backups, PITR](backups.md)', { spread: 'unless it has an [`archive`](backups.md#with-an-archive)' }],
   archive: ['[Archive in a bucket](archive.md)'],
   snapshots: ['[Snapshots](storage.md#snapshots), forks'],
   salvage: ['[Salvage](storage.md#salvage)', { core: 'use the CLI' }],
@@ -42,7 +42,10 @@ const ROWS = {
   partiql: ['PartiQL'],
   vectors: ['Vector indexes'],
   access: ['[Access keys, resource policies](access.md)'],
-  transfers: ['[S3 export; import, in memory](moving-data.md#s3-import-and-export)', inStores('unless others write')],
+  transfers: [
+    '[S3 export; import, in memory](moving-data.md#s3-import-and-export)',
+    { spread: 'except full exports with `archive`', ...inStores('unless others write') },
+  ],
   regions: ['[Global tables](regions.md), in memory', { browser: 'in one tab', ...inStores('with one owner') }],
   kinesis: ['Kinesis destinations', { worker: 'without handlers' }],
   metrics: ['[Metrics](metrics.md), Contributor Insights', RESETS],

@@ -10,7 +10,7 @@ const SPLIT_BYTES = Number(process.env.SPLIT_BYTES ?? 65_536);
 const FILES =
   process.env.FILES ?? 'control-plane|index|query|scan|statements|transactions|vectors|order|libraries|capacity.txt|reads.txt';
 
-const TRANSFERS = /A database with static spread does not support S3 exports, imports/;
+const TRANSFERS = /A database with static spread does not support S3 (exports|imports)/;
 /** The tests of features that a spread database rejects. */
 const REJECTED = {
   'an export has the ExportType that was sent, and a token continues only its own kind of list': TRANSFERS,

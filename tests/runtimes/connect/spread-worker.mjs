@@ -1,6 +1,7 @@
 // Runs the tests of spread.test.mjs inside workerd, and serves its databases over HTTP.
 
 import { env } from 'cloudflare:workers';
+import { R2Storage } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { runTests } from './node-test.mjs';
 import { observed, presplit, untilIdle } from './shards.mjs';
@@ -19,7 +20,16 @@ export class Guarded extends observed(SnowglobeObject) {
   }
 }
 
+export class Archived extends observed(SnowglobeObject) {
+  static spread = { binding: 'ARCHIVED', splitBytes: 16_384 };
+
+  options() {
+    return { archive: { storage: new R2Storage(env.ARCHIVE) }, buckets: { exports: new R2Storage(env.EXPORTS) } };
+  }
+}
+
 const FILES = {
+  backups: () => import('./spread-backups.mjs'),
   differential: () => import('./spread-differential.mjs'),
   routing: () => import('./spread-routing.mjs'),
   transfers: () => import('./spread-transfers.mjs'),

@@ -18,8 +18,8 @@ const SEEDS = Number(process.env.SEEDS ?? 1);
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('spread-worker.mjs')], plugins: [nodeTest] });
-  const options = { compatibilityFlags: ['nodejs_compat'], bindings: { SEEDS } };
-  workerd = startWorkerd(worker(modules, ['Single', 'Spread', 'Guarded'], options));
+  const options = { compatibilityFlags: ['nodejs_compat'], bindings: { SEEDS }, r2Buckets: ['ARCHIVE', 'EXPORTS'] };
+  workerd = startWorkerd(worker(modules, ['Single', 'Spread', 'Guarded', 'Archived'], options));
 });
 after(() => workerd.dispose());
 
@@ -27,6 +27,7 @@ const get = (path) => workerd.dispatchFetch(`http://worker/${path}`);
 
 test('routing', (t) => report(t, get('tests/routing')));
 test('a spread database responds as a single one', (t) => report(t, get('tests/differential')));
+test('backups and exports on the archive', (t) => report(t, get('tests/backups')));
 test('transfers during splits and resets', (t) => report(t, get('tests/transfers')));
 
 test('copy moves all data into and out of a spread database, and export writes it', async (t) => {
