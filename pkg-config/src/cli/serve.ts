@@ -15,6 +15,7 @@ import { SeparateDatabases } from './serve/separate-databases.js';
 
 /** Below the 30 seconds after which Kubernetes and ECS kill a container. */
 const FLUSH_MS = 20_000;
+const EXIT_MS = 500;
 
 /** `args` include the word `serve`, which may follow its options. Returns without serving for --help and --version. */
 export async function serveDatabase(args: string[]): Promise<'help' | 'version' | undefined> {
@@ -28,6 +29,8 @@ export async function serveDatabase(args: string[]): Promise<'help' | 'version' 
     await databases.flushArchive();
   } finally {
     await databases.close();
+    // An abandoned upload to a bucket that hangs would keep the process alive for minutes.
+    if (command.archive !== undefined) setTimeout(() => process.exit(), EXIT_MS).unref();
   }
   return undefined;
 }

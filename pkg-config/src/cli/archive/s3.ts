@@ -24,8 +24,15 @@ export async function openS3(location: string): Promise<StorageAdapter> {
   });
   const storage = new S3Storage({
     url: bucketUrl(bucket, region, endpoint),
-    fetch: async (url, init) =>
-      fetch(url, { ...init, headers: await signS3(await credentials(), region, new URL(url), init), redirect: 'manual' }),
+    async fetch(target, init) {
+      const url = new URL(target);
+      const headers = await signS3(await credentials(), region, url, init);
+      return fetch(url, { ...init, headers, redirect: 'manual' }).catch((error: Error) => {
+        // Node's own message is only "fetch failed".
+        const { message, code } = (error.cause ?? error) as NodeJS.ErrnoException;
+        throw new Error(`no response from ${url.origin}: ${message || code}`, { cause: error });
+      });
+    },
   });
   return prefix === '' ? storage : withPrefix(storage, `${prefix}/`);
 }
