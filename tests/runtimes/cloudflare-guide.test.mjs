@@ -23,6 +23,10 @@ let app;
 before(async () => {
   app = await cloudflareProject();
   await app.write(files);
+  for (const name of ['archive', 'recovery']) {
+    const [, file, text] = /^```ts (\S+)\n([\s\S]*?)^```$/m.exec(await read(name));
+    await app.write({ [file]: text });
+  }
 });
 after(() => app.remove());
 
@@ -70,6 +74,26 @@ test("every block is a file, and compiles with Cloudflare's types", async () => 
     'page.json': JSON.stringify({ compilerOptions: { ...compilerOptions, lib: ['ES2022', 'DOM'] }, files: ['page.ts'] }),
   });
   await app.shell('wrangler types; tsc -p workers.json; tsc -p page.json');
+});
+
+test('the examples of the archive and of recovery restore a tenant', { timeout }, async () => {
+  await app.write({
+    'recovery.js': `import { connect } from 'snowglobe/cloudflare';
+      import { recover } from './src/recover';
+      import { orders } from './src/tables';
+      export { Shop } from './src/archived';
+      export default {
+        async fetch(request, { SHOP }) {
+          await connect(SHOP, 'acme').createTable({ ...orders, TimeToLiveSpecification: undefined });
+          await connect(SHOP, 'acme').flushArchive();
+          await recover(SHOP, 'acme', 'copy');
+          return Response.json((await connect(SHOP, 'copy').listTables({})).TableNames);
+        },
+      };`,
+  });
+  await withWorker('recovery.js', { r2Buckets: ['ARCHIVE'] }, async ({ origin }) => {
+    assert.equal(await (await fetch(origin)).text(), '["Orders"]');
+  });
 });
 
 test('setup: the Worker stores an order, until destroy()', () =>
