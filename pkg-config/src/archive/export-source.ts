@@ -7,6 +7,9 @@ import type { RestorePoint } from './discovery.js';
 import { withRetries } from './restores.js';
 import { ROOT_SHARD } from './types.js';
 
+/** A file is in memory twice before it is written, and an isolate has 128 MB. */
+const FILE_BYTES = 8 << 20;
+
 export interface TablePoint extends RestorePoint {
   /** Set if the table is read from the PITR history inside the base of the cut. */
   readonly history?: { readonly second: number };
@@ -60,7 +63,11 @@ export async function readExport<Result>(
     const { definitions } = await select({ table, ...history });
     const lines = session.use((engine) => (engine as BackupEngine).startArchivedExport(id, definitions)!);
     const content = chunks(lines);
-    return await write({ lines, nextPiece: async () => (await content.next()).value ?? new Uint8Array(0) });
+    return await write({
+      lines,
+      fileBytes: FILE_BYTES,
+      nextPiece: async () => (await content.next()).value ?? new Uint8Array(0),
+    });
   } catch (error) {
     throw await archive.explain(error);
   } finally {

@@ -140,9 +140,11 @@ export class ArchiveOperation {
     const { TableId, ExportTime, StartTime } = JSON.parse(job.description).ExportDescription;
     const time = Math.min(Math.floor(ExportTime) * 1000 + 999, Math.round(StartTime * 1000));
     const mayRetry = (error: unknown): boolean => this.#session.isOpen && !isInvalidRestoreTime(error);
-    return this.#host.runExport(job, async (write) =>
-      readExport(this.#session, job.id, TableId, await withRetries(() => this.#pointAt(time), mayRetry), write),
-    );
+    return this.#host.runExport(job, async (write) => {
+      // It may be the cause of the restarts.
+      if (this.#session.time() > StartTime * 1000 + DAY_MS) throw new Error('The export has not finished within 24 hours');
+      return readExport(this.#session, job.id, TableId, await withRetries(() => this.#pointAt(time), mayRetry), write);
+    });
   }
 
   async #upload(job: UploadJob): Promise<void> {

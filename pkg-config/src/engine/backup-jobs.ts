@@ -74,6 +74,8 @@ export interface ImageSelector {
 /** The content of an export. Its consumer frees `lines`. */
 export interface ExportSource {
   readonly lines: ExportLines;
+  /** The approximate size of a data file before compression. */
+  readonly fileBytes: number;
   /** Empty after the last. */
   nextPiece(): Promise<Uint8Array>;
 }

@@ -24,7 +24,7 @@ const encoder = new TextEncoder();
 function localSource(host: TransferHost, id: string): ExportSource {
   const lines = host.use((engine) => engine.startExport(id));
   if (lines === undefined) throw new Error('The export has already started');
-  return { lines, nextPiece: () => host.useLoaded(() => lines.nextPiece()) };
+  return { lines, fileBytes: FILE_BYTES, nextPiece: () => host.useLoaded(() => lines.nextPiece()) };
 }
 
 export async function exportTable(
@@ -32,7 +32,7 @@ export async function exportTable(
   id: string,
   job: Serialized<ExportDescription>,
   bucket: Bucket,
-  { lines, nextPiece }: ExportSource = localSource(host, id),
+  { lines, fileBytes, nextPiece }: ExportSource = localSource(host, id),
 ): Promise<ExportResult> {
   const { use } = host;
   const manifest = use(() => lines.manifest());
@@ -49,7 +49,7 @@ export async function exportTable(
       const before = use(() => lines.items());
       let read = 0;
       const chunks = async function* (): AsyncGenerator<Uint8Array> {
-        while (read < FILE_BYTES) {
+        while (read < fileBytes) {
           const chunk = await nextPiece();
           isDone = chunk.length === 0;
           if (isDone) return;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FIXTURE_IDS, loadFixture } from '../../released/spread.mjs';
 import { time } from '../cloudflare/simulated-object.mjs';
-import { INDEXED, itemOf, range, Shop, TableName } from '../cloudflare/spread-support.mjs';
+import { INDEXED, itemOf, PLAIN, range, Shop, TableName } from '../cloudflare/spread-support.mjs';
 import { endedExport, exportedLines, mapBucket, pitr, restoredItems } from './operations-support.mjs';
 
 const SPLIT_BYTES = 12_000;
@@ -235,6 +235,33 @@ test('with PITR in the template, an export and a restore finish after resets, wi
   assert.deepEqual(await shop.items({ TableName: 'Restored' }), ITEMS);
   assert.equal(exportedLines(shop.exports, await endedExport(shop, started)).length, IDS.length);
   assert.deepEqual(shop.exceeded, []);
+});
+
+test('an export of many pieces has the last image of each item once', async () => {
+  const shop = archivedShop({ template: { ...PLAIN, ...pitr(true), StreamSpecification: undefined }, splitBytes: 7 << 20 });
+  const text = 'x'.repeat(250_000);
+  await shop.put(IDS, { text, version: 1 });
+  assert.equal((await shop.settledShards()).length, 2);
+  await shop.put(range(0, 20), { text, version: 2 });
+  await shop.wait(shop.doc.delete({ TableName, Key: { id: 0 } }));
+  const lines = exportedLines(shop.exports, await endedExport(shop, await startExport(shop)));
+  const versions = lines.map((line) => JSON.parse(line).Item).map(({ id, version }) => `${id.N} ${version.N}`);
+  assert.deepEqual(
+    versions.sort(),
+    IDS.slice(1)
+      .map((id) => `${id} ${id < 20 ? 2 : 1}`)
+      .sort(),
+  );
+  assert.equal([...shop.exports.values.keys()].filter((key) => key.endsWith('.gz')).length, 2);
+});
+
+test('an export that is interrupted after a day fails', async () => {
+  const shop = await splitShop({ template: WITH_PITR });
+  shop.exports.before = () => new Promise(() => {});
+  const started = await startExport(shop);
+  time.now += 25 * 60 * MINUTE;
+  await shop.deploy();
+  assert.match((await endedExport(shop, started)).FailureMessage, /24 hours/);
 });
 
 test('failures name their cause, and change nothing', async (t) => {
