@@ -22,7 +22,7 @@ const directory = await mkdtemp(join(tmpdir(), 'snowglobe-drill-'));
 const modules = await bundle({ entryPoints: [here('../workerd/archived-bank.mjs')] });
 const start = () =>
   startWorkerd({
-    ...worker(modules, ['Bank'], { r2Buckets: ['BUCKET'], bindings: { KEY }, compatibilityFlags: ['nodejs_compat'] }),
+    ...worker(modules, ['Bank', 'Plain'], { r2Buckets: ['BUCKET'], bindings: { KEY }, compatibilityFlags: ['nodejs_compat'] }),
     durableObjectsPersist: join(directory, 'objects'),
     r2Persist: join(directory, 'r2'),
   });
@@ -136,4 +136,15 @@ test("destroy({ archive: 'delete' }) erases the archive of that database alone",
   await send('earlier', 'destroy', { archive: 'delete' });
   assert.deepEqual(await keysOf('earlier'), []);
   assert.notDeepEqual(await keysOf('bank'), []);
+});
+
+test('Snowglobe.open() on a DurableObjectStorage uploads after its response', { timeout: TIMEOUT_MS }, async () => {
+  await send('plain', 'putPlain', accountOf(0));
+  const archive = { storage: new R2Storage(await workerd.getR2Bucket('BUCKET')) };
+  let books;
+  do {
+    const db = await Snowglobe.restore({ archive, from: 'plain' });
+    books = await readBooks(db.documentClient()).finally(() => db.close());
+  } while (books.accounts.length === 0);
+  audit(books, 1);
 });

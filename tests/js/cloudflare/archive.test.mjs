@@ -203,6 +203,23 @@ test('an archive that is added to a spread database reaches the shards that slee
   await assert.rejects(restoredIds(shop, before - DAY_MS), { name: 'InvalidRestoreTimeException' });
 });
 
+test('the shards keep one incarnation if the root loses the progress of its uploads', async () => {
+  const shop = await shopOf();
+  assert.ok(shop.root.disk.values.delete('snowglobe/archive'));
+  await shop.put(range(40, 50));
+  await shop.wait(shop.db.flushArchive());
+  assert.deepEqual(await restoredIds(shop), range(0, 50));
+});
+
+test('the daily run makes sleeping shards fill a bucket that was emptied', async () => {
+  const shop = await shopOf({ splitBytes: 2_000 });
+  await shop.root.advance(4 * DAY_MS);
+  shop.bucket.values.clear();
+  await shop.put([40]);
+  await shop.untilAsleep();
+  assert.deepEqual(await restoredIds(shop), range(0, 41));
+});
+
 for (const isReported of [true, false]) {
   test(`the archive of an abandoned child is deleted, ${isReported ? 'on its report' : 'by retention'}`, async () => {
     const shop = new ArchivedShop({ template });

@@ -1,6 +1,7 @@
 // The Worker of recovery-drill.test.mjs: a spread, encrypted database with an archive in R2.
 
-import { R2Storage } from 'snowglobe';
+import { DurableObject } from 'cloudflare:workers';
+import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { TEMPLATE } from '../../support/ledger.mjs';
 
@@ -23,7 +24,19 @@ export class Bank extends SnowglobeObject {
   }
 }
 
-const methodsOf = ({ BANK }, name) => ({
+/** Without `SnowglobeObject`, a timer runs the uploads. */
+export class Plain extends DurableObject {
+  async put(name, Item) {
+    const archive = { storage: new R2Storage(this.env.BUCKET), intervalMs: 200 };
+    this.db = await Snowglobe.open({ name, storage: new DurableObjectStorage(this.ctx.storage), archive });
+    await this.db.createFrom(TEMPLATE);
+    await this.db.flushArchive();
+    await this.db.documentClient().put({ TableName: 'Accounts', Item });
+  }
+}
+
+const methodsOf = ({ BANK, PLAIN }, name) => ({
+  putPlain: (item) => PLAIN.getByName(name).put(name, item),
   id: () => `${BANK.idFromName(name)}`,
   db: (method, ...args) => connect(BANK, name)[method](...args),
   doc: (method, input) => connect(BANK, name).documentClient()[method](input),

@@ -126,6 +126,8 @@ export class Upkeep implements ObjectService {
   async #prune(archive: Archive): Promise<void> {
     const { host } = this;
     const now = host.instance().database.backend.clock.now();
+    // A sleeping shard does not notice a new bucket, or an option that has returned. A failure must not keep a full bucket from shrinking.
+    if (host.identity() !== undefined) await uploadRound(host).catch(() => {});
     const { prune, eraseShard } = await lazyModule('archive');
     const options = { now, days: host.settings.archive!.days, deletesMax: SLICE_DELETES };
     if (!(await prune(archive.bucket, archive.id.source, options)).isDone) return;

@@ -82,20 +82,24 @@ export class Uploads implements ObjectService, ArchiveHost {
     });
   }
 
-  /** That of the root, which all shards share. */
+  /** That of the root. Once shards share it, it must outlast a loss of the shipper's own state. */
   incarnation(): Promise<string> {
-    return this.withShipper(async (shipper) => (await shipper.identity()).incarnation);
+    return this.withShipper(async (shipper) => (await this.identity()).incarnation ?? shipper.incarnation());
   }
 
   async identity(): ReturnType<ArchiveHost['identity']> {
     const { host } = this;
     const { storage, id } = host.ctx;
     const identity = host.identity();
-    if (identity === undefined && (await storage.get(ROOT_KEY)) !== undefined) throw new Error('The shard has not begun yet');
-    if (identity === undefined || identity.number === ROOT) return { source: id.toString(), shard: ROOT };
+    if (identity === undefined) {
+      if ((await storage.get(ROOT_KEY)) !== undefined) throw new Error('The shard has not begun yet');
+      return { source: id.toString(), shard: ROOT };
+    }
     let incarnation = (await storage.get(INCARNATION_KEY)) as string | undefined;
     if (incarnation === undefined) {
-      incarnation = await poll<string>(host, ROOT, 'archiveIncarnation');
+      incarnation = await (identity.number === ROOT
+        ? this.withShipper((shipper) => shipper.incarnation())
+        : poll<string>(host, ROOT, 'archiveIncarnation'));
       if (!host.isEmpty()) await putRecord(storage, INCARNATION_KEY, incarnation);
     }
     return { source: identity.root, shard: identity.number, incarnation };

@@ -8,7 +8,7 @@ import { checkSpread } from './options.js';
 
 /** A child stores the id of its root outside the database, because `options()` may need it to open that. */
 export const ROOT_KEY = `${SHARD_PREFIX}root`;
-/** Likewise the incarnation of the root's archive. */
+/** Every shard stores the incarnation of the archive. */
 export const INCARNATION_KEY = `${SHARD_PREFIX}incarnation`;
 
 export interface Begin {

@@ -225,8 +225,8 @@ export class Carrier {
     if (to === undefined) return NO_BYTES;
     if (!isBegin) return this.#peers.call(identity!, to, 'peer', bytes);
     const begin = await beginOf(identity!.root, this.#settings, bytes);
-    const shipper = session.persistence?.shipper;
-    const incarnation = shipper && (await shipper.identity()).incarnation;
+    const { archive, archiveHost } = this.#settings;
+    const incarnation = archive && (await archiveHost!.identity()).incarnation;
     return this.#peers.call(identity!, to, 'begin', encodeJson({ ...begin, incarnation }));
   }
 
