@@ -44,6 +44,7 @@ export class Backlog {
   ) {
     const { encryption, persistence } = primary.database;
     this.state = found ?? initialState(primary.now, encryption !== undefined);
+    primary.hasUnlistedKeys = found?.superseded !== undefined;
     this.#storedIncarnation = found?.incarnation;
     this.#isEncrypting = encryption?.hasPlaintext === true;
     this.stored = group;
@@ -124,8 +125,17 @@ export class Backlog {
       this.state.isHolding = isHolding;
       void this.save();
     }
+    if (this.primary.isObject) this.#noteSuperseded(group <= batch && this.bytes > LOG_BYTES ? batch : 0).catch(() => {});
     // No value spans a checkpoint, but one may begin with shipped batches.
     return group > batch ? NONE : (this.primary.journal().findLast(({ first }) => first < group)?.first ?? 0);
+  }
+
+  /** An object's listings read the values, so its loads skip a long journal up to this batch. */
+  async #noteSuperseded(batch: number): Promise<void> {
+    const superseded = await this.primary.lastValueUpTo(batch);
+    if (superseded?.key === this.state.superseded?.key) return;
+    this.state.superseded = superseded;
+    await this.save();
   }
 
   /** Releases all that recovery does not need. */

@@ -9,3 +9,4 @@ export { ArchiveOperation } from './operations.js';
 export { restoresOf } from './restores.js';
 export { erase, eraseShard, prune } from './retention.js';
 export { deleteArchived, Shipper } from './shipper.js';
+export { supersededKey } from './shipping-state.js';

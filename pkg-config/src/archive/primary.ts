@@ -12,11 +12,12 @@ import type { Settings } from '../options/options.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import { checked, isDamage } from '../persistence/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
+import { DurableObjectStorage } from '../storage/durable-object.js';
 import { type JournalValue, journalPrefix, journalValue, partKey, segmentKey } from '../storage/keys.js';
 import { getValue, getWhole } from '../storage/values.js';
-import { viewOf } from './checksum.js';
+import { checksumOf, viewOf } from './checksum.js';
 import type { NewBase } from './shard-writer.js';
-import type { PendingBase } from './shipping-state.js';
+import type { PendingBase, ShippingState } from './shipping-state.js';
 import type { Change } from './types.js';
 
 /** A log ends with the journal value that takes it to this length. */
@@ -51,6 +52,9 @@ function skipDamage(error: unknown): undefined {
 export class Primary {
   readonly name: string;
   readonly headerBytes: number;
+  readonly isObject: boolean;
+  /** Whether the load has skipped the start of the journal. */
+  hasUnlistedKeys = false;
   readonly #openedAt: number;
   readonly #format: ShippingFormat;
   /** It decrypts. */
@@ -61,11 +65,12 @@ export class Primary {
   constructor(
     readonly database: StoredDatabase,
     readonly storage: StorageAdapter,
-    { name, clock }: Settings,
+    { name, clock, storage: option }: Settings,
     openedKeys: Iterable<string>,
   ) {
     for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) database.persistence.parts.log.journal.keys.add(key);
     this.name = name;
+    this.isObject = option instanceof DurableObjectStorage;
     this.#openedAt = clockStart(clock).startMs;
     this.#format = database.module.archive as ShippingFormat;
     this.#values = database.encryption ?? storage;
@@ -107,9 +112,22 @@ export class Primary {
     return live.reverse();
   }
 
+  /** The last of the first journal values, as long as they begin at or before a batch. */
+  async lastValueUpTo(batch: number): Promise<ShippingState['superseded']> {
+    const keys = [...this.#journalKeys].sort();
+    const end = keys.findIndex((key) => (journalValue(this.name, key)?.first ?? 0) > batch);
+    const key = keys[(end < 0 ? keys.length : end) - 1];
+    const value = key === undefined ? undefined : await getValue(this.storage, key);
+    return value && { key: key!, checksum: checksumOf(value) };
+  }
+
   /** A prefix of these stored batches. */
   async readLog(from: number, to: number): Promise<{ body: Uint8Array; changes: Change[] } | undefined> {
     const { persistence, encryption } = this.database;
+    if (this.hasUnlistedKeys) {
+      for (const key of await this.storage.list(journalPrefix(this.name))) persistence.parts.log.journal.keys.add(key);
+      this.hasUnlistedKeys = false;
+    }
     let parts = await this.#readGroups(from, to);
     if (parts.length === 0 && encryption !== undefined) {
       // A value that has grown during the read may have failed its authentication.

@@ -10,7 +10,6 @@ import type { StoredDatabase } from '../persistence/local-database.js';
 import type { LogObserver } from '../persistence/log-observer.js';
 import type { Found } from '../persistence/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
-import { DurableObjectStorage } from '../storage/durable-object.js';
 import { archiveKey } from '../storage/keys.js';
 import { Archive } from './archive.js';
 import { Backlog } from './backlog.js';
@@ -34,7 +33,7 @@ declare module '../persistence/local-database.js' {
   }
 }
 
-/** The unshipped journal that is retained. Each load of a Durable Object reads all of it, because its listings include the values. */
+/** The unshipped journal that is retained. A Durable Object has its keys in memory, and reads the values to list them. */
 export const HELD_BYTES_MAX = { directory: 2 ** 30, object: 128 * 2 ** 20 };
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 60_000;
@@ -98,7 +97,7 @@ export class Shipper implements LogObserver {
       state = undefined;
     }
     const primary = new Primary(database, storage, settings, found.keys);
-    const bytesMax = HELD_BYTES_MAX[settings.storage instanceof DurableObjectStorage ? 'object' : 'directory'];
+    const bytesMax = HELD_BYTES_MAX[primary.isObject ? 'object' : 'directory'];
     const shipper = new Shipper(settings, primary, new Backlog(primary, found, state, bytesMax));
     Object.assign(database.persistence, { shipper }).parts.log.observer = shipper;
     return shipper;

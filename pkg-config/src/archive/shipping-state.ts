@@ -31,6 +31,8 @@ export interface ShippingState {
   key?: number;
   /** Whether the last garbage collection has kept anything for the archive. */
   isHolding?: boolean;
+  /** In a Durable Object, the end of the journal that only the archive needs. The checksum of that value ties it to this history. */
+  superseded?: { readonly key: string; readonly checksum: number } | undefined;
   /** The unshipped journal, less the journal after the current root. So commits do not change it. */
   heldBytes: number;
   /** At or before the first unshipped commit, on the host's clock and on the database's. */
@@ -70,4 +72,11 @@ export async function readState(storage: StorageAdapter, database: string): Prom
   if (json !== '' && text.startsWith(checksumOfText(json))) return JSON.parse(json);
   console.warn(`snowglobe: the value "${archiveKey(database)}" is damaged, so the archive starts again from a full copy`);
   return undefined;
+}
+
+/** The journal key up to which recovery needs no value, if one is known. */
+export async function supersededKey(storage: StorageAdapter, database: string): Promise<string | undefined> {
+  const { key, checksum } = (await readState(storage, database))?.superseded ?? {};
+  const value = key === undefined ? undefined : await getValue(storage, key);
+  return value !== undefined && checksumOf(value) === checksum ? key : undefined;
 }

@@ -430,12 +430,15 @@ async function fromStorage(
     const { encryptionKey } = settings;
     const keys = [tabKeys?.encryptionKey, tabKeys?.formerKey, ...masterKeys(settings)].filter((key) => key !== undefined);
     const format = formatOf(module);
+    const guard = !isCore && !isPageBuild && settings.archive && adapter instanceof GuardedStorage ? adapter : undefined;
+    if (!isCore && guard) guard.journalAfter = await (await importArchive()).supersededKey(guard, settings.name);
     const surveyed = encryptionKey && (await survey(format, given, settings.name));
     const options = () => storedEngineOptions(settings);
     if (isCore && surveyed?.liveKeys.length) await checkBeforeEncrypting(format, given, settings.name, options);
     const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed));
     storage = encryption ?? given;
     const found = await recover(format, storage, settings.name, options, settings);
+    if (!isCore && guard) guard.journalAfter = undefined;
     // The data key that was just read is gone, so whatever this owner wrote would be unreadable.
     if (surveyed && [...found.keys].some((key) => isTombstone(key) && !surveyed.empty.keys.has(key))) {
       found.engine?.free();

@@ -45,6 +45,8 @@ export class GuardedStorage implements StorageAdapter {
   readonly maxValueBytes: number;
   readonly maxAppendedBytes: number;
   readonly isExclusive = true;
+  /** While it is set, listings of the journal start after this key. */
+  journalAfter: string | undefined;
   /** Closing ends the reads of data. The checks of {@link isIntact} outlive the engine. */
   readonly #reads: ReadDeadline;
   readonly #checks: ReadDeadline;
@@ -128,7 +130,8 @@ export class GuardedStorage implements StorageAdapter {
 
   async list(prefix: string): Promise<string[]> {
     const keepsValues = this.lease.isLoading && prefix === journalPrefix(this.database);
-    const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values));
+    const after = keepsValues ? this.journalAfter : undefined;
+    const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values), after);
     const keys = await this.#run(() => this.#reads.run(prefix, list));
     const newest = keys.at(-1);
     if (newest !== undefined && !this.#hasWritten && !this.#isReserve(newest))

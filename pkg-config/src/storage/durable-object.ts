@@ -70,10 +70,15 @@ export const putRecord = (host: DurableObjectStorageLike, key: string, value: un
 
 type PageVisitor = (values: ReadonlyMap<string, unknown>) => void;
 
-async function listKeys(host: DurableObjectStorageLike, prefix: string, visit?: PageVisitor): Promise<string[]> {
+async function listKeys(
+  host: DurableObjectStorageLike,
+  prefix: string,
+  visit?: PageVisitor,
+  after?: string,
+): Promise<string[]> {
   const keys: string[] = [];
   for (;;) {
-    const last = keys.at(-1);
+    const last = keys.at(-1) ?? after;
     const options = { prefix, limit: LISTED_MAX, ...(last === undefined ? {} : { startAfter: last }) };
     const page = await fromStore(STORE, host.list(options));
     keys.push(...page.keys());
@@ -83,9 +88,16 @@ async function listKeys(host: DurableObjectStorageLike, prefix: string, visit?: 
 }
 
 /** Like `storage.list()`, and shows `visit` the values that the host returns with the keys, unless the application has replaced a method. */
-export function listWithValues(storage: DurableObjectStorage, prefix: string, visit: PageVisitor): Promise<string[]> {
+export function listWithValues(
+  storage: DurableObjectStorage,
+  prefix: string,
+  visit: PageVisitor,
+  after?: string,
+): Promise<string[]> {
   const { get, list } = DurableObjectStorage.prototype;
-  return storage.get === get && storage.list === list ? listKeys(hostStorageOf(storage), prefix, visit) : storage.list(prefix);
+  return storage.get === get && storage.list === list
+    ? listKeys(hostStorageOf(storage), prefix, visit, after)
+    : storage.list(prefix);
 }
 
 /** Storage adapter for a Durable Object, whose singleton makes it the only writer: `new DurableObjectStorage(ctx.storage)`. */

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { scanAll } from '../../support/ledger.mjs';
 import { load } from '../support/compiled.mjs';
@@ -9,6 +10,7 @@ import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { itemOf, PLAIN, range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
+const { journalPrefix } = await load('storage/keys.js');
 const { registry } = await load('durable-object/registry.js');
 
 console.warn = console.error = () => {};
@@ -171,6 +173,63 @@ test('a slow onAlarm() does not delay uploads', async () => {
   }
   await shop.untilAsleep();
   assert.equal(calls, 1);
+});
+
+test('a load skips a long journal that waits for the bucket, and all of it is uploaded later', async () => {
+  const shop = await shopOf({ splitBytes: undefined }, [0]);
+  shop.bucket.fault = DOWN;
+  const times = [];
+  for (const id of range(1, 300)) {
+    await shop.put([id], { bytes: randomBytes(100_000) });
+    await shop.root.advance(100);
+    times[id] = time.now;
+  }
+  await shop.deploy({});
+  let listed = 0;
+  const { application } = shop.root;
+  shop.root.application = (instance) => {
+    const { storage } = instance.ctx;
+    const { list } = storage;
+    storage.list = async (options) => {
+      const values = await list(options);
+      listed += values.size;
+      return values;
+    };
+    return application(instance);
+  };
+  assert.equal((await shop.wait(shop.doc.get({ TableName, Key: { id: 299 } }))).Item.id, 299);
+  assert.ok(listed < 100, `${listed} values`);
+  shop.bucket.fault = UP;
+  await shop.untilAsleep();
+  assert.deepEqual(await restoredIds(shop, times[20]), range(0, 21));
+  assert.ok([...shop.root.disk.values.keys()].filter((key) => key.startsWith(journalPrefix('snowglobe'))).length < 100);
+});
+
+test('the stored records of the first release with archives keep their meaning', async () => {
+  const records = JSON.parse(readFileSync(new URL('../../released/object-archive.json', import.meta.url)));
+  const wakeWith = async (shop, values) => {
+    shop.root.restore({ values: new Map([...shop.root.disk.values, ...Object.entries(values)]), alarm: { time: time.now } });
+    await shop.untilAsleep();
+  };
+  const shop = await shopOf();
+  const incarnation = shop.objects[1].disk.values.get('snowglobe-shard:incarnation');
+  shop.bucket.values.set(`shop/${incarnation}/99/key`, new Uint8Array(1));
+  await wakeWith(shop, records.root);
+  assert.ok(shop.bucket.keys.some((key) => key.includes('/window/')) && !shop.archivedShards.includes(99));
+  await destroy(shop);
+  await wakeWith(shop, records.destroyed);
+  assert.deepEqual([shop.bucket.keys, shop.stored.length], [[], 0]);
+});
+
+test("the alarm completes a destroy({ archive: 'delete' }) that a reset has interrupted", async () => {
+  const shop = await shopOf();
+  shop.fault = DOWN;
+  await assert.rejects(shop.inside(shop.root, (host) => host.destroy({ archive: 'delete' })));
+  assert.equal(shop.root.disk.values.get('snowglobe-archive:deletes'), true);
+  shop.fault = UP;
+  await shop.deploy({});
+  await shop.untilAsleep();
+  assert.deepEqual([shop.bucket.keys, shop.stored.length, alarms(shop)], [[], 0, []]);
 });
 
 test('deleteAll() starts a new incarnation, and a write that is rolled back is not archived', async () => {
