@@ -40,6 +40,35 @@ export async function listArchives(bucket: ArchiveBucket, source?: string): Prom
 const hasHadItems = ({ points }: Choice): boolean =>
   [...points.values()].some(({ header, group }) => header.rowsFrom !== undefined && header.rowsFrom <= group);
 
+const hasData = (choice: Choice): boolean => choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice));
+
+interface Candidate {
+  readonly archive: Archive;
+  readonly choice: Choice | undefined;
+}
+
+/** An earlier incarnation may have outlived the latest, if that was a rehearsal. A wrong choice looks like success, so it is logged. */
+async function lastWritten(latest: Candidate, earlier: readonly ArchiveId[], at: number): Promise<Candidate> {
+  const writtenAt = ({ lastCommit, points }: Choice): number =>
+    at === LATEST ? Math.max(...[...points.values()].map(({ header }) => header.uploadedAt ?? 0)) : lastCommit;
+  const { bucket, id, keys } = latest.archive;
+  const names = [id.incarnation];
+  let best = latest;
+  for (const archive of earlier.map((other) => new Archive(bucket, other, keys))) {
+    if ((await archive.destroyedAt().catch(ignoreDamage)) !== undefined) continue;
+    const choice = await archive.choose(at).catch(ignoreDamage);
+    if (choice !== undefined && !hasData(choice)) continue;
+    names.push(archive.id.incarnation);
+    if (choice !== undefined && writtenAt(choice) > writtenAt(best.choice!)) best = { archive, choice };
+  }
+  const [list, chosen] = [names.join(', '), best.archive.id.incarnation];
+  if (names.length > 1)
+    console.warn(
+      `snowglobe: the archive of "${id.source}" has the incarnations ${list}. Restoring ${chosen}, which was written last`,
+    );
+  return best;
+}
+
 /**
  * Chooses the latest incarnation that had data at the time. After a loss, the first request creates an empty one, which must not hide it.
  *
@@ -48,21 +77,21 @@ const hasHadItems = ({ points }: Choice): boolean =>
 export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
   const { at = LATEST, incarnation, except, keys } = query;
   const ids = (await listArchives(bucket, source)).filter((id) => id.incarnation === (incarnation ?? id.incarnation));
-  let best: { archive: Archive; choice: Choice | undefined } | undefined;
+  let best: Candidate | undefined;
   let archive!: Archive;
   try {
-    for (const id of ids.reverse()) {
+    for (let id = ids.pop(); id !== undefined; id = ids.pop()) {
       archive = new Archive(bucket, id, keys);
       const existed = Number.parseInt(id.incarnation, 16) <= at;
       // The damage of a later incarnation must not matter.
       const choice = await archive.choose(at).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
-      const hasData = choice && (choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice)));
       // Without a cut, the time has left its window. An earlier incarnation would be the wrong data.
-      const decides = hasData ?? (existed && id.incarnation !== except);
+      const decides = choice === undefined ? existed && id.incarnation !== except : hasData(choice);
       if (decides || (best?.choice === undefined && id.incarnation !== except)) best = { archive, choice };
       if (decides) break;
     }
     if (best === undefined) throw noArchive(incarnation === undefined ? source : `${source}/${incarnation}`);
+    if (best.choice !== undefined) best = await lastWritten(best, ids.reverse(), at);
     archive = best.archive;
     const cut = await archive.accept(best.choice, at);
     await archive.check(cut);

@@ -33,6 +33,8 @@ export interface LogHeader {
   readonly followsGap: boolean;
   /** The retention period. */
   readonly days: number;
+  /** On the host's clock. The other times are on the database's, which may be virtual. */
+  readonly uploadedAt?: number;
 }
 
 /** The body is the root, and then the catalog. */
@@ -109,5 +111,6 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
     pending: Object.fromEntries(pending),
     gaps: [...(previous?.gaps ?? []), ...(gap ? [gap] : [])].slice(-GAPS_MAX),
     followsGap: gap !== undefined,
+    uploadedAt: Date.now(),
   };
 }

@@ -270,7 +270,10 @@ test('an upload that is repeated continues, and other batches are a conflict', a
   await assert.rejects(shard.startChain(), { reason: 'taken' });
 });
 
-test('an empty or half-restored incarnation does not hide an earlier one', async () => {
+test('an empty, half-restored or abandoned incarnation does not hide an earlier one', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  let now = 0;
+  t.mock.method(Date, 'now', () => ++now);
   const { bucket } = memoryBucket();
   const [lost, next] = [await rootOf(bucket, 0), await rootOf(bucket, 100)];
   const chosen = async (at) => (await findRestorePoint(bucket, 'shop', { at })).archive.id.incarnation;
@@ -283,6 +286,13 @@ test('an empty or half-restored incarnation does not hide an earlier one', async
   }
   for (const at of [5, 50, 105, 125]) assert.equal(await chosen(at), lost.id.incarnation);
   assert.equal(await chosen(), next.id.incarnation);
+  assert.equal(warn.mock.callCount(), 1);
+  lost.commit(140);
+  await lost.upload();
+  assert.deepEqual(
+    [await chosen(135), await chosen(145), await chosen()],
+    [next, lost, lost].map(({ id }) => id.incarnation),
+  );
   await assert.rejects(findRestorePoint(bucket, 'sho'), { name: 'ResourceNotFoundException' });
 });
 
