@@ -22,7 +22,7 @@ import { timeAt } from './headers.js';
 import { type TableRequest, withRetries } from './restores.js';
 import type { Cut } from './types.js';
 
-const REQUEST_TIMEOUT_MS = 60_000;
+const TIMEOUT_SECONDS = 60;
 /** A restore responds after its table is ACTIVE or after these waits, so that a small table is usable at once, as without an archive. */
 const ACTIVATION_WAITS_MS = [10, 20, 40, 80, 150, 300, 600, 800];
 const DAY_MS = 86_400_000;
@@ -75,10 +75,17 @@ export class ArchiveOperation {
       if (this.#hasTimedOut) return;
       session.completeWith((engine) => (engine as BackupEngine).finishBackupRequest(job.ticket, ...result));
     };
-    const timer = hostTimeout(() => {
-      finish(unavailable(`it has timed out after ${REQUEST_TIMEOUT_MS / 1000} seconds, and may still take effect`));
+    // `close()` waits for the request, but must not wait for the bucket.
+    const watch = (seconds: number): void => {
+      if (session.isOpen && seconds < TIMEOUT_SECONDS) {
+        timer = hostTimeout(() => watch(seconds + 1), 1000);
+        return;
+      }
+      const cause = session.isOpen ? `it has timed out after ${seconds} seconds` : 'the database was closed';
+      finish(unavailable(`${cause}. It may still take effect`));
       this.#hasTimedOut = true;
-    }, REQUEST_TIMEOUT_MS);
+    };
+    let timer = hostTimeout(() => watch(1), 1000);
     finish(
       await this.#execute(job).catch(
         (error): RequestResult => (isInvalidRestoreTime(error) ? ['gap', error.message] : unavailable(error.message)),
@@ -106,9 +113,11 @@ export class ArchiveOperation {
   async #create(ticket: number, table: string): Promise<void> {
     const { ItemCount = 0, TableSizeBytes = 0 } = (await this.#host.describeTable(table)) ?? {};
     const cut = await this.#host.flush();
+    const archive = await this.#host.archive();
+    await archive.check(cut);
     const [mark] = crypto.getRandomValues(new Uint32Array(1));
     const backup = this.#change((engine) => engine.createBackup(ticket, mark!, ItemCount, TableSizeBytes));
-    if (backup !== undefined) await putBackup(await this.#host.archive(), cut, backup);
+    if (backup !== undefined) await putBackup(archive, cut, backup);
   }
 
   async #restore({ table, atMs, target, definition }: RestoreStep, backup: ListedBackup | undefined): Promise<RequestResult> {
@@ -163,6 +172,7 @@ export class ArchiveOperation {
     const position = await this.#session.persistence!.shipper!.flush({ base: true });
     const { header } = await archive.timeline(position.shard).end(position.log);
     const cut = { time: Math.max(started, timeAt(header, position.group)), positions: [position] };
+    await archive.check(cut);
     for (const backup of backups) await putBackup(archive, cut, backup);
     if (historyDays === undefined) return;
     await putBackup(archive, cut, { key: HISTORY, expiresAt: cut.time + historyDays * DAY_MS, record: new Uint8Array(0) });

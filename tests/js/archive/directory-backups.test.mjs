@@ -71,3 +71,16 @@ test('waiting requests are bounded, and close() ends them', async (t) => {
   await db.close();
   assert.deepEqual(new Set(await Promise.all(names)), new Set(['ServiceUnavailable', 'ThrottlingException']));
 });
+
+test('close() ends a request whose bucket hangs', async (t) => {
+  const bucket = mapBucket();
+  const db = await open(t, bucket);
+  await db.flushArchive();
+  const hanging = new Promise((resolve) => {
+    bucket.before = (_, key) => key.endsWith?.('/backup/') && new Promise((release) => resolve(release));
+  });
+  const rejected = assert.rejects(db.listBackups({}), /the database was closed. It may still/);
+  t.after(await hanging);
+  await db.close();
+  await rejected;
+});

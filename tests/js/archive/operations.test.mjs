@@ -282,6 +282,7 @@ test('failures name their cause, and change nothing', async (t) => {
   shop.bucket.before = () => {};
   assert.deepEqual(await listed(shop, { BackupType: 'ALL' }), [arn]);
   for (const key of shop.bucket.values.keys()) if (key.includes('/segment/')) shop.bucket.values.delete(key);
+  await assert.rejects(backUp(shop), /segment\/.* is missing/);
   await assert.rejects(restoreBackup(shop, arn), /segment\/.* is missing/);
   assert.match((await endedExport(shop, await startExport(shop))).FailureMessage, /segment\/.* is missing/);
   assert.deepEqual((await shop.wait(shop.db.listTables({}))).TableNames, [TableName]);
