@@ -19,6 +19,12 @@ const ACTIONS: u64 = 100;
 const SEEDS: u64 = 200;
 /// From this seed on, every message is also repeated.
 const REPETITION_SEEDS: u64 = 1_000_000;
+/// From this seed on, the database is instead destroyed during the run.
+const DESTRUCTION_SEEDS: u64 = 2_000_000;
+/// The cuts that are restored after a run.
+const CUTS: u64 = 8;
+/// Few cuts fall between the two steps that a dependency connects.
+const CANARY_CUTS: u64 = 100;
 /// A sweep repeats its run for each step, so the run is short.
 const SWEEP_ACTIONS: u64 = 24;
 
@@ -48,6 +54,22 @@ const CANARIES: [(Canary, u64); 22] = [
     (Canary::KeepRetiredOrphan, 1),
 ];
 
+/// The same for the rules of cuts and restores.
+const ARCHIVE_CANARIES: [(Canary, u64); 12] = [
+    (Canary::CutWithoutVotes, 0),
+    (Canary::CutWithoutDecision, 0),
+    (Canary::CutWithoutAcknowledgments, 0),
+    (Canary::CutWithoutLastPiece, 0),
+    (Canary::CutWithoutActivation, 0),
+    (Canary::CutWithoutCatalog, 0),
+    (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS),
+    (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS),
+    (Canary::RestoreStaleLocks, 0),
+    (Canary::RestoreAnyHash, 0),
+    (Canary::RestoreWithoutDecisions, 0),
+    (Canary::RestoreAnyNonce, REPETITION_SEEDS),
+];
+
 fn variable(name: &str) -> Option<u64> {
     Some(std::env::var(name).ok()?.parse().unwrap())
 }
@@ -66,7 +88,12 @@ fn scenario(seed: u64) -> Scenario<'static> {
         actions: ACTIONS,
         // Large items make splits, backfills and index changes take several pieces.
         item_bytes: if seed % 199 == 198 { 160_000 } else { 400 },
-        injection: (seed >= REPETITION_SEEDS).then_some(Injection::Repetition(100)),
+        cuts: variable("SIM_CUTS").unwrap_or(CUTS),
+        injection: match seed {
+            ..REPETITION_SEEDS => None,
+            REPETITION_SEEDS..DESTRUCTION_SEEDS => Some(Injection::Repetition(100)),
+            DESTRUCTION_SEEDS.. => Some(Injection::Destruction),
+        },
         print: variable("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
     }
 }
@@ -74,6 +101,7 @@ fn scenario(seed: u64) -> Scenario<'static> {
 fn short_scenario(seed: u64, injection: Injection<'_>) -> Scenario<'_> {
     Scenario {
         actions: SWEEP_ACTIONS,
+        cuts: 0,
         injection: Some(injection),
         ..scenario(seed)
     }
@@ -91,7 +119,7 @@ fn check_all<'a>(scenarios: impl Iterator<Item = Scenario<'a>>) -> Coverage {
     for scenario in scenarios {
         let replay = match scenario.injection {
             Some(Injection::Restart(point)) => format!("SIM_SEED={} SIM_POINT={point}", scenario.seed),
-            Some(Injection::Repetition(_) | Injection::Corruption { .. }) | None => {
+            Some(Injection::Repetition(_) | Injection::Destruction | Injection::Corruption { .. }) | None => {
                 format!("SIM_SEED={}", scenario.seed)
             }
         };
@@ -123,11 +151,14 @@ fn random_faults_break_no_invariant() {
         "checkpoint during a stall",
         "crash during a checkpoint",
         "crash with outstanding work",
+        "cut moved back",
         "database destroyed",
         "expiry",
         "indexes verified",
         "page miss",
         "response compared",
+        "restore from segments",
+        "restore with locks",
         "retry of a committed transaction",
         "retry of a transaction in doubt",
         "rollback detected",
@@ -142,6 +173,11 @@ fn random_faults_break_no_invariant() {
 #[test]
 fn repeating_every_message_breaks_no_invariant() {
     check_all(seeds(0..12).map(|seed| scenario(REPETITION_SEEDS + seed)));
+}
+
+#[test]
+fn destroying_a_busy_database_leaves_a_consistent_archive() {
+    check_all(seeds(0..12).map(|seed| scenario(DESTRUCTION_SEEDS + seed)));
 }
 
 #[test]
@@ -178,8 +214,18 @@ fn a_corrupt_message_causes_no_panic() {
 
 #[test]
 fn every_mutation_fails_a_seed() {
+    check_canaries(&CANARIES, 0);
+}
+
+#[test]
+fn every_mutation_of_the_archive_fails_a_seed() {
+    check_canaries(&ARCHIVE_CANARIES, CANARY_CUTS);
+}
+
+fn check_canaries(canaries: &[(Canary, u64)], cuts: u64) {
+    let scenario = |seed| Scenario { cuts, ..scenario(seed) };
     let mut stale = Vec::new();
-    for (canary, pinned) in CANARIES {
+    for &(canary, pinned) in canaries {
         let finding = |seed| {
             put_in(Some(canary));
             let failure = attempt(&scenario(seed)).err();
@@ -189,7 +235,7 @@ fn every_mutation_fails_a_seed() {
                 .map(|(check, _)| (seed, check))
         };
         // A change of the protocol or the workload changes what a seed does, so a search follows.
-        let found = (pinned..pinned + 5_000).find_map(finding);
+        let found = (pinned..pinned + variable("SIM_SEARCH").unwrap_or(5_000)).find_map(finding);
         eprintln!("{canary:?}, pinned to {pinned}, fails {found:?}");
         stale.extend(found.is_none().then_some(canary));
     }

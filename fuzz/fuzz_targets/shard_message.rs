@@ -19,6 +19,7 @@ fuzz_target!(|input: &[u8]| {
         seed: u64::from(*seed),
         actions: 24,
         item_bytes: 400,
+        cuts: 0,
         injection: Some(corruption),
         print: None,
     });

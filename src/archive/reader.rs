@@ -7,6 +7,7 @@ use super::base::{BaseRuns, Layer};
 use super::tables::Tables;
 use super::values::{self, RawRecord};
 use crate::fields::Decoder;
+use crate::replica::{Canary, is_in};
 use crate::runs::{Pager, Scan, Unread};
 use crate::shard::archived::{self, CutState};
 use crate::shard::{RowId, RowImage};
@@ -121,6 +122,7 @@ impl ShardReader {
                     self.shared = Some(Tables::decode(records)?);
                 } else if !archived::is_transaction(key)
                     || self.bounds.pending_since.is_some_and(|since| since <= group)
+                    || is_in(Canary::RestoreStaleLocks)
                 {
                     self.state.load(key, value).ok_or(Corrupt::Undecodable)?;
                 }

@@ -80,8 +80,16 @@ pub enum Canary {
     CutWithoutAcknowledgments,
     /// The commit of a split does not depend on the last piece.
     CutWithoutLastPiece,
-    /// A cut does not depend on the right neighbours of its shards.
-    CutWithoutNeighbours,
+    /// The activation of a child does not depend on its parent.
+    CutWithoutActivation,
+    /// Installing a catalog does not depend on its sender.
+    CutWithoutCatalog,
+    /// A retired lead deletes a decision that is not acknowledged.
+    RetireWithoutDecisions,
+    /// The revision of a retired shard does not advance.
+    RetireWithoutRevisions,
+    /// A restore uses locks and decisions whose removal it has not read.
+    RestoreStaleLocks,
     /// A restore reads rows outside a shard's stored range.
     RestoreAnyHash,
     /// A restore does not complete committed transactions.

@@ -91,7 +91,7 @@ impl Dependencies {
         // A shard splits again only once its last child is active, so every other right neighbour is.
         let neighbour = (self.meta.as_ref().zip(self.map.as_ref())).and_then(|(meta, map)| map.after(meta.range));
         let neighbour = self.child.or(neighbour.map(|route| (route.shard, ACTIVE)));
-        (self.seen.iter().copied()).chain(neighbour.filter(|_| !is_in(Canary::CutWithoutNeighbours)))
+        self.seen.iter().copied().chain(neighbour)
     }
 }
 

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::error::Error;
 use crate::ordered::OrderedMap;
+use crate::replica::{Canary, is_in};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -136,6 +137,19 @@ messages! {
 }
 
 impl Kind {
+    /// Whether a canary drops the stamp of this message or its reply. These are the stamps on which a consistent cut depends.
+    fn loses_stamp(self, is_reply: bool) -> bool {
+        match (self, is_reply) {
+            (Kind::Prepare | Kind::QueuedPrepare | Kind::ShrinkingPrepare, true) => is_in(Canary::CutWithoutVotes),
+            (Kind::Decide, false) | (Kind::Inquire, true) => is_in(Canary::CutWithoutDecision),
+            (Kind::Decide, true) => is_in(Canary::CutWithoutAcknowledgments),
+            (Kind::Activate, false) => is_in(Canary::CutWithoutActivation),
+            // The message that was rejected as `Behind` has had a stamp too.
+            (Kind::Install | Kind::Inspect, false) => is_in(Canary::CutWithoutCatalog),
+            _ => false,
+        }
+    }
+
     /// For a message that depends on the data of its shards, whether it only reads. The others also work after a rollback.
     fn is_read(self) -> Option<bool> {
         match self {
@@ -237,7 +251,9 @@ impl Node {
         drop(message);
         let reply = self.exchange(to, M::KIND, body).await?;
         let (reply, stamp) = postcard::take_from_bytes::<Reply<M::Reply>>(&reply).map_err(|_| Fault::Lost(to))?;
-        self.observe(to, stamp);
+        if !M::KIND.loses_stamp(true) {
+            self.observe(to, stamp);
+        }
         reply
     }
 
@@ -355,6 +371,7 @@ pub fn receive(node: Rc<Node>, bytes: &[u8]) -> impl Future<Output = Result<Vec<
 
 async fn admit(node: &Rc<Node>, envelope: Envelope, stamp: Option<Stamp>) -> Reply<()> {
     let kind = envelope.kind;
+    let stamp = stamp.filter(|_| !kind.loses_stamp(false));
     let is_sender_intact = stamp.is_none_or(|stamp| rollback::observe(node, envelope.from, &stamp));
     if let Some(is_read) = kind.is_read() {
         rollback::admit(node, is_read).await?;

@@ -223,7 +223,8 @@ impl Attest {
 
 /// Advances the revision in the commit of a change. A shard that was never active has none, because it may be erased and created again.
 pub fn advance(node: &Node) {
-    let was_active = node.is_active() || node.state().has_any(Section::Revision);
+    let was_active =
+        node.is_active() || node.state().has_any(Section::Revision) && !is_in(Canary::RetireWithoutRevisions);
     if !node.is_split() || !was_active || node.fence.is_rolled_back.get() {
         return;
     }

@@ -84,7 +84,7 @@ async fn complete(node: Rc<Node>, id: TransactionId, commits: Vec<(ShardNumber, 
     };
     node.join(commits.into_iter().map(decide)).await;
     // A retired lead has stopped retrying, and a restore from the archive needs the decision to complete the transaction.
-    if node.is_active() {
+    if node.is_active() || is_in(Canary::RetireWithoutDecisions) {
         node.state().remove(key(id));
     }
     node.transactions.borrow_mut().attempts.remove(&id);

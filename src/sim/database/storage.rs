@@ -7,9 +7,10 @@ use crate::database::{JournalSize, Retained, RootId};
 use crate::persistence::{BatchSequencer, Inventory, Journal, Replay};
 use crate::region::{Region, RegionOptions};
 use crate::runs::{Location, Pager, Round, SegmentName, Unread};
-use crate::store::Corrupt;
 use crate::store::root::{CataloguePlace, Root};
-use std::cell::RefCell;
+use crate::store::{Corrupt, group};
+use crate::time::Time;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -24,6 +25,12 @@ type StoredCheckpoint = (RootId, Vec<u8>);
 pub(in crate::sim) struct Disk(Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>);
 
 impl Disk {
+    /// A copy of these segments.
+    pub fn subset(&self, locations: impl Iterator<Item = Location>) -> Disk {
+        let copy = |location: Location| (location.name, self.0.borrow()[&location.name].clone());
+        Disk(Rc::new(RefCell::new(locations.map(copy).collect())))
+    }
+
     /// Serves every other segment by direct reads, so that requests mix them with rounds.
     pub fn attach(&self, pager: &Pager) {
         let disk = self.clone();
@@ -99,8 +106,21 @@ fn squeeze(pager: &Pager) {
     while pager.cache.capacity() == 0 && pager.cache.shrink() {}
 }
 
+/// All groups, checkpoints and segments that a storage has ever had, for the archive.
+#[derive(Debug, Default)]
+pub(in crate::sim) struct Recording {
+    /// The true time, with which each group and root is recorded.
+    pub clock: Rc<Cell<Time>>,
+    /// By number, the content of each whole group.
+    pub groups: BTreeMap<u64, (Time, Vec<u8>)>,
+    /// By its last group, each root with its catalog.
+    pub roots: BTreeMap<u64, (Time, Root, Vec<u8>)>,
+    pub disk: Disk,
+}
+
 #[derive(Debug, Default)]
 pub(in crate::sim) struct Storage {
+    pub recording: Option<Rc<RefCell<Recording>>>,
     /// Values with one group each. A group that was retried is there more than once.
     journal: Vec<(ValueKey, Vec<u8>)>,
     pub disk: Disk,
@@ -122,6 +142,7 @@ impl Storage {
     /// A copy that shares nothing with it.
     pub fn copy(&self) -> Storage {
         Storage {
+            recording: None,
             journal: self.journal.clone(),
             disk: Disk(Rc::new(RefCell::clone(&self.disk.0))),
             current: self.current.clone(),
@@ -135,11 +156,24 @@ impl Storage {
         Probe::new(region, &self.disk)
     }
 
+    fn record(&self, add: impl FnOnce(&mut Recording, Time)) {
+        if let Some(recording) = &self.recording {
+            let now = recording.borrow().clock.get();
+            add(&mut recording.borrow_mut(), now);
+        }
+    }
+
     pub fn put_group(&mut self, key: ValueKey, value: &[u8]) {
+        self.record(|recording, now| {
+            for (number, content) in group::groups(key.0, key.1, value).unwrap_or_default() {
+                recording.groups.insert(number, (now, content.to_vec()));
+            }
+        });
         self.journal.push((key, value.to_vec()));
     }
 
     pub fn put_segment(&mut self, location: Location, value: Vec<u8>) {
+        self.record(|recording, _| drop(recording.disk.0.borrow_mut().insert(location.name, value.clone())));
         let replaced = self.disk.0.borrow_mut().insert(location.name, value);
         assert!(replaced.is_none(), "a segment is never overwritten");
     }
@@ -159,6 +193,14 @@ impl Storage {
     }
 
     pub fn put_root(&mut self, root: RootId, value: Vec<u8>) {
+        self.record(|recording, now| {
+            if let Ok(root) = Root::decode(root.generation, &value)
+                && let CataloguePlace::Segment(location, _) = root.catalogue
+            {
+                let catalog = self.disk.0.borrow()[&location.name].clone();
+                recording.roots.entry(root.group).or_insert((now, root, catalog));
+            }
+        });
         if self.root() != Some(root) {
             (self.replaced, self.spare) = (self.current.replace((root, value)), None);
         }

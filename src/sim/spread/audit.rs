@@ -264,6 +264,14 @@ pub async fn destroy(mut client: Client<'_, '_>) -> Checked {
     Err(finding!("a request fails", "Destroy"))
 }
 
+/// Destroys the database after half of the actions.
+pub async fn destroy_early(client: Client<'_, '_>) -> Checked {
+    while client.model().actions < client.world.scenario.actions / 2 {
+        client.sleep(Span::from_ms(100)).await;
+    }
+    destroy(client).await
+}
+
 pub async fn check_erased(client: Client<'_, '_>) -> Checked {
     settle(&client).await?;
     let objects = &client.world.host.borrow().objects;

@@ -11,10 +11,11 @@ use crate::runs::{Cache, Round};
 use crate::shard::{Input, Outgoing, Routing, Settings, Shard, ShardNumber};
 use crate::sim::database::node::{Node, corrupt};
 use crate::sim::database::report::{Checked, ensure, finding};
-use crate::sim::database::storage::Storage;
+use crate::sim::database::storage::{Recording, Storage};
 use crate::store::records::{self, Record, RecordWriter};
 use crate::store::value::Encoding;
 use crate::time::{Span, Time};
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
@@ -107,6 +108,10 @@ pub struct Host<'a> {
     pub objects: BTreeMap<ShardNumber, Object>,
     /// The responses that clients have not taken yet.
     pub responses: BTreeMap<CallId, Reply>,
+    /// For each shard, including erased ones.
+    pub recordings: BTreeMap<ShardNumber, Rc<RefCell<Recording>>>,
+    /// The clock of the recordings. A scenario without cuts has neither.
+    clock: Option<Rc<Cell<Time>>>,
     profile: Profile,
     restart_point: Option<u64>,
     step: usize,
@@ -126,10 +131,12 @@ impl<'a> Host<'a> {
             network: Network::new(scenario, profile),
             objects: BTreeMap::new(),
             responses: BTreeMap::new(),
+            recordings: BTreeMap::new(),
+            clock: (scenario.cuts > 0).then(Rc::default),
             profile,
             restart_point: match scenario.injection {
                 Some(Injection::Restart(point)) => Some(point),
-                Some(Injection::Repetition(_) | Injection::Corruption { .. }) | None => None,
+                Some(Injection::Repetition(_) | Injection::Destruction | Injection::Corruption { .. }) | None => None,
             },
             step: 0,
             step_max: (scenario.actions * EVENTS_MAX) as usize,
@@ -144,7 +151,7 @@ impl<'a> Host<'a> {
 
     fn create(&mut self, number: ShardNumber, is_original: bool) {
         let skew_ms = if self.profile.has_faults { 3_000 } else { 0 };
-        let object = Object {
+        let mut object = Object {
             node: Node::new(RegionOptions::default()),
             process: None,
             has_alarm: false,
@@ -152,6 +159,12 @@ impl<'a> Host<'a> {
             skew: Span::from_ms(self.network.dice.below(skew_ms)),
             range: is_original.then_some((0, u64::MAX)),
         };
+        if let Some(clock) = &self.clock {
+            let recording = self.recordings.entry(number).or_default();
+            recording.borrow_mut().clock = Rc::clone(clock);
+            // A late message may create an erased shard again. Its uploads would conflict with the earlier ones.
+            object.node.storage.recording = recording.borrow().groups.is_empty().then(|| Rc::clone(recording));
+        }
         self.objects.insert(number, object);
     }
 
@@ -180,6 +193,7 @@ impl<'a> Host<'a> {
         while self.responses.is_empty() {
             let event = self.network.next_event().filter(|_| self.step < self.step_max);
             self.step += 1;
+            self.clock.iter().for_each(|clock| clock.set(self.network.now));
             self.process(event.ok_or_else(|| finding!("the run does not end", "after {} events", self.step))?)?;
         }
         Ok(())

@@ -2,8 +2,10 @@
 //!
 //! A seed decides the settings, the requests and the faults. docs/internals/simulator.md lists them, and the checks.
 
+mod archive;
 mod audit;
 mod client;
+mod cuts;
 mod host;
 mod model;
 mod network;
@@ -30,6 +32,8 @@ pub struct Scenario<'a> {
     pub actions: u64,
     /// Items grow to this size during the run, so that shards split throughout. The size limit of a shard is a few times that.
     pub item_bytes: u64,
+    /// The number of random cuts to restore from the archive. It does not affect the run.
+    pub cuts: u64,
     /// A fault besides those of the seed.
     pub injection: Option<Injection<'a>>,
     /// Receives a line for each request, message, commit and fault.
@@ -43,6 +47,8 @@ pub enum Injection<'a> {
     Restart(u64),
     /// Delivers every message that may be repeated once more, this many milliseconds later.
     Repetition(u64),
+    /// Destroys the database while the clients run. Only the archive is checked.
+    Destruction,
     /// Corrupts a message or a reply. Checks may fail afterwards, but nothing may panic.
     Corruption {
         /// The number of the [`TRANSMISSION`].
@@ -123,6 +129,7 @@ impl World<'_> {
         let mut tasks: Vec<Task<'_>> = tasks.into_iter().map(|task| Box::pin(task) as _).collect();
         let mut context = Context::from_waker(Waker::noop());
         loop {
+            self.model.borrow_mut().now = self.host.borrow().network.now;
             let mut running = Vec::with_capacity(tasks.len());
             for mut task in tasks {
                 match task.as_mut().poll(&mut context) {
@@ -157,8 +164,15 @@ pub fn run(scenario: &Scenario<'_>) -> Checked<Coverage> {
     let actions = dice.vary(&workload::ACTIONS);
     world.drive(false, [workload::create_tables(client(0))])?;
     let clients = (1..=profile.clients).map(|number| workload::run(client(number), &actions));
+    if let Some(Injection::Destruction) = scenario.injection {
+        let clients = clients.map(|run| Box::pin(async { run.await.or(Ok(())) }) as Task<'_>);
+        world.drive(true, clients.chain([Box::pin(audit::destroy_early(client(0))) as _]))?;
+        cuts::check(&world)?;
+        return Ok(world.host.borrow().network.coverage.clone());
+    }
     world.drive(true, clients)?;
     world.drive(false, [audit::check(client(0))])?;
+    cuts::check(&world)?;
     if dice.one_in(3) {
         world.drive(true, [audit::destroy(client(0))])?;
         world.drive(false, [audit::check_erased(client(0))])?;

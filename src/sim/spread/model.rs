@@ -23,8 +23,20 @@ pub struct Transfer {
     pub amounts: [(usize, i64); 2],
 }
 
+/// A response has shown that a version of an item was committed, and perhaps replaced.
+pub struct Sighting {
+    pub time: Time,
+    pub key: Key,
+    pub id: u64,
+    pub is_replaced: bool,
+}
+
 #[derive(Default)]
 pub struct Model {
+    pub now: Time,
+    pub sightings: Vec<Sighting>,
+    /// After [`Model::check`]: the ids of each item in their order, starting with its absence.
+    pub versions: BTreeMap<Key, Vec<Option<u64>>>,
     history: History,
     pub actions: u64,
     pub last_id: u64,
@@ -81,9 +93,21 @@ impl Model {
         self.history.answer(act, fate);
     }
 
+    /// Records a [`Sighting`], unless the item is absent.
+    pub fn confirm(&mut self, key: Key, id: Option<u64>, is_replaced: bool) {
+        let time = self.now;
+        self.sightings.extend(id.map(|id| Sighting {
+            time,
+            key,
+            id,
+            is_replaced,
+        }));
+    }
+
     /// A strongly consistent read has returned this version.
     pub fn see(&mut self, act: Act, key: Key, id: Option<u64>) {
         self.latest.insert(key, id);
+        self.confirm(key, id, false);
         self.history.see(act, row(key), image(id));
     }
 
@@ -95,6 +119,8 @@ impl Model {
     /// A single write has returned the version that it replaced.
     pub fn replace(&mut self, act: Act, key: Key, old: Option<u64>, new: Option<u64>) {
         self.latest.insert(key, new);
+        self.confirm(key, old, true);
+        self.confirm(key, new, false);
         self.history.tell(act, 0, (image(old), image(new)));
     }
 
@@ -124,6 +150,8 @@ impl Model {
                 ensure!(holds, "a write ignores its condition", "{condition:?}: {change:?}");
                 applied.extend(id_of(change.new));
             }
+            let ids = changes.iter().map(|change| id_of(change.new));
+            self.versions.insert(key, std::iter::once(None).chain(ids).collect());
             let images = changes
                 .iter()
                 .map(|change| (image(id_of(change.old)), image(id_of(change.new))));

@@ -429,6 +429,7 @@ async fn transfer(client: &mut Client<'_, '_>) -> Checked {
     let mut model = client.model();
     model.end(act, fate);
     if fate == Fate::Done {
+        writes.iter().for_each(|(key, id)| model.confirm(*key, *id, false));
         model.latest.extend(writes);
         model.replayable.extend(has_token.then_some((sent, body)));
     }
