@@ -34,23 +34,23 @@ const CANARIES: [(Canary, u64); 22] = [
     (Canary::ServeBeforeActivation, 0),
     (Canary::VolatileLocks, 14),
     (Canary::UnlockOnTimeout, 150),
-    (Canary::CommitAbandoned, 276),
-    (Canary::VolatileDecision, 70),
-    (Canary::IgnoreNonce, REPETITION_SEEDS + 6),
-    (Canary::SkipValidation, 564),
-    (Canary::ExpireAnyRow, 142),
-    (Canary::VolatileOutbox, 14),
+    (Canary::CommitAbandoned, 336),
+    (Canary::VolatileDecision, 99),
+    (Canary::IgnoreNonce, REPETITION_SEEDS + 8),
+    (Canary::SkipValidation, 624),
+    (Canary::ExpireAnyRow, 146),
+    (Canary::VolatileOutbox, 19),
     (Canary::ReapplyIndexChanges, 4),
     (Canary::SplitWithoutChanges, 3),
     (Canary::SplitWithLocks, 99),
-    (Canary::SplitWithOutbox, 186),
+    (Canary::SplitWithOutbox, 188),
     (Canary::SplitWithoutTokens, 0),
     (Canary::SplitWithoutSenders, 0),
-    (Canary::ApplyLatePieces, 70),
+    (Canary::ApplyLatePieces, 93),
     (Canary::SkipCatalogPush, 7),
-    (Canary::SkipTransitions, 205),
-    (Canary::SkipWitness, 127),
-    (Canary::VerifyWithoutCut, 30),
+    (Canary::SkipTransitions, 238),
+    (Canary::SkipWitness, 176),
+    (Canary::VerifyWithoutCut, 50),
     (Canary::KeepRetiredOrphan, 1),
 ];
 
@@ -59,8 +59,8 @@ const ARCHIVE_CANARIES: [(Canary, u64); 12] = [
     (Canary::CutWithoutVotes, 0),
     (Canary::CutWithoutDecision, 0),
     (Canary::CutWithoutAcknowledgments, 0),
-    (Canary::CutWithoutLastPiece, 0),
-    (Canary::CutWithoutActivation, 0),
+    (Canary::CutWithoutLastPiece, 4),
+    (Canary::CutWithoutActivation, 20),
     (Canary::CutWithoutCatalog, 0),
     (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS),
     (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS),
@@ -235,7 +235,7 @@ fn check_canaries(canaries: &[(Canary, u64)], cuts: u64) {
                 .map(|(check, _)| (seed, check))
         };
         // A change of the protocol or the workload changes what a seed does, so a search follows.
-        let found = (pinned..pinned + variable("SIM_SEARCH").unwrap_or(5_000)).find_map(finding);
+        let found = (pinned..pinned + 5_000).find_map(finding);
         eprintln!("{canary:?}, pinned to {pinned}, fails {found:?}");
         stale.extend(found.is_none().then_some(canary));
     }

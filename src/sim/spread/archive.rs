@@ -216,10 +216,17 @@ impl Archive {
                 history,
                 definitions: &definitions,
                 reader,
-                rows: &mut rows,
+                rows: BTreeMap::new(),
                 dice,
             };
             restore.run(layers, &leads)?;
+            for (row, item) in restore.rows {
+                ensure!(
+                    rows.insert(row, item).is_none(),
+                    "a restore takes a row from two shards",
+                    "{shard} in {cut:?}"
+                );
+            }
             visited.push(shard);
         }
         let owners = BTreeSet::from_iter(&visited);
@@ -278,7 +285,7 @@ struct ShardRestore<'a> {
     history: History<'a>,
     definitions: &'a [u8],
     reader: ShardReader,
-    rows: &'a mut BTreeMap<RowId, Option<Item>>,
+    rows: BTreeMap<RowId, Option<Item>>,
     dice: &'a mut Dice,
 }
 

@@ -23,8 +23,10 @@ pub fn check(world: &World<'_>) -> Checked {
         .iter()
         .map(|(shard, own)| Ok((*shard, ship(&own.borrow(), dice)?)));
     let archive = Archive(shipped.collect::<Checked<_>>()?);
+    // A database that was destroyed early has no stream to give the order of the writes. Only its last groups are of interest.
+    let is_destroyed = model.versions.is_empty();
     for _ in 0..world.scenario.cuts {
-        let bounds = draw_bounds(&archive, dice);
+        let bounds = draw_bounds(&archive, if is_destroyed { 4 } else { usize::MAX }, dice);
         let cut = archive.choose(bounds.clone());
         coverage.hit_if(
             cut.iter().any(|(shard, group)| *group < bounds[shard]),
@@ -42,8 +44,7 @@ pub fn check(world: &World<'_>) -> Checked {
             "two restores of a cut differ",
             "{cut:?}"
         );
-        // A database that was destroyed early has no stream to give the order of the writes.
-        if !model.versions.is_empty() {
+        if !is_destroyed {
             // The children of abandoned splits are erased, and must hold nothing back.
             let lasting = bounds.iter().filter(|(shard, _)| host.objects.contains_key(shard));
             let complete = excluded_since(&archive, lasting);
@@ -67,9 +68,9 @@ fn excluded_since<'c>(archive: &Archive, positions: impl Iterator<Item = (&'c u3
         .unwrap_or(Time::from_micros(u64::MAX))
 }
 
-/// The uploaded groups of each shard, up to a time by its own clock.
-fn draw_bounds(archive: &Archive, dice: &mut Dice) -> Cut {
-    let chosen = dice.choose(archive.0.values().flatten());
+/// The uploaded groups of each shard, up to a time by its own clock. The time is that of one of a shard's `recent` groups.
+fn draw_bounds(archive: &Archive, recent: usize, dice: &mut Dice) -> Cut {
+    let chosen = dice.choose(archive.0.values().flat_map(|groups| groups.iter().rev().take(recent)));
     let (now, clock) = chosen.map_or((0, 0), |group| (group.stored.micros(), group.change.time));
     let at = if dice.one_in(4) { clock } else { u64::MAX };
     let (lag_us, lagging) = (dice.pick([0, 20_000, 200_000, 10_000_000]), dice.pick([1, 2, 6]));

@@ -47,7 +47,7 @@ pub enum Injection<'a> {
     Restart(u64),
     /// Delivers every message that may be repeated once more, this many milliseconds later.
     Repetition(u64),
-    /// Destroys the database while the clients run. Only the archive is checked.
+    /// Destroys the database during transfers. Only the archive is checked.
     Destruction,
     /// Corrupts a message or a reply. Checks may fail afterwards, but nothing may panic.
     Corruption {
@@ -163,13 +163,14 @@ pub fn run(scenario: &Scenario<'_>) -> Checked<Coverage> {
     let client = |number: u32| Client::new(&world, number);
     let actions = dice.vary(&workload::ACTIONS);
     world.drive(false, [workload::create_tables(client(0))])?;
-    let clients = (1..=profile.clients).map(|number| workload::run(client(number), &actions));
     if let Some(Injection::Destruction) = scenario.injection {
+        let clients = (1..=8).map(|number| workload::run(client(number), &[(workload::Action::Transfer, 1)]));
         let clients = clients.map(|run| Box::pin(async { run.await.or(Ok(())) }) as Task<'_>);
         world.drive(true, clients.chain([Box::pin(audit::destroy_early(client(0))) as _]))?;
         cuts::check(&world)?;
         return Ok(world.host.borrow().network.coverage.clone());
     }
+    let clients = (1..=profile.clients).map(|number| workload::run(client(number), &actions));
     world.drive(true, clients)?;
     world.drive(false, [audit::check(client(0))])?;
     cuts::check(&world)?;
