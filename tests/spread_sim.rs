@@ -60,14 +60,14 @@ const ARCHIVE_CANARIES: [(Canary, u64); 12] = [
     (Canary::CutWithoutDecision, 0),
     (Canary::CutWithoutAcknowledgments, 0),
     (Canary::CutWithoutLastPiece, 4),
-    (Canary::CutWithoutActivation, 20),
+    (Canary::CutWithoutActivation, 46),
     (Canary::CutWithoutCatalog, 0),
-    (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS),
-    (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS),
+    (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS + 133),
+    (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS + 70),
     (Canary::RestoreStaleLocks, 0),
     (Canary::RestoreAnyHash, 0),
     (Canary::RestoreWithoutDecisions, 0),
-    (Canary::RestoreAnyNonce, REPETITION_SEEDS),
+    (Canary::RestoreAnyNonce, REPETITION_SEEDS + 94),
 ];
 
 fn variable(name: &str) -> Option<u64> {

@@ -22,7 +22,7 @@ const between = (first, end) => range(end).slice(first);
 class Source {
   store = new Store();
   bucket = this.store.adapter();
-  now = Date.UTC(2031, 0, 1);
+  now = (Math.floor(Date.now() / 1_000) - 3_600) * 1_000;
   labels = new Map();
   /** The number of the module's readers that were not freed. */
   readers = 0;
@@ -42,13 +42,13 @@ class Source {
   }
 
   /** Puts and deletes items in a second of their own. Returns that second and all labels. */
-  async write(puts, deletes = []) {
+  async write(puts, deletes = [], text = TEXT) {
     this.now += 2_000;
     const [doc, second] = [this.db.documentClient(), this.now / 1_000];
     for (const id of puts) this.labels.set(id, `<${id}@${second}>`);
     for (const id of deletes) this.labels.delete(id);
     await Promise.all([
-      ...puts.map((id) => doc.put({ TableName, Item: { id, label: this.labels.get(id), text: TEXT } })),
+      ...puts.map((id) => doc.put({ TableName, Item: { id, label: this.labels.get(id), text } })),
       ...deletes.map((id) => doc.delete({ TableName, Key: { id } })),
     ]);
     return { second, labels: [...this.labels.values()].sort() };
@@ -159,8 +159,8 @@ test('many short logs make few pieces, and a recreated table has only its own ro
   assert.deepEqual(labelsOf(await source.pieces({}, before.second * 1_000)), before.labels);
 });
 
-test('reads a backup, an earlier second and an unfinished restore from a base', async (t) => {
-  const source = await Source.create(t, { cacheBytes: 1 << 20 });
+test('reads a backup and an earlier second from a base', async (t) => {
+  const source = await Source.create(t);
   await source.db.updateContinuousBackups(PITR);
   const first = await source.write(range(500));
   const second = await source.write(between(100, 600), range(50));
@@ -173,8 +173,17 @@ test('reads a backup, an earlier second and an unfinished restore from a base', 
   assert.deepEqual(labelsOf(await source.pieces({ table: id + 1 })), second.labels);
   const withoutHistory = await source.reader({ table: id + 1, second: first.second });
   await assert.rejects(withoutHistory.next(), { name: 'InvalidRestoreTimeException' });
+});
 
-  source.now += 600_000;
+test('reads a base with an unfinished point-in-time restore', async (t) => {
+  const source = await Source.create(t);
+  await source.db.updateContinuousBackups(PITR);
+  const first = await source.write(range(6_000), [], TEXT.slice(0, 1_000));
+  await source.write(between(200, 6_100), range(100), '');
+  await source.db.compact();
+  // On a real clock, a backfill of this size waits for a checkpoint.
+  source.options.clock = undefined;
+  await source.enableArchive();
   const RestoreDateTime = new Date(first.second * 1_000);
   await source.db.restoreTableToPointInTime({ SourceTableName: TableName, TargetTableName: 'Copy', RestoreDateTime });
   await source.db.flushArchive();
@@ -211,7 +220,9 @@ test('a failure or close() during any call to the bucket frees the reader, and a
       source.bucket.before = () => left-- === 0 && (closes ? reader.close() : Promise.reject(new Error('the bucket is down')));
       const result = await reader.next(pieces[index - 1].cursor).catch((error) => error);
       source.bucket.before = undefined;
-      if (left < 0) {
+      // A failed read ahead is repeated when its blocks are needed.
+      if (!(result instanceof Error)) assert.deepEqual([result, closes && left < 0], [pieces[index], false]);
+      else {
         assert.match(result.message, closes ? /is closed/ : /is down/);
         assert.equal(source.readers, 0);
         if (!closes) assert.deepEqual(await reader.next(pieces[index - 1].cursor), pieces[index]);
