@@ -24,7 +24,7 @@ before(async () => {
   app = await cloudflareProject();
   await app.write(files);
   for (const name of ['archive', 'recovery']) {
-    const [, file, text] = /^```ts (\S+)\n([\s\S]*?)^```$/m.exec(await read(name));
+    const [, file, text] = /^ *```ts (\S+)\n([\s\S]*?)^ *```$/m.exec(await read(name));
     await app.write({ [file]: text });
   }
 });
