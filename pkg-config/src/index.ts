@@ -69,6 +69,7 @@ export {
   type OpenOptions,
   Snowglobe,
 } from './database/snowglobe.js';
+export type * from './database/status/types.js';
 export { type ModuleAddresses, provideFiles } from './engine/module-files.js';
 export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './engine/module-source.js';
 export type { Loss as SalvageLoss } from './engine/stored-format.js';

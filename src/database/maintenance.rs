@@ -127,7 +127,7 @@ pub(super) struct Maintenance {
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
-    buffer: Buffer,
+    pub buffer: Buffer,
     /// Whether a batch of this owner has taken it past its limit.
     is_grown: bool,
     /// The bytes committed since a trim became due.

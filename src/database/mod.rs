@@ -297,6 +297,15 @@ impl Database {
         self.journal.needs_checkpoint(&self.region) || self.writer.as_deref().is_some_and(is_behind)
     }
 
+    /// The size of the segments and of the journal after the last checkpoint.
+    pub fn stored_bytes(&self) -> u64 {
+        let journal = self
+            .writer
+            .as_ref()
+            .map_or(0, |writer| writer.maintenance.buffer.size.bytes);
+        self.journal.inventory.bytes() + journal
+    }
+
     /// When obsolete data is due to be deleted by [`Job::Cleanup`].
     pub fn cleanup_due(&self) -> Option<Time> {
         self.writer.as_ref()?.maintenance.debt.due()

@@ -12,7 +12,7 @@ use crate::request::Operation;
 use crate::request::capacity::{self, Units};
 use crate::request::plan::{Outcome, ShardAsk, ShardTold, Source, Walk, Walked, Work};
 use crate::table::{Table, TableId};
-use crate::time::Time;
+use crate::time::{Span, Time};
 use crate::value::Item;
 use crate::value::key::PartitionHash;
 use std::borrow::Cow;
@@ -170,11 +170,11 @@ impl RequestMeter {
         self.footprint.claims()
     }
 
-    /// Counts the completed request.
+    /// Counts the completed request, apart from its latency. Returns whether it counts as successful.
     #[inline]
-    pub fn finish(&self, counters: &mut Counters<'_>, at: Time, result: &Result<Outcome, Error>) {
+    pub fn finish(&self, counters: &mut Counters<'_>, at: Time, result: &Result<Outcome, Error>) -> bool {
         if !Feature::Metrics.is_built() {
-            return;
+            return false;
         }
         let (table, hash, access, units) = match (&self.footprint, result) {
             (Footprint::Item { table, hash, kind, .. }, Ok(Outcome::Got(item))) => {
@@ -189,12 +189,32 @@ impl RequestMeter {
             (_, Ok(outcome)) => return self.finish_other(counters, at, outcome, result),
             (_, Err(error)) => {
                 self.count_throttled(counters, at, throttled(result));
-                return self.fail(counters, at, error);
+                self.fail(counters, at, error);
+                return false;
             }
         };
         let counts = counters.for_capacity(table, TableOrIndex::table(table.id), hash, at);
         counts.consume(access, units, hash);
-        counts.answer(self.operation, at.since(self.started));
+        true
+    }
+
+    /// Counts the latency of a request that has succeeded at `at`: the simulated one, unless `measured` is longer.
+    #[inline]
+    pub fn count_latency(&self, counters: &mut Counters<'_>, at: Time, measured: Span) {
+        let latency = at.since(self.started).max(measured);
+        match &self.footprint {
+            Footprint::Item { table, .. } => counters.of_table(table, at).answer(self.operation, latency),
+            Footprint::Records(chain) => {
+                if let Some(table) = counters.table_of(*chain) {
+                    counters.of_table(&table, at).answer(self.operation, latency);
+                }
+            }
+            Footprint::Nothing | Footprint::Page(_) | Footprint::Many(_) => {
+                for table in self.footprint.tables() {
+                    counters.of_table(table, at).answer(self.operation, latency);
+                }
+            }
+        }
     }
 
     /// Counts a write replicated from another region. It consumes capacity, but is not a request to this region.
@@ -207,10 +227,16 @@ impl RequestMeter {
     }
 
     #[inline(never)]
-    fn finish_other(&self, counters: &mut Counters<'_>, at: Time, outcome: &Outcome, result: &Result<Outcome, Error>) {
+    fn finish_other(
+        &self,
+        counters: &mut Counters<'_>,
+        at: Time,
+        outcome: &Outcome,
+        result: &Result<Outcome, Error>,
+    ) -> bool {
         match &self.footprint {
-            Footprint::Nothing => return,
-            Footprint::Records(chain) => return self.count_records(counters, *chain, at, outcome),
+            Footprint::Nothing => return false,
+            Footprint::Records(chain) => self.count_records(counters, *chain, at, outcome),
             Footprint::Page(walk) => {
                 if let Outcome::Walked(page) = outcome {
                     charge_page(counters, walk, page, at);
@@ -226,20 +252,17 @@ impl RequestMeter {
                 let is_rejected = throttled.len() == claims.len();
                 self.count_throttled(counters, at, throttled);
                 if is_rejected {
-                    return self.add_to_tables(counters, Metric::ThrottledRequests, at, 1);
+                    self.add_to_tables(counters, Metric::ThrottledRequests, at, 1);
+                    return false;
                 }
             }
-        }
-        for table in self.footprint.tables() {
-            counters
-                .of_table(table, at)
-                .answer(self.operation, at.since(self.started));
         }
         if let Outcome::Walked(page) = outcome
             && let Operation::Query | Operation::Scan | Operation::ExecuteStatement = self.operation
         {
             self.add_to_tables(counters, Metric::ReturnedItemCount, at, page.matched);
         }
+        true
     }
 
     fn count_records(&self, counters: &mut Counters<'_>, chain: ShardChainId, at: Time, outcome: &Outcome) {
@@ -248,7 +271,6 @@ impl RequestMeter {
         {
             let bytes: usize = read.records.iter().map(|record| record.size_bytes()).sum();
             let counts = counters.of_table(&table, at);
-            counts.answer(self.operation, at.since(self.started));
             counts.add(self.key(Metric::ReturnedBytes), bytes as u64);
             counts.add(self.key(Metric::ReturnedRecordsCount), read.records.len() as u64);
         }

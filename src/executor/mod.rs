@@ -12,9 +12,11 @@ mod metering;
 mod observer;
 mod pending;
 mod planner;
+mod receipts;
 mod request;
 pub mod restore;
 mod snapshot_query;
+mod usage;
 
 pub use action::ItemAction;
 pub use gate::{Cost, Gate, Limits, Patience, adds_data};
@@ -22,8 +24,10 @@ pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
 pub use pending::{Override, Pending};
+pub use receipts::Receipts;
 pub use request::{CallResult, Caller, Completed, Freshness, OwnedRequest, Request, Response};
 pub use snapshot_query::{QueryProgress, SnapshotQuery};
+pub use usage::Usage;
 
 use crate::cluster::backup::jobs;
 use crate::cluster::{Cluster, Committed, Completion, ImageVersion, Ticket, fix_record_times, paging};
@@ -231,10 +235,11 @@ impl Executor {
         let response = loop {
             match self.cluster.next_completion() {
                 Some(completion) if completion.ticket == ticket => {
-                    meter.finish(&mut self.cluster.counters(), completion.at, &completion.result);
                     if let Some(observer) = &self.observer {
                         observer.on_outcome(Execution::Immediate(request), &meter, &completion.result);
                     }
+                    let (counters, end) = (&mut self.cluster.counters(), (&reply, &completion.result));
+                    self.pending.receipts.issue(counters, meter, None, completion.at, end);
                     if is_watched {
                         self.report(&completion);
                     }
@@ -280,6 +285,12 @@ impl Executor {
         self.pending.in_flight.insert(request.ticket, Box::new(request));
     }
 
+    /// See [`Receipts::settle`].
+    #[inline]
+    pub fn settle_receipt(&mut self, measured: Span) {
+        self.pending.receipts.settle(&mut self.cluster.counters(), measured);
+    }
+
     /// Advances the cluster to `now`.
     pub fn step(&mut self, now: Time) {
         self.cluster.step(now);
@@ -308,12 +319,11 @@ impl Executor {
             };
         };
         self.gate.end_flight(request.cost);
-        request
-            .meter
-            .finish(&mut self.cluster.counters(), completion.at, &completion.result);
         if let Some(observer) = &self.observer {
             observer.on_outcome(Execution::Pending(request.ticket), &request.meter, &completion.result);
         }
+        let (counters, end) = (&mut self.cluster.counters(), (&request.reply, &completion.result));
+        (self.pending.receipts).issue(counters, request.meter, Some(request.ticket), completion.at, end);
         if request.is_watched {
             self.report(&completion);
         }
@@ -361,6 +371,7 @@ impl Executor {
             }
             Ok(result) if change.delay > Span::ZERO => {
                 let (ticket, is_write) = (self.new_ticket(now), call.is_write);
+                self.pending.receipts.defer(ticket);
                 let response = Completed {
                     ticket,
                     result,

@@ -1,6 +1,6 @@
 //! Tracks pending requests, from their submission until the host takes their responses.
 
-use super::{Completed, Cost, Freshness, RequestMeter};
+use super::{Completed, Cost, Freshness, Receipts, RequestMeter};
 use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::ordered::{OrderedMap, OrderedQueue};
@@ -46,6 +46,8 @@ pub struct Pending {
     aliases: OrderedMap<Ticket, Ticket>,
     /// Responses for the host to take. A feature that issues its own tickets adds their responses here.
     pub completed: VecDeque<Completed>,
+    /// The receipts of the responses.
+    pub receipts: Receipts,
     /// Work without a caller whose outcome a shard is waiting for, and that outcome once it is known.
     pub awaited: Option<(Ticket, Option<Result<Outcome, Error>>)>,
 }
@@ -77,6 +79,7 @@ impl Pending {
             request.ticket = to;
         } else if let Some((_, response)) = self.delayed.iter_mut().find(|((_, ticket), _)| *ticket == from) {
             response.ticket = to;
+            self.receipts.redirect(from, to);
         } else if from != to {
             self.aliases.insert(from, to);
         }
@@ -85,6 +88,7 @@ impl Pending {
     /// Takes the next response for the host.
     pub fn next_completed(&mut self) -> Option<Completed> {
         let mut completed = self.completed.pop_front()?;
+        self.receipts.resume(completed.ticket);
         while let Some(ticket) = self.aliases.remove(&completed.ticket) {
             completed.ticket = ticket;
         }

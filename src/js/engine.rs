@@ -23,7 +23,7 @@ use crate::request_log::RequestLog;
 use crate::shard::{Input, Shard, ShardState};
 use crate::store::answer::Outcome;
 use crate::table::Origin;
-use crate::time::{CallersClock, Time};
+use crate::time::{CallersClock, Span, Time};
 use crate::value::flat::{Malformed, Writer};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -300,6 +300,7 @@ impl Engine {
     /// Loads the registers with the next completed request; 0 when there is none.
     #[wasm_bindgen(js_name = nextCompletion)]
     pub fn next_completion(&mut self) -> u32 {
+        self.database.region.executor.settle_receipt(Span::ZERO);
         let Some(Completed {
             ticket,
             result,
@@ -612,6 +613,7 @@ fn handle(database: &mut Database, log: Option<&RefCell<RequestLog>>, now: Time,
     if let Some(log) = log {
         log.borrow_mut().start(&mut database.region.executor, now, request);
     }
+    database.region.executor.settle_receipt(Span::ZERO);
     let result = database.handle(now, request);
     policy::warn_about(request, &result.response);
     if let Some(log) = log {

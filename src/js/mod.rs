@@ -13,6 +13,7 @@ pub mod engine;
 pub mod explore;
 #[cfg(feature = "simulation")]
 mod faults;
+mod health;
 #[cfg(feature = "simulation")]
 mod inspect;
 mod memory;
@@ -23,6 +24,8 @@ mod options;
 mod output;
 mod paging;
 mod policy;
+#[cfg(feature = "metrics")]
+mod receipts;
 #[cfg(feature = "global-tables")]
 mod regions;
 pub mod replay;

@@ -78,6 +78,15 @@ impl Engine {
         }))
     }
 
+    /// The shard's part of `status()`; `undefined` without `spread`.
+    ///
+    /// # Errors
+    /// None that data can cause.
+    #[wasm_bindgen(js_name = shardHealth)]
+    pub fn shard_health(&self) -> Result<JsValue, JsValue> {
+        optional(self.database.region.shard.get().map(|shard| shard.health()))
+    }
+
     /// The shard's place in its database; `undefined` before the first split.
     ///
     /// # Errors

@@ -197,7 +197,6 @@ impl Place {
     }
 
     /// Counts a length of time.
-    #[cold]
     #[inline(never)]
     fn spread(&mut self, key: Key, micros: u64) {
         let sample = self.others.get_or_insert_with(key, Sample::default);

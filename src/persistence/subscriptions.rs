@@ -7,10 +7,13 @@ use crate::executor::Executor;
 use crate::live::{ShardInfo, list_streams};
 use crate::ordered::OrderedMap;
 use crate::request::plan::{ShardIterator, ShardPlace};
-use crate::store::Corrupt;
+use crate::runs::Unread;
 use crate::store::records::RecordWriter;
 use crate::store::subscription::{StoredPosition, StoredSubscription, SubscriptionChange};
-use crate::table::{RecordNumber, ShardId};
+use crate::store::{Corrupt, stream_log};
+use crate::table::{ChangeStream, RecordNumber, ShardId, StreamReader};
+use crate::time::Time;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 /// Identifies a named subscription.
@@ -20,6 +23,16 @@ pub struct SubscriptionKey {
     pub source: String,
     /// The name that the application gave it.
     pub name: String,
+}
+
+impl SubscriptionKey {
+    /// The source `*` is that of `onStream()`, which reads the streams of all tables.
+    fn reads(&self, stream: &ChangeStream) -> bool {
+        match &stream.reader {
+            StreamReader::Anyone => self.source == "*" || self.source == stream.table_name.as_str(),
+            StreamReader::Kinesis(arn) => *self.source == **arn,
+        }
+    }
 }
 
 /// By shard, the first record that was not handled.
@@ -93,6 +106,37 @@ impl Subscriptions {
             positions.retain(|id, _| shards().any(|shard| shard.id == *id));
         }
         self.revision += 1;
+    }
+
+    /// The subscription that is furthest behind, and the time of its next record.
+    ///
+    /// # Errors
+    /// [`Unread`]
+    pub fn oldest_unhandled(&self, executor: &Executor) -> Result<Option<(Time, &SubscriptionKey)>, Unread> {
+        let mut oldest: Option<(Time, &SubscriptionKey)> = None;
+        for (key, positions) in self.current.iter() {
+            for stream in executor.catalog().streams().iter().filter(|stream| key.reads(stream)) {
+                let chains = executor.cluster.shard_chains_of(stream.table);
+                for history in chains
+                    .filter(|chain| chain.stream() == stream.id)
+                    .map(|chain| chain.history())
+                {
+                    for shard in &history.shards {
+                        let next = positions.get(&shard.id).copied().unwrap_or(shard.first);
+                        let end = shard.end.map_or(history.next, |end| end.last.next());
+                        if next < end {
+                            stream_log::scan(history, next, 1, &mut |record| {
+                                if record.number < end && oldest.is_none_or(|(at, _)| record.at < at) {
+                                    oldest = Some((record.at, key));
+                                }
+                                ControlFlow::Break(())
+                            })?;
+                        }
+                    }
+                }
+            }
+        }
+        Ok(oldest)
     }
 
     /// Removes a subscription. Returns false if there is none.

@@ -459,15 +459,18 @@ impl Region {
     fn respond(&mut self, ticket: Ticket, call: CallResult) {
         let pending = &mut self.executor.pending;
         match call.response.finished() {
-            Ok(result) => pending.completed.push_back(Completed {
-                ticket,
-                result,
-                is_write: call.is_write,
-                freshness: Freshness {
-                    may_be_stale: call.may_be_stale,
-                    ..Freshness::default()
-                },
-            }),
+            Ok(result) => {
+                pending.receipts.defer(ticket);
+                pending.completed.push_back(Completed {
+                    ticket,
+                    result,
+                    is_write: call.is_write,
+                    freshness: Freshness {
+                        may_be_stale: call.may_be_stale,
+                        ..Freshness::default()
+                    },
+                });
+            }
             Err(execution) => pending.redirect(execution, ticket),
         }
     }

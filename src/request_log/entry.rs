@@ -1,12 +1,10 @@
 //! One request in the log. It copies a bounded part of the request, and keeps no item or table alive.
 
 use super::fingerprint;
-use super::usage::Usage;
 use crate::cluster::Ticket;
 use crate::error::Error;
-use crate::executor::Request;
+use crate::executor::{Request, Usage};
 use crate::request::plan::{Get, Plan, Source, Walk, Work, Write};
-use crate::request::respond::Reply;
 use crate::request::wire::encode_base64;
 use crate::request::{Operation, table_named};
 use crate::table::{Catalog, KeyAttribute, Table, Uuid, bare_name};
@@ -84,7 +82,7 @@ impl Entry {
             operation: request.operation.name(),
             expressions: expressions.collect(),
             fingerprint: fingerprint(request),
-            is_full_select: plan.is_some_and(|plan| matches!(&plan.reply, Reply::Select(select) if select.scans_all)),
+            is_full_select: plan.is_some_and(|plan| plan.reply.is_full_select()),
             ..Entry::default()
         };
         if let Some(plan) = plan {

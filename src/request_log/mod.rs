@@ -4,14 +4,13 @@
 //! application saw, including injected faults. The executor reports the outcome, from which the capacity follows. Nothing is stored.
 
 mod entry;
-mod usage;
 
 pub use entry::Entry;
 
 use crate::checksum::crc32;
 use crate::cluster::Ticket;
 use crate::error::Error;
-use crate::executor::{Execution, ExecutionObserver, Executor, Request, RequestMeter, Response};
+use crate::executor::{Execution, ExecutionObserver, Executor, Request, RequestMeter, Response, Usage};
 use crate::request::Operation;
 use crate::request::plan::Outcome;
 use crate::table::Catalog;
@@ -19,7 +18,6 @@ use crate::time::Time;
 use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::VecDeque;
-use usage::Usage;
 
 /// The limits of the completed entries, and also of those in flight.
 const ENTRIES_MAX: usize = 1_000;

@@ -134,6 +134,7 @@ messages! {
     outbox::Prune -> (),
     restore::RestoreRows -> (),
     restore::DrainOutbox -> report::Report,
+    request::MeteredForward -> (ByteBuf, Option<u64>),
 }
 
 impl Kind {
@@ -156,6 +157,7 @@ impl Kind {
             Kind::Attest | Kind::Identify | Kind::Destroy | Kind::Retire | Kind::Erase => None,
             // A forwarded request is checked again when it is planned.
             Kind::Forward
+            | Kind::MeteredForward
             | Kind::ReadRows
             | Kind::ContinuePage
             | Kind::Observe

@@ -12,7 +12,7 @@
 //! | `rows`, `walk`, `transaction`, `streams` | items and batches; Query and Scan; transactions; the Streams API |
 //! | `tracker`, `outbox`, `backfill` | detects changed rows; propagates them to indexes; fills new indexes |
 //! | `catalog`, `control`, `publication` | the replicated table definitions; their changes; pushing them to all shards |
-//! | `report`, `verify` | gathering from all shards; comparing indexes with tables |
+//! | `report`, `verify`, `health` | gathering from all shards; comparing indexes with tables; `status()` |
 //! | `rollback`, `salvage` | detecting that a shard was restored; reading it nevertheless |
 //! | `split`, `destroy` | the life cycle of shards |
 //! | `archived` | interprets the stored state for the archive |
@@ -27,6 +27,7 @@ mod catalog;
 mod control;
 mod destroy;
 mod fence;
+mod health;
 mod map;
 mod message;
 mod node;
@@ -54,6 +55,7 @@ mod verify;
 mod walk;
 
 pub use catalog::stored_catalog;
+pub use health::Health;
 pub use map::ShardNumber;
 pub use message::Outgoing;
 pub use routing::{Identity, Routing};
@@ -221,8 +223,8 @@ impl Shard {
         crate::cluster::paging::set_serial(&mut executor.cluster);
         tracker::track(&node, &executor.cluster);
         split::start_measuring(&node, &executor.cluster);
-        outbox::recover(&node)
-            .and_then(|()| transaction::recover(&node))
+        outbox::recover(&node, executor.now())
+            .and_then(|()| transaction::recover(&node, executor.now()))
             .ok_or(Corrupt::Undecodable)?;
         rollback::start(&node);
         node.spawn(outbox::run(Rc::clone(&node)));
@@ -288,9 +290,11 @@ impl Shard {
                 is_write,
                 freshness: Freshness::default(),
             };
+            node.executor().pending.receipts.defer(ticket);
             node.executor().pending.completed.push_back(completed);
         });
         self.run(executor, live, now);
+        executor.pending.receipts.resume(ticket);
         let completed = &mut executor.pending.completed;
         let own = completed.iter().position(|completed| completed.ticket == ticket);
         match own.and_then(|at| completed.remove(at)) {

@@ -9,7 +9,7 @@ use super::message::{Fault, Reply};
 use super::node::Node;
 use super::retry::Backoff;
 use super::rows::{self, RowId, RowImage};
-use super::state::{Section, decode, number_of};
+use super::state::{Section, decode_timed, number_of};
 use crate::error::Error;
 use crate::ordered::OrderedMap;
 use crate::replica::{Canary, is_in};
@@ -17,6 +17,7 @@ use crate::request::plan::Action;
 use crate::rows::{ChangedRow, Row};
 use crate::sort;
 use crate::table::{FedIndex, IndexRow, Table};
+use crate::time::Time;
 use crate::value::key::hash_of;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
@@ -34,6 +35,7 @@ struct Change {
     /// The hash of the item that has changed.
     source: u64,
     entry: RowImage,
+    at: Time,
 }
 
 #[derive(Debug, Default)]
@@ -61,6 +63,14 @@ impl Outbox {
     /// Whether a backfill or a large batch may add to it, and leave room for other writes.
     pub fn has_room_for_bulk(&self) -> bool {
         self.bytes < OUTBOX_BYTES_MAX / 8
+    }
+
+    /// The time of its oldest change.
+    pub fn oldest(&self) -> Option<Time> {
+        self.queues
+            .values()
+            .filter_map(|queue| Some(queue.changes.front()?.at))
+            .min()
     }
 
     /// Whether it has a change up to this number.
@@ -153,10 +163,18 @@ fn enqueue(node: &Node, change: Change) {
 }
 
 /// Loads the stored changes.
-pub fn recover(node: &Node) -> Option<()> {
+pub fn recover(node: &Node, now: Time) -> Option<()> {
     for (key, value) in node.state().section(Section::Outbox) {
-        let (number, (source, entry)) = (number_of(key)?, decode(value)?);
-        enqueue(node, Change { number, source, entry });
+        let (number, ((source, entry), at)) = (number_of(key)?, decode_timed(value)?);
+        enqueue(
+            node,
+            Change {
+                number,
+                source,
+                entry,
+                at: at.unwrap_or(now),
+            },
+        );
     }
     Some(())
 }
@@ -190,9 +208,18 @@ pub fn record_in(node: &Node, table: &Table, index: &FedIndex, before: Option<&R
         let (number, entry) = (last_number(node) + 1, RowImage { row, item });
         node.state().put(Section::LastChange.key(&[]), &number);
         if !is_in(Canary::VolatileOutbox) {
-            node.state().put(Section::Outbox.numbered(number), &(source, &entry));
+            node.state()
+                .put_timed(Section::Outbox.numbered(number), &(source, &entry), node.now());
         }
-        enqueue(node, Change { number, source, entry });
+        enqueue(
+            node,
+            Change {
+                number,
+                source,
+                entry,
+                at: node.now(),
+            },
+        );
     }
 }
 

@@ -7,12 +7,13 @@ use super::retry::{Retry, at_most_once};
 use super::state::Role;
 use super::{control, publication, rollback, rows, streams, support, transaction, walk};
 use crate::error::Error;
-use crate::executor::{Caller, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
+use crate::executor::{Caller, Executor, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
 use crate::request::plan::{Outcome, Plan, Work};
 use crate::request::policy::Environment;
 use crate::request::respond::respond;
 use crate::request::{Concern, Operation, Service};
 use crate::table::Origin;
+use crate::time::Span;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::rc::Rc;
@@ -54,10 +55,41 @@ impl Forward {
     }
 
     pub(super) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<ByteBuf> {
+        Ok(self.execute(node).await?.0)
+    }
+
+    async fn execute(self, node: &Rc<Node>) -> Reply<(ByteBuf, Option<u64>)> {
         node.check_active()?;
         let request = self.into_request()?;
-        execute(node, request.as_request(), true).await.map(ByteBuf::from)
+        let response = execute(node, request.as_request(), true).await;
+        let half_units = node.executor().pending.receipts.half_units();
+        node.executor().settle_receipt(Span::ZERO);
+        Ok((ByteBuf::from(response?), half_units))
     }
+}
+
+/// A [`Forward`] whose reply also has the consumed capacity, in half units.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MeteredForward(Forward);
+
+impl MeteredForward {
+    pub(super) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<(ByteBuf, Option<u64>)> {
+        node.executor().pending.receipts.has_units = true;
+        self.0.execute(node).await
+    }
+}
+
+/// Forwards a request once.
+async fn send(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>) -> Reply<ByteBuf> {
+    let has_units = node.executor().pending.receipts.has_units;
+    if has_units {
+        let message = MeteredForward(Forward::new(node, request));
+        if let Some((response, half_units)) = node.call_if_known(lead, message).await? {
+            node.executor().pending.receipts.issue_forwarded(half_units);
+            return Ok(response);
+        }
+    }
+    node.call(lead, Forward::new(node, request)).await
 }
 
 fn accesses_items(operation: Operation) -> bool {
@@ -182,10 +214,10 @@ async fn forward(node: &Rc<Node>, lead: ShardNumber, request: Request<'_>, plan:
         let copies = MemoryEstimate::Grow(request.tree.len().saturating_mul(MESSAGE_COPIES));
         node.executor().memory().check(copies)?;
     }
-    let mut reply = node.call(lead, Forward::new(node, request)).await;
+    let mut reply = send(node, lead, request).await;
     if is_write && is_idempotent && matches!(reply, Err(Fault::Lost(_))) {
         // The first attempt may still commit, so only a success of the second is certain.
-        reply = node.call(lead, Forward::new(node, request)).await.or(reply);
+        reply = send(node, lead, request).await.or(reply);
     }
     let reply = reply.map(ByteBuf::into_vec);
     if is_write { at_most_once(node, reply) } else { reply }
@@ -227,6 +259,7 @@ async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, 
         Err(Fault::Error(error)) => Err(error),
         Err(fault) => return Err(fault),
     };
-    meter.finish(&mut node.executor().cluster.counters(), node.now(), &result);
+    let Executor { pending, cluster, .. } = &mut *node.executor();
+    (pending.receipts).issue(&mut cluster.counters(), meter, None, node.now(), (&reply, &result));
     Ok(respond(reply, result?)?)
 }

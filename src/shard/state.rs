@@ -4,6 +4,7 @@
 
 use super::map::{HashRange, ROOT, ShardNumber};
 use crate::store::records::RecordWriter;
+use crate::time::Time;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -119,6 +120,12 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     postcard::from_bytes(bytes).ok()
 }
 
+/// Decodes a value of [`ShardState::put_timed`]. One of an earlier release has no time.
+pub(super) fn decode_timed<T: DeserializeOwned>(bytes: &[u8]) -> Option<(T, Option<Time>)> {
+    let (value, rest) = postcard::take_from_bytes(bytes).ok()?;
+    Some((value, decode(rest).map(Time::from_whole_ms)))
+}
+
 /// The stored values of a shard. No value is empty.
 #[derive(Clone, Debug, Default)]
 pub struct ShardState {
@@ -168,6 +175,15 @@ impl ShardState {
 
     pub(super) fn put(&mut self, key: Vec<u8>, value: &impl Serialize) {
         self.put_bytes(key, encode(value));
+    }
+
+    /// Appends a time to the value, so that `status()` knows its age after a reload. Other readers ignore trailing bytes.
+    pub(super) fn put_timed(&mut self, key: Vec<u8>, value: &impl Serialize, time: Time) {
+        self.put(key, &(value, time.whole_ms()));
+    }
+
+    pub(super) fn time_of<T: DeserializeOwned>(&self, key: &[u8]) -> Option<Time> {
+        decode_timed::<T>(self.bytes(key)?)?.1
     }
 
     /// Like `put`, but it causes no commit: the value is stored with the next one.

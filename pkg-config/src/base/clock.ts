@@ -22,6 +22,8 @@ export const virtualEpochMs = 1_893_456_000_000;
 const timerMsMax = 0x7fff_ffff;
 
 export interface Clock {
+  /** Whether it is the host's clock. */
+  readonly isReal?: boolean | undefined;
   /** The region's time, in epoch milliseconds. */
   now(): number;
   /** The callers' time: `Date.now()`, or the result of their clock function. */
@@ -103,8 +105,10 @@ export function isClock(value: unknown): value is ClockOption {
 
 /** The callers' clock. It looks up `Date` on each call, because tests replace it. */
 function callersClock(option: ClockOption): () => number {
-  return typeof option === 'function' ? () => timeOf(option) : () => Date.now();
+  return typeof option === 'function' ? () => timeOf(option) : realNow;
 }
+
+const realNow = (): number => Date.now();
 
 /** The maximum time of a Date. */
 const timeMsMax = 8.64e15;
@@ -151,6 +155,10 @@ class TimerClock implements Clock {
     else this.aheadMs += this.latest - time;
     return this.latest;
   };
+
+  get isReal(): boolean {
+    return this.callersNow === realNow;
+  }
 
   get aheadSeconds(): number {
     return Math.round(this.aheadMs / 1000);

@@ -40,7 +40,7 @@ const headersOf = (operation: string): Record<string, string> => ({
   'x-amz-target': `DynamoDB_20120810.${operation}`,
 });
 
-function parseBody(text: string): Document | undefined {
+export function parseBody(text: string): Document | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return isRecord(value) ? value : undefined;
@@ -131,10 +131,10 @@ export class EndpointClient implements Client {
   }
 
   /** Sends a signed request to one of the routes of `snowglobe serve`. */
-  async post(path: string, body: string): Promise<Response> {
+  async post(path: string, body: string, signal: AbortSignal | null = null): Promise<Response> {
     const url = new URL(path, this.url);
     const headers = await signPost(await this.identity.credentials(), this.identity.region, url, {}, body);
-    return fetch(url, { method: 'POST', headers, body });
+    return fetch(url, { method: 'POST', headers, body, signal });
   }
 
   async flush(): Promise<void> {}
@@ -145,7 +145,7 @@ export class EndpointClient implements Client {
 /** Retries are pointless if nothing listens at the address. */
 const isUnreachable = (error: unknown): boolean => /ECONNREFUSED|ENOTFOUND/.test(reasonOf(error));
 
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   const { cause, message } = error as Error & { cause?: { code?: string; message?: string } };
   return cause?.code ?? cause?.message ?? message;
 }

@@ -12,11 +12,13 @@ import { rehearseLoad } from './rehearse.js';
 import { serveHelp } from './serve/options.js';
 import { serveDatabase } from './serve.js';
 import { shakeCommand } from './shake.js';
+import { showStatus } from './status.js';
 import { UsageError, withoutSingleDashNames } from './usage.js';
 
 const help = `snowglobe: a DynamoDB-compatible database and emulator
 
   snowglobe serve     serve a database over HTTP
+  snowglobe status    show the health of a running server
   snowglobe import    load items from files into a table
   snowglobe export    write a table's items to a file
   snowglobe copy      copy tables from AWS or another DynamoDB endpoint
@@ -32,6 +34,7 @@ Run 'snowglobe COMMAND --help' for the options of a command.
 ${serveHelp}`;
 
 const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {
+  status: showStatus,
   import: importItems,
   export: exportItems,
   copy: copyTables,

@@ -176,6 +176,7 @@ class Databases {
         control: control ? db.cluster : undefined,
         watch: db.cluster,
         metrics: db.metrics,
+        status: () => db.status(),
         scaled: () => db,
         live: db,
         past: db,

@@ -11,10 +11,11 @@ import type { RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import { isTooDeep } from './call-depth.js';
 import { isAmbiguous, settles, TRANSACTIONS, unknownOutcome } from './outcome.js';
-import { bodyStart, isGone, parseResponse, REQUEST_BYTES_MAX, requestFrame, TOO_LARGE } from './protocol.js';
+import { bodyStart, isGone, parseResponse, REQUEST_BYTES_MAX, requestFrame, splitUnits, TOO_LARGE } from './protocol.js';
+import { type RequestEventHandler, RequestTrace } from './request-event.js';
 import { FlatView, operationOf } from './request-view.js';
 import { type Router, UNMAPPED_ROOT } from './router.js';
-import { ROOT, type Target } from './shard-map.js';
+import { ROOT, requestingUnits, type Target } from './shard-map.js';
 
 /** The upper bounds of the random waits before each retry. */
 const RETRY_MS = [50, 200, 800];
@@ -75,12 +76,14 @@ export class ObjectChannel implements RequestChannel {
   readonly base = 0;
   readonly window = area.buffer.window;
   readonly #router: Router;
+  readonly #onRequest: RequestEventHandler | undefined;
   #seed: number | undefined;
   #sequence = 0;
   /** That of the request in the area. */
   #idempotence: Idempotence = 'none';
 
-  constructor(router: Router) {
+  constructor(router: Router, onRequest?: RequestEventHandler) {
+    this.#onRequest = onRequest;
     this.#router = router;
   }
 
@@ -158,7 +161,15 @@ export class ObjectChannel implements RequestChannel {
     pending.onCancel = () => {
       isCancelled = true;
     };
-    this.#roundTrip(operation, frame, idempotence, () => isCancelled).then(
+    const trace = this.#onRequest && new RequestTrace(this.#onRequest, operation, frame, this.#router.nameOf(UNMAPPED_ROOT));
+    const response = this.#roundTrip(operation, frame, idempotence, () => isCancelled, trace);
+    // The event precedes the result, because a Worker may end with that.
+    if (trace !== undefined)
+      response.then(
+        (tree) => trace.finish(tree),
+        (error) => trace.finish(error),
+      );
+    response.then(
       (tree) => pending.adopt(() => reader.read({ window: responseWindow(tree), address: 0, length: tree.length })),
       (error) => pending.reject(error),
     );
@@ -170,13 +181,14 @@ export class ObjectChannel implements RequestChannel {
     frame: Uint8Array,
     idempotence: Idempotence,
     isCancelled: () => boolean,
+    trace?: RequestTrace,
   ): Promise<Uint8Array> {
     const router = this.#router;
     let isMapStale = false;
     let isInDoubt = false;
     for (let retries = 0; ; ) {
       const target = isMapStale ? UNMAPPED_ROOT : router.target(operation, frame);
-      const result = await this.#attempt(target, operation, frame, idempotence === 'read');
+      const result = await this.#attempt(target, operation, frame, idempotence === 'read', trace);
       if (result instanceof Uint8Array) return result;
       const { failure, cause } = result;
       if (target.shard !== ROOT && isGone(failure)) {
@@ -197,9 +209,16 @@ export class ObjectChannel implements RequestChannel {
     }
   }
 
-  async #attempt(target: Target, operation: string, frame: Uint8Array, isRead: boolean): Promise<Uint8Array | FailedAttempt> {
+  async #attempt(
+    target: Target,
+    operation: string,
+    frame: Uint8Array,
+    isRead: boolean,
+    trace: RequestTrace | undefined,
+  ): Promise<Uint8Array | FailedAttempt> {
     const router = this.#router;
-    const send = router.sender(target);
+    const send = router.sender(target, trace && requestingUnits(target.hint));
+    if (trace !== undefined) [trace.shard, trace.units] = [router.nameOf(target), undefined];
     let response: unknown;
     try {
       response = await send(frame);
@@ -207,7 +226,13 @@ export class ObjectChannel implements RequestChannel {
       router.noteCall(target, false);
       return rpcFailure(cause, router.nameOf(target), isRead);
     }
-    const result = parseResponse(router.learn(response), operation);
+    let unrouted = router.learn(response);
+    if (trace !== undefined) {
+      // The map was stale, so the object may have forwarded the request.
+      if (unrouted !== response) trace.shard = router.nameOf(router.target(operation, frame));
+      [unrouted, trace.units] = splitUnits(unrouted);
+    }
+    const result = parseResponse(unrouted, operation);
     if (result instanceof Uint8Array || result.status < 500 || !router.isSpread) {
       router.noteCall(target, true);
       return result instanceof Uint8Array ? result : { failure: result, isTransient: false };

@@ -18,14 +18,23 @@ import {
 import { defineOperations, type Operations } from '../client/operations.js';
 import { isReadinessCheck, readinessResponse } from '../client/readiness.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
+import type { DatabaseStatus } from '../database/status/types.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { FLUSH_ARCHIVE, READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
+import { FLUSH_ARCHIVE, isUnknownOperation, READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
+import type { RequestEventHandler } from './request-event.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
+import { connectionStatus } from './status-client.js';
 
 export type { ObjectNamespace };
+
+/** The options of {@link connect}, besides those of `namespace.get()`. */
+export interface ConnectionOptions {
+  /** Called after each request of the connection's clients. An error that it throws is logged, and does not fail the request. */
+  readonly onRequest?: RequestEventHandler | undefined;
+}
 
 /** A Durable Object that stores a range of partition key hashes. */
 export interface Shard {
@@ -57,10 +66,10 @@ export class ObjectConnection {
   #http: HttpChannel | undefined;
 
   /** Use {@link connect}. */
-  constructor(name: string, router: Router) {
+  constructor(name: string, router: Router, onRequest?: RequestEventHandler) {
     this.#name = name;
     this.#router = router;
-    this.#channel = new ObjectChannel(router);
+    this.#channel = new ObjectChannel(router, onRequest);
   }
 
   /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
@@ -86,6 +95,11 @@ export class ObjectConnection {
   /** Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full access. */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     return answerFetch({ exchange: (request, signal) => this.#exchange(request, signal) }, input, init);
+  }
+
+  /** Returns the health of the database and of each shard. A shard that is down is part of the result, so it never rejects. */
+  status(): Promise<DatabaseStatus> {
+    return connectionStatus(this.#router);
   }
 
   /** Returns the objects that store the database, in hash order. Without `spread`, there is one. */
@@ -196,21 +210,18 @@ export class ObjectConnection {
   }
 }
 
-/** An object of an earlier release may be unable to parse an opaque operation. */
-const isUnknownOperation = ({ name }: Error): boolean => /^(?:UnknownOperation|Serialization)Exception$/.test(name);
-
 const isFetcher = (binding: object): boolean => Reflect.has(Object.getPrototypeOf(binding) ?? {}, 'fetch');
 
 /**
  * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
  *
- * @param stubOptions the options of `namespace.get()`, such as `locationHint`
+ * @param options `onRequest`, and the options of `namespace.get()`, such as `locationHint`
  * @throws TypeError if `namespace` is not a Durable Object namespace, or `name` is empty, not a string, or that of a shard
  */
 export function connect<Id, StubOptions>(
   namespace: ObjectNamespace<Id, StubOptions>,
   name: string,
-  stubOptions?: StubOptions,
+  options?: StubOptions & ConnectionOptions,
 ): ObjectConnection {
   // A stub or a service binding appears to have every method.
   if (typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function' || isFetcher(namespace)) {
@@ -220,5 +231,9 @@ export function connect<Id, StubOptions>(
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   // A tenant that chooses its own name must not reach another's database through one of its shards.
   expect(!name.startsWith(SHARD_PREFIX), 'name', name, `that of a database: the prefix '${SHARD_PREFIX}' is reserved`);
-  return new ObjectConnection(name, new Router(namespace, name, stubOptions));
+  if (!('onRequest' in Object(options))) return new ObjectConnection(name, new Router(namespace, name, options));
+  const { onRequest, ...others } = options as ConnectionOptions;
+  expect(onRequest === undefined || typeof onRequest === 'function', 'onRequest', onRequest, 'a function');
+  const stubOptions = Object.keys(others).length > 0 ? others : undefined;
+  return new ObjectConnection(name, new Router(namespace, name, stubOptions), onRequest);
 }

@@ -24,16 +24,17 @@ import { Cleanup } from './cleanup.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import type { ObjectId, ObjectState } from './platform.js';
-import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame } from './protocol.js';
+import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame, withUnits } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
 import { isServerError, Schema } from './schema.js';
 import type { ServiceHost } from './service.js';
 import { Services } from './services.js';
-import { hintParser, ROOT } from './shard-map.js';
+import { hintParser, ROOT, requestsUnits } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
 import { checkSpread, conflictOf } from './spread/options.js';
 import { encodeJson } from './spread/peers.js';
 import { Spread } from './spread/spread.js';
+import { statusFromObject } from './status-service.js';
 import { storedBytesOf } from './stored-bytes.js';
 import { StreamTrigger } from './stream-trigger.js';
 import { TemplateUpgrade } from './template-upgrade.js';
@@ -108,6 +109,7 @@ export class ObjectHost {
   readonly #trigger: StreamTrigger | undefined;
   readonly #archive: ObjectArchive;
   readonly #services: Services;
+  readonly #serviceHost: ServiceHost;
   readonly #template: Application['template'];
   readonly #parseHint = hintParser();
   readonly #queue = new RequestQueue();
@@ -196,6 +198,7 @@ export class ObjectHost {
     this.#archive = new ObjectArchive(serviceHost);
     Object.assign(this.#settings, { archiveHost: this.#archive.uploads });
     this.#services = new Services(serviceHost, this.#archive);
+    this.#serviceHost = serviceHost;
     this.spread =
       spread &&
       new Spread(spread.namespace, {
@@ -247,7 +250,7 @@ export class ObjectHost {
       await Promise.all([caughtUp, attached]);
     };
     const db: Snowglobe = Reflect.construct(Snowglobe, [
-      database,
+      Object.assign(database, { status: () => statusFromObject(this.#serviceHost) }),
       this.#settings,
       this.spread && { ...allShards(this.spread, backend), flushArchive: () => this.#archive.flush() },
     ]);
@@ -333,13 +336,15 @@ export class ObjectHost {
     // A client's request starts a new chain of calls too, and sooner than the alarm.
     if (!isOpaque(request.operation)) this.alarm.resume();
     let response: Uint8Array;
+    let units = Number.NaN;
+    const reader = requestsUnits(hint) ? { ...frames, onUnits: (consumed: number) => (units = consumed) } : frames;
     try {
       if (request.hint !== undefined && request.hint.shard !== ROOT) {
         const isAddressee = spread?.isAddressee(request.hint) ?? false;
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
       }
       const { operation, bytes } = request;
-      const execute = () => this.instance.database.backend.execute(request, frames).promise();
+      const execute = () => this.instance.database.backend.execute(request, reader).promise();
       if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute);
       else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
       else if (operation === STORED_BYTES)
@@ -351,6 +356,7 @@ export class ObjectHost {
     } catch (error) {
       response = failureFrame(failureOf(error));
     }
+    if (!Number.isNaN(units)) response = withUnits(response, units);
     return spread === undefined ? response : spread.withRouting(response, request.hint);
   }
 

@@ -34,7 +34,7 @@ export function httpOutcome({ headers, body }: HttpRequest, response: HttpRespon
   const invocation = headers['amz-sdk-invocation-id'] ?? '';
   if (!isAmbiguous(response) && !invocationsInDoubt.has(invocation)) return response;
   const token = stringField(body, 'ClientRequestToken');
-  const name = stringField(response.body, '__type')?.split('#')[1] ?? `status ${response.status}`;
+  const name = errorNameIn(response);
   const last = { name, status: response.status, message: stringField(response.body, '[Mm]essage') ?? name };
   if (token === undefined || settles(last, isSpread)) return response;
   if (invocation.length === UUID_LENGTH) invocationsInDoubt.add(invocation);
@@ -42,6 +42,9 @@ export function httpOutcome({ headers, body }: HttpRequest, response: HttpRespon
   const { members, message = '', ...error } = unknownOutcome(last, token);
   return errorResponse(response, { name: error.name, message, $metadata: { httpStatusCode: error.status } }, members);
 }
+
+export const errorNameIn = ({ status, body }: { status: number; body: Uint8Array }): string =>
+  stringField(body, '__type')?.split('#')[1] ?? `status ${status}`;
 
 /** Finds a field without parsing a stranger's JSON. An attribute of the same name has an object as its value. */
 function stringField(json: Uint8Array, name: string): string | undefined {

@@ -4,6 +4,7 @@
 //   response := version:u8 0 body
 //             | version:u8 1 json                        the JSON describes an error
 //             | version:u8 2 length:u32 json response    the JSON is the routing of a spread database
+//             | version:u8 3 units:f64 response          the consumed capacity, if the hint requests it
 //
 // A body is a tree, unless the operation's name starts with `#`. Workers and objects of two releases overlap in a deployment, so:
 // - A release accepts the previous version, and the first byte of a request and the layout of an error never change.
@@ -19,8 +20,9 @@ import { type Hint, parseRouting, ROOT, type Routing } from './shard-map.js';
 const VERSION = 1;
 const SHARD_VERSION = 2;
 const HEADER_BYTES = 2;
-const Outcome = { Success: 0, Failure: 1, Routed: 2 } as const;
+const Outcome = { Success: 0, Failure: 1, Routed: 2, Metered: 3 } as const;
 const ROUTED_HEADER_BYTES = HEADER_BYTES + 4;
+const METERED_HEADER_BYTES = HEADER_BYTES + 8;
 
 /** The operation that lists the shards. An object without `spread` rejects it with any client error. */
 export const SHARDS = '#shards';
@@ -127,6 +129,25 @@ export const goneFrame = (): Uint8Array => failureFrame(GONE);
 /** Whether a request for a shard was not executed, and should go to the root. */
 export const isGone = ({ name, status }: Failure): boolean =>
   name === GONE.name || (name === 'ProtocolVersionException' && status === 400);
+
+/** An object of an earlier release may be unable to parse an opaque operation. */
+export const isUnknownOperation = ({ name }: Pick<Error, 'name'>): boolean =>
+  /^(?:UnknownOperation|Serialization)Exception$/.test(name);
+
+export function withUnits(response: Uint8Array, units: number): Uint8Array {
+  const frame = new Uint8Array(METERED_HEADER_BYTES + response.length);
+  frame.set([VERSION, Outcome.Metered]);
+  new DataView(frame.buffer).setFloat64(HEADER_BYTES, units, true);
+  frame.set(response, METERED_HEADER_BYTES);
+  return frame;
+}
+
+/** Undoes {@link withUnits}, if the response has any. */
+export function splitUnits(frame: unknown): [response: unknown, units?: number] {
+  const isMetered = frame instanceof Uint8Array && frame[0] === VERSION && frame[1] === Outcome.Metered;
+  if (!isMetered || frame.length < METERED_HEADER_BYTES) return [frame];
+  return [frame.subarray(METERED_HEADER_BYTES), new DataView(frame.buffer, frame.byteOffset).getFloat64(HEADER_BYTES, true)];
+}
 
 /** Adds the JSON of a {@link Routing} to a response. */
 export function withRouting(response: Uint8Array, routingJson: string): Uint8Array {

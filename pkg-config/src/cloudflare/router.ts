@@ -76,26 +76,26 @@ export class Router {
     return this.#knownIds;
   }
 
-  get #map(): ShardMap | undefined {
+  get map(): ShardMap | undefined {
     return maps.isEmpty ? undefined : maps.get(this.#ids.key);
   }
 
   get isSpread(): boolean {
-    return this.#map !== undefined;
+    return this.map !== undefined;
   }
 
   /** @param operation empty for an HTTP exchange */
   target(operation: string, frame: Uint8Array): Target {
-    const map = this.#map;
+    const map = this.map;
     return map === undefined ? UNMAPPED_ROOT : targetOf(map, operation, new FlatView(frame, bodyStart(frame)));
   }
 
   /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
-  sender(target: Target): (frame: Uint8Array) => Promise<unknown> {
+  sender(target: Target, hint = target.hint): (frame: Uint8Array) => Promise<unknown> {
     const stub = this.#namespace.get(this.#ids.idOf(target), this.#stubOptions) as ObjectStub;
     return (frame) => {
       addressFrame(frame, target.shard);
-      return stub.snowglobe(frame, target.hint);
+      return stub.snowglobe(frame, hint);
     };
   }
 
@@ -105,14 +105,14 @@ export class Router {
   }
 
   noteCall({ shard }: Target, isHealthy: boolean): void {
-    this.#map?.noteCall(shard, isHealthy);
+    this.map?.noteCall(shard, isHealthy);
   }
 
   /** Takes the routing off a response. */
   learn(frame: unknown): unknown {
     const routed = splitRouting(frame);
     if (routed === undefined) return frame;
-    if (routed.routing !== undefined) maps.set(this.#ids.key, new ShardMap(routed.routing, this.#map));
+    if (routed.routing !== undefined) maps.set(this.#ids.key, new ShardMap(routed.routing, this.map));
     return routed.response;
   }
 

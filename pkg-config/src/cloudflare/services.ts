@@ -6,9 +6,10 @@ import type { ObjectArchive } from './archive/object-archive.js';
 import { objectBackups } from './archive/object-backups.js';
 import { ObjectRestores } from './restore.js';
 import type { ObjectService, OperationHandler, ServiceHost } from './service.js';
+import { statusService } from './status-service.js';
 
 function createServices(host: ServiceHost, archive: ObjectArchive): ObjectService[] {
-  return [...archive.services, new ObjectRestores(host), objectBackups(host, archive)];
+  return [...archive.services, new ObjectRestores(host), objectBackups(host, archive), statusService(host)];
 }
 
 export class Services {

@@ -6,6 +6,10 @@ export const ROOT = 0;
 export const FIRST_HASH = '0'.repeat(16);
 export const LAST_HASH = 'f'.repeat(16);
 
+/** The last hash of a range, given the first of the next range, if there is one. */
+export const lastHashBefore = (next: string | undefined): string =>
+  next === undefined ? LAST_HASH : (BigInt(`0x${next}`) - 1n).toString(16).padStart(16, '0');
+
 /** The first hash of a shard, which never changes, and the shard's number. */
 export type Route = readonly [from: string, shard: number];
 
@@ -61,6 +65,13 @@ export const needsRouting = (hint: Hint | undefined, routing: Routing): boolean 
 /** The hint of a client without a map. */
 export const NO_MAP = '';
 const UNMAPPED: Hint = { database: '', shard: ROOT, catalog: 0, shards: 0, to: '' };
+
+const UNITS_FIELD = ' units';
+
+/** Makes a hint request the consumed capacity. Earlier releases accept no field after {@link NO_MAP}, but treat an unknown database alike. */
+export const requestingUnits = (hint: string): string => (hint || `${FIRST_HASH} ${ROOT} 0 0 ${LAST_HASH}`) + UNITS_FIELD;
+
+export const requestsUnits = (hint: unknown): boolean => typeof hint === 'string' && hint.includes(UNITS_FIELD);
 
 /** A hint travels as a string, which RPC serializes faster than an object. Later releases may append fields. */
 export function parseHint(text: unknown): Hint | undefined {
@@ -140,6 +151,10 @@ export class ShardMap {
     this.#routes = [...routes].sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
+  get routes(): readonly Route[] {
+    return this.#routes;
+  }
+
   /** The number of routes and tables, as a measure of its memory. */
   get size(): number {
     return this.#routes.length + this.#tables.size;
@@ -191,8 +206,7 @@ export class ShardMap {
     const known = this.#targets[position];
     if (known !== undefined) return known;
     const shard = this.#routes[position]![1];
-    const next = this.#routes[position + 1]?.[0];
-    const to = next === undefined ? LAST_HASH : (BigInt(`0x${next}`) - 1n).toString(16).padStart(16, '0');
+    const to = lastHashBefore(this.#routes[position + 1]?.[0]);
     const hint = `${this.database} ${shard} ${this.#catalog} ${this.#routes.length} ${to}`;
     this.#targets[position] = { shard, name: shard === ROOT ? undefined : shardName(this.database, shard), hint };
     return this.#targets[position];

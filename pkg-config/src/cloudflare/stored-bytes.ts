@@ -3,7 +3,7 @@ import { storageStats } from '../database/maintenance.js';
 import type { Instance } from './host.js';
 import type { ObjectStorage } from './platform.js';
 
-function sqliteBytes(storage: ObjectStorage): number | undefined {
+export function sqliteBytes(storage: ObjectStorage): number | undefined {
   try {
     return (storage as { sql?: { databaseSize?: number } }).sql?.databaseSize;
   } catch {

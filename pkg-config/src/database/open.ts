@@ -11,11 +11,12 @@ import { StorageEvents } from '../persistence/storage-events.js';
 import type { VersionChangeSignal } from '../persistence/version-change.js';
 import type { Served } from '../remote/server.js';
 import type { SharedBackend } from '../shared/backend.js';
-import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
+import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import type { MutexFactory } from '../streams/mutex.js';
 import { lazyModule } from './lazy-modules.js';
 import type { StorageProblem, StorageStats } from './maintenance.js';
 import type { ControlObjects } from './missing-controls.js';
+import type { DatabaseStatus } from './status/types.js';
 
 /** A backend, with the resources that belong to it. */
 export interface OpenDatabase {
@@ -35,6 +36,10 @@ export interface OpenDatabase {
   onRewind?(listener: () => void): void;
   /** Called only while the backend has a session. */
   changeKey?(key: MasterKey): Promise<void>;
+  /** Set while an encrypted database is loaded in this thread. */
+  readonly encryption?: EncryptedStorage | undefined;
+  /** Set if the host has more to report than the backend. */
+  readonly status?: (() => Promise<DatabaseStatus>) | undefined;
   /** Set where the host may cancel a caller of `close()`. Each later caller then closes the database again. */
   readonly isCloseCancellable?: boolean;
   close(): Promise<void>;
@@ -80,7 +85,7 @@ export function withSession(local: LocalDatabase, settings: Settings, clock?: Cl
     await persistence?.confirmOwnership();
     await changeKeyOf(encryption, key);
   };
-  return { backend, events, changeKey, close: () => backend.close() };
+  return { backend, events, encryption, changeKey, close: () => backend.close() };
 }
 
 export const inMemory = (module: EngineModule, engine: Engine): LocalDatabase => ({

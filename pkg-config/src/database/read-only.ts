@@ -83,6 +83,7 @@ async function start(module: EngineModule, source: Source, { engine, refused }: 
   return {
     backend,
     events,
+    encryption: source.encryption,
     changeKey: () => Promise.reject(readOnlyError(name, 'change its key')),
     close: () => backend.close(),
   };

@@ -67,6 +67,7 @@ import {
 import { Regions } from './regions.js';
 import type { SnapshotSource } from './snapshot-reader.js';
 import { stalledJobWatcher } from './stalled-jobs.js';
+import type { DatabaseStatus } from './status/types.js';
 import { runTransfers } from './transfers.js';
 
 type Item = Record<string, AttributeValue>;
@@ -176,6 +177,7 @@ export class Snowglobe {
       verify: () => this.verify(),
       compact: () => this.compact(),
       storageStats: () => this.storageStats(),
+      status: () => this.status(),
       version: () => this.version(),
       position: (command: PositionCommand) => this.positions.runForClient(command),
       streamsAdvanced: () => streamsAdvanced(backend),
@@ -547,6 +549,19 @@ export class Snowglobe {
   /** Returns the size of the stored data and the counters of the block cache. They are all 0 for a database in memory. */
   async storageStats(): Promise<StorageStats> {
     return this.shards?.storageStats() ?? this.backend.control('database.storageStats', [], storageStats);
+  }
+
+  /**
+   * Returns the health of the database: a verdict, its problems with the recommended actions, and the figures of each shard. A failing
+   * storage, shard or bucket is part of the result.
+   *
+   * @throws DatabaseClosedError
+   */
+  async status(): Promise<DatabaseStatus> {
+    const { backend, opened, settings, streams } = this;
+    if (this.closing !== undefined) backend.check();
+    const { databaseStatus } = await lazyModule('storing');
+    return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: streams.deliveringSince });
   }
 
   /** Resolves when every acknowledged write is stored. */

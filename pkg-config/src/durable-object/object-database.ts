@@ -295,6 +295,10 @@ export class ObjectDatabase implements EngineSource {
     return Promise.race([finish().catch(() => false), timeout]).finally(() => clearHostTimeout(timer));
   }
 
+  get encryption() {
+    return this.#loaded?.encryption;
+  }
+
   changeKey(key: MasterKey): Promise<void> {
     const change = async (): Promise<void> => {
       await changeKeyOf(this.#loaded?.encryption, key);

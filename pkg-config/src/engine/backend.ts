@@ -58,6 +58,8 @@ export interface ResponseReader<Result> {
   readonly skipsStorage?: boolean;
   /** Whether a result is the error for stored data that cannot be read. */
   isUnreadable?(result: Result): boolean;
+  /** Receives the consumed capacity units of a result or an error, or NaN. Only {@link Backend.execute} of a local engine calls it. */
+  onUnits?(units: number): void;
 }
 
 /** The receiver of a live query's updates. */

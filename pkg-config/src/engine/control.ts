@@ -25,6 +25,7 @@ export const controlMethods = {
     'verify',
     'compact',
     'storageStats',
+    'status',
     'version',
     'position',
     'streamsAdvanced',

@@ -92,6 +92,16 @@ export interface Engine {
   /** `run` returns the problems once it is done, and undefined if it needs blocks. */
   startVerification(): { run(): unknown; free(): void };
   storageStats(): unknown;
+  /** For `status()`: see src/js/health.rs. */
+  resources(): Float64Array;
+  oldestUnhandled(): string[] | undefined;
+  /** The latency and the capacity of responses: see src/js/receipts.rs. */
+  measureLatency(): void;
+  measureUnits(): void;
+  consumedUnits(): number;
+  settleReceipt(ms: number): void;
+  holdReceipt(number: number): void;
+  releaseReceipt(number: number, ms: number): void;
   /** `kind` and `state` are the positions of variants in src/job.rs. */
   listJobs(list: {
     add(kind: number, state: number, table: string, index: string | undefined, figures: Float64Array): void;

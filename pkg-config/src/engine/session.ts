@@ -4,6 +4,7 @@
 import { withCause } from '../base/cause.js';
 import type { Clock } from '../base/clock.js';
 import { failed } from '../base/deferred.js';
+import { isCore } from '../base/edition.js';
 import {
   DatabaseClosedError,
   type DynamoDBServiceException,
@@ -11,7 +12,7 @@ import {
   isTrap,
   serviceException,
 } from '../base/errors.js';
-import { hostMicrotask } from '../base/host-timers.js';
+import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import { Decoder } from '../codec/decoder.js';
 import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
@@ -90,6 +91,8 @@ interface Execution<Result> {
   readonly length: number;
   readonly reader: ResponseReader<Result>;
   readonly id: RequestId | undefined;
+  /** On the scale of `elapsedMs()`. */
+  readonly startedAt: number;
   /** A read whose response cannot be confirmed is retried once, and then sees the stored state. */
   readonly mayRetry: boolean;
   /** The copy for that retry. */
@@ -137,6 +140,8 @@ function instanceOf({ memory, operations }: EngineModule) {
 /** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
 export class Session extends Backend implements EncodedResponse {
   private readonly registers: number;
+  /** Whether SuccessfulRequestLatency is measured. On any other clock than the real one, it is simulated. */
+  private readonly isTimed: boolean;
   private readonly errorDecoder: Decoder;
   private readonly numbers: Map<string, number>;
   private readonly waiting = new Map<number, Waiter>();
@@ -206,6 +211,8 @@ export class Session extends Backend implements EncodedResponse {
     this.registers = engine.registers();
     this.errorDecoder = new Decoder(window, 'json');
     this.numbers = numbers;
+    this.isTimed = !isCore && clock.isReal === true;
+    if (!isCore && this.isTimed) engine.measureLatency();
   }
 
   get session(): Session {
@@ -302,18 +309,27 @@ export class Session extends Backend implements EncodedResponse {
     reader: ResponseReader<Result>,
   ): Result | Pending<Result> {
     const operation = number ?? UNKNOWN;
+    const startedAt = this.startTime();
     const status = this.run(operation, length);
-    if (status === Status.Done && this.persistence === undefined) return reader.read(this);
-    return this.respond(status, { operation, length, reader, id: undefined, mayRetry: true, bytes: undefined });
+    if (status === Status.Done && this.persistence === undefined) {
+      this.countLatency(startedAt);
+      return reader.read(this);
+    }
+    return this.respond(status, { operation, length, reader, startedAt, id: undefined, mayRetry: true, bytes: undefined });
   }
 
   exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
     return this.call({ number: EXCHANGE }, length, reader);
   }
 
-  execute<Result>({ operation: name, bytes, id }: EncodedRequest, reader: ResponseReader<Result>): Result | Pending<Result> {
+  execute<Result>(
+    { operation: name, bytes, id }: EncodedRequest,
+    reader: ResponseReader<Result>,
+    startedAt = this.startTime(),
+  ): Result | Pending<Result> {
+    if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
     const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);
-    const execution = { operation, length: bytes.length, reader, id, mayRetry: true, bytes };
+    const execution = { operation, length: bytes.length, reader, startedAt, id, mayRetry: true, bytes };
     const cached = id?.isRetry ? this.useStored((engine) => engine.keptAnswer(id.client, id.number)) : undefined;
     if (cached !== undefined) return this.respond(cached, { ...execution, id: undefined, mayRetry: false, isReplay: true });
     return this.respond(this.runCopy(operation, bytes), execution);
@@ -321,7 +337,15 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Executes an operation that has a number and no name. It is not retried. */
   executeOnce<Result>(operation: number, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
-    const execution = { operation, length: bytes.length, reader, id: undefined, mayRetry: false, bytes };
+    const execution = {
+      operation,
+      length: bytes.length,
+      reader,
+      startedAt: this.startTime(),
+      id: undefined,
+      mayRetry: false,
+      bytes,
+    };
     return this.respond(this.runCopy(operation, bytes), execution);
   }
 
@@ -354,6 +378,7 @@ export class Session extends Backend implements EncodedResponse {
     const isWrite = this.register(Register.IsWrite) !== 0;
     if (id !== undefined && isWrite) this.cacheResponse(id);
     if (status === Status.Pending) return this.respondLater(execution, isWrite, order);
+    if (!isCore) reader.onUnits?.(this.engine.consumedUnits());
     const error = status === Status.Failed ? this.readError() : undefined;
     const result = (error ?? reader.read(this)) as Result;
     // With a storage, the result outlives the next call, so it is a copy.
@@ -366,8 +391,23 @@ export class Session extends Backend implements EncodedResponse {
         ? undefined
         : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
     if (stored !== undefined) return this.hold(stored, execution, { result, error, isWrite, mayHaveWritten, order });
+    this.countLatency(execution.startedAt);
     if (error !== undefined) throw error;
     return result;
+  }
+
+  private startTime(): number {
+    return !isCore && this.isTimed ? elapsedMs() : 0;
+  }
+
+  /** Counts the last response in SuccessfulRequestLatency. The engine ignores one that is an error. */
+  private countLatency(startedAt: number): void {
+    if (isCore || !this.isTimed || this.rejection !== undefined) return;
+    try {
+      this.engine.settleReceipt(elapsedMs() - startedAt);
+    } catch (error) {
+      throw this.fail(error);
+    }
   }
 
   private cacheResponse(id: RequestId): void {
@@ -403,6 +443,17 @@ export class Session extends Backend implements EncodedResponse {
       this.heldResponses.delete(pending);
       if (this.heldResponses.size === 0) this.onReleased?.();
     };
+    if (!isCore && this.isTimed && this.rejection === undefined) {
+      this.engine.holdReceipt(order);
+      const count = (ms: number) => this.isOpen && this.use((engine) => engine.releaseReceipt(order, ms));
+      // After a trap, `use` has failed the session.
+      stored
+        .then(
+          () => count(elapsedMs() - execution.startedAt),
+          () => count(Number.NaN),
+        )
+        .catch(() => {});
+    }
     this.heldResponses.add(pending);
     pending.onCancel = release;
     stored.then(

@@ -4,7 +4,7 @@
 import { isVirtual, makeClock } from '../base/clock.js';
 import { isCore } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
-import { hostMicrotask } from '../base/host-timers.js';
+import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer } from '../codec/host-buffers.js';
 import type { Settings } from '../options/options.js';
 import {
@@ -25,6 +25,8 @@ export interface RequestTask {
   /** Tasks and live queries are numbered in the order in which they were created. */
   readonly number: number;
   request: EncodedRequest;
+  /** On the scale of `elapsedMs()`. Its latency includes the wait for a session. */
+  readonly startedAt: number;
   readonly reader: ResponseReader<unknown>;
   readonly pending: Pending<unknown>;
 }
@@ -164,7 +166,14 @@ export abstract class SwitchingBackend extends Backend {
       if (--this.#requestsInFlight === 0) this.#onIdle?.();
       onSettled?.();
     };
-    this.dispatch({ kind: 'request', number: ++this.lastNumber, request, reader, pending });
+    this.dispatch({
+      kind: 'request',
+      number: ++this.lastNumber,
+      request,
+      startedAt: isCore ? 0 : elapsedMs(),
+      reader,
+      pending,
+    });
     return pending as Pending<Result>;
   }
 
@@ -196,7 +205,7 @@ export abstract class SwitchingBackend extends Backend {
   /** Runs a task. If the session is superseded first, the task stays pending and `interrupted` decides what becomes of it. */
   protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void): void {
     task.pending.adopt(
-      () => (task.kind === 'request' ? session.execute(task.request, task.reader) : task.run(session)),
+      () => (task.kind === 'request' ? session.execute(task.request, task.reader, task.startedAt) : task.run(session)),
       (error) => {
         if (!session.isSuperseded) return false;
         if (task.kind === 'control') interrupted(new SupersededError('', false));

@@ -1,3 +1,14 @@
 // `snowglobe/cloudflare/client`: for a Worker that only calls objects. Its bundle has no wasm module.
 
-export { connect, type ObjectConnection, type ObjectNamespace, type Shard } from '../cloudflare/cloudflare.js';
+export {
+  type ConnectionOptions,
+  connect,
+  type DatabaseStatus,
+  type ObjectConnection,
+  type ObjectNamespace,
+  type RequestEvent,
+  type RequestEventHandler,
+  type Shard,
+  type ShardStatus,
+  type StatusProblem,
+} from '../cloudflare/cloudflare.js';

@@ -26,6 +26,8 @@ export const isWarning = ({ state }: StorageEvent): boolean => state === 'growin
 export class StorageEvents {
   /** The latest state, apart from warnings. */
   state: StorageEvent['state'] = 'saved';
+  /** Why checkpoints are failing, if they are. */
+  growth: Error | undefined;
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
 
@@ -52,6 +54,7 @@ export class StorageEvents {
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
     if (!isWarning(event)) this.state = event.state;
+    if (event.state === 'growing' || event.state === 'saved') this.growth = event.error;
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);
     for (const handler of [...this.#handlers]) {

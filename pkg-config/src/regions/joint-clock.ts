@@ -82,6 +82,7 @@ export class JointClock {
   member(): Clock {
     const clock = this.#clock;
     const member: Clock = {
+      isReal: clock.isReal,
       now: () => (this.#isInBackground ? this.now() : clock.now()),
       callersNow: () => clock.callersNow(),
       get callersUntilSeconds() {

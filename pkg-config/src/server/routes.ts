@@ -3,6 +3,7 @@
 import type { AccessCheck, HttpRequest, HttpResponse } from '../client/http.js';
 import { isReadinessCheck, jointReadiness, readinessPath } from '../client/readiness.js';
 import type { Cluster } from '../cluster/cluster.js';
+import type { DatabaseStatus } from '../database/status/types.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Credentials } from '../options/options.js';
 import { type Authorizer, allowAll, authorizerOf, type Denial } from './access.js';
@@ -16,6 +17,7 @@ import { answerCloudWatch, answerMethod, answerPrometheus, isCloudWatch, methods
 import { localRejection, OriginGuard, type OriginOptions, sameOriginRejection } from './origins.js';
 import { type PastDatabase, PastEndpoint, pastPath } from './past.js';
 import { answerRequests, requestsPath } from './request-log.js';
+import { answerStatus, statusPath } from './status.js';
 
 /** What the server needs of a database. */
 export interface Endpoint {
@@ -33,6 +35,7 @@ export interface RouteOptions extends OriginOptions {
   /** The cluster that the console may watch. */
   watch?: Cluster | undefined;
   metrics?: Metrics | undefined;
+  status?: (() => Promise<DatabaseStatus>) | undefined;
   /** The databases for Application Auto Scaling. */
   scaled?: ScaledRegions | undefined;
   /** The database for live queries. */
@@ -89,7 +92,7 @@ const get =
 
 /** The first route that matches handles a request. */
 function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint | undefined): Route[] {
-  const { control: controlled, watch: watched, forks, metrics, scaled, buckets, files } = options;
+  const { control: controlled, watch: watched, forks, metrics, status, scaled, buckets, files } = options;
   const live = options.live && new LiveQueries(options.live, options.onInternalError);
   const api = async (request: ServerRequest): Promise<Reply> => ({
     api: await endpoint.exchange({ ...request, isSummedByHost: true }),
@@ -167,6 +170,15 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
       key: 'always',
       restriction: sameOriginRejection,
       handle: (request, authorize) => answerRequests({ metrics, describe: () => endpoint.describe() }, request, authorize),
+    },
+    status && {
+      name: statusPath,
+      matches: ({ method, path }) => (method === 'GET' || method === 'POST') && path === statusPath,
+      // It shows the errors of the storage, and each request reads the archive's bucket.
+      key: 'always',
+      service: 'dynamodb',
+      restriction: sameOriginRejection,
+      handle: () => answerStatus(status),
     },
     metrics && { name: '/metrics', matches: get('/metrics'), key: 'always', handle: () => answerPrometheus(metrics) },
     metrics && {

@@ -177,6 +177,7 @@ export async function openShared(
       onRewind(listener: () => void): void {
         shared.onRewind = listener;
       },
+      encryption,
       async changeKey(key: MasterKey): Promise<void> {
         // The database may have been deleted, and its successor has another data key.
         await shared.sync();

@@ -12,7 +12,7 @@ const KB = 1024;
 /** Half of the smallest limit of any plan. Probes are billed as writes, so a smaller object makes none. */
 const ASSURED_BYTES = 500e6;
 /** The documented limit, for a host that cannot be probed. */
-const LIMIT_BYTES = 10e9;
+export const LIMIT_BYTES = 10e9;
 /** A probe looks this far ahead, so that the following writes need none. */
 const LOOKAHEAD_BYTES = { first: 64 * KB, max: 1024 * KB };
 /** Left free for page splits, which deletions can cause too. Small values, such as markers, may use half of it. */

@@ -168,6 +168,11 @@ export class Streams {
   }
 
   /** @internal */
+  get deliveringSince(): number {
+    return Math.min(...[...this.subscriptions.keys()].map(({ deliveringSince }) => deliveringSince));
+  }
+
+  /** @internal */
   rewind(): void {
     for (const subscription of this.subscriptions.keys()) subscription.rewind();
   }

@@ -88,6 +88,8 @@ interface Reading {
   last?: string | undefined;
   stored?: string;
   running: boolean;
+  /** The time of the first record of the last batch. */
+  since?: number | undefined;
   /** Whether it waits for the plan's backoff. */
   isParked?: boolean;
   /** The count of news up to which it was read; -1 at first. */
@@ -146,6 +148,11 @@ export class StreamSubscription {
   /** True after {@link close}, and after the database was closed. */
   get isClosed(): boolean {
     return this.stopped;
+  }
+
+  /** @internal The time of the oldest record that is being delivered; Infinity if there is none. */
+  get deliveringSince(): number {
+    return Math.min(...this.readings.flatMap(({ running, since }) => (running && since) || []));
   }
 
   /** Closes the subscription. A batch in progress is not interrupted. */
@@ -333,6 +340,7 @@ export class StreamSubscription {
     while (hasMore() && !this.stopped) {
       const news = this.news;
       const batch = await this.nextBatch(reading);
+      reading.since = batch[0]?.arrivedMs;
       const reorder = isCore ? undefined : (this as { [reorderRecords]?: Reorder })[reorderRecords];
       const reordered = reorder?.(batch, () => this.nextBatch(reading));
       for (const part of reordered === undefined ? [batch] : await reordered) {

@@ -206,8 +206,12 @@ export class Tab {
   }
 
   /** Changes the key as the leader. */
+  get encryption() {
+    return this.backend.local?.encryption;
+  }
+
   async changeKey(key: MasterKey): Promise<void> {
-    const encryption = this.backend.local?.encryption;
+    const { encryption } = this;
     if (encryption === undefined) return changeKeyOf(encryption, key);
     const former = encryption.masterKey;
     // Followers get it before it is needed, because this tab may end at any moment.

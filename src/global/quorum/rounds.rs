@@ -269,6 +269,7 @@ impl Participant<'_> {
         for entry in &mut requests {
             let call = execute(self.global, self.executor, entry.request.as_request());
             let (ticket, is_write) = (entry.ticket, call.is_write);
+            self.executor.pending.receipts.defer(ticket);
             (entry.execution, entry.response) = match call.response.finished() {
                 Ok(result) => (
                     None,
@@ -300,6 +301,7 @@ impl Participant<'_> {
             match requests.find(|entry| entry.execution == Some(response.ticket)) {
                 Some(entry) => {
                     let ticket = entry.ticket;
+                    self.executor.pending.receipts.redirect(response.ticket, ticket);
                     entry.response = Some(Completed { ticket, ..response });
                 }
                 None => completed.push_back(response),

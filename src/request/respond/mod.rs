@@ -101,6 +101,13 @@ pub enum Reply {
     Partly(Box<Reply>, Vec<(usize, Error)>),
 }
 
+impl Reply {
+    /// Whether it is that of a SELECT that scans from the first item.
+    pub fn is_full_select(&self) -> bool {
+        matches!(self, Reply::Select(select) if select.scans_all)
+    }
+}
+
 /// The member of a response that holds a table's description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TableMember {

@@ -52,7 +52,18 @@ fn intent(node: &Node) -> Option<Intent> {
 }
 
 fn store(node: &Node, child: Route, stage: Stage) {
-    node.state().put(Section::Split.key(&[]), &Intent { child, stage });
+    node.state()
+        .put_timed(Section::Split.key(&[]), &Intent { child, stage }, node.now());
+}
+
+/// The stage of the split in progress, as `status()` names it.
+pub fn stage_name(node: &Node) -> Option<&'static str> {
+    match intent(node).map(|intent| intent.stage) {
+        Some(Stage::Copying) => Some("copying"),
+        Some(Stage::Committed(..)) => Some("activating"),
+        Some(Stage::CleaningUp) => Some("cleaning"),
+        None => node.splitter.borrow().is_running.then_some("preparing"),
+    }
 }
 
 /// Whether the local tables may have rows above the shard's range.

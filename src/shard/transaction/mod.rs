@@ -18,6 +18,7 @@ use super::map::ShardNumber;
 use super::node::Node;
 use super::rows::RowId;
 use crate::ordered::OrderedMap;
+use crate::time::Time;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
@@ -58,6 +59,11 @@ impl Transactions {
         self.attempts.values().any(|attempt| attempt.hash >= hash) || locked.any(|row| row.hash() >= hash)
     }
 
+    /// When its oldest lock was taken.
+    pub fn locked_since(&self) -> Option<Time> {
+        self.prepared.values().map(|locks| locks.since).min()
+    }
+
     /// Notes that a row has changed.
     pub fn invalidate(&mut self, row: &RowId) {
         self.watches.iter_mut().for_each(|(_, watch)| watch.invalidate(row));
@@ -65,7 +71,7 @@ impl Transactions {
 }
 
 /// Restores the stored locks and decisions, and resumes their resolution.
-pub fn recover(node: &Rc<Node>) -> Option<()> {
+pub fn recover(node: &Rc<Node>, now: Time) -> Option<()> {
     lead::recover(node)?;
-    participant::recover(node)
+    participant::recover(node, now)
 }

@@ -10,8 +10,8 @@ use crate::shard::map::ShardNumber;
 use crate::shard::message::{Fault, Reply};
 use crate::shard::node::Node;
 use crate::shard::rows::{self, RowId, RowImage};
-use crate::shard::state::{Section, decode, encode};
-use crate::time::Span;
+use crate::shard::state::{Section, decode, decode_timed, encode};
+use crate::time::{Span, Time};
 use crate::value::Item;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
@@ -27,6 +27,8 @@ pub struct Locks {
     /// Identifies this execution of the prepare. If the message is repeated after the commit, its locks must not be committed again.
     pub nonce: u64,
     pub rows: Vec<RowId>,
+    #[serde(skip)]
+    pub since: Time,
 }
 
 fn key(id: TransactionId) -> Vec<u8> {
@@ -59,13 +61,14 @@ pub fn store(node: &Node, id: TransactionId) {
         .get(&id)
         .filter(|_| !is_in(Canary::VolatileLocks))
     {
-        node.state().put(key(id), locks);
+        node.state().put_timed(key(id), locks, locks.since);
     }
 }
 
-pub fn recover(node: &Rc<Node>) -> Option<()> {
+pub fn recover(node: &Rc<Node>, now: Time) -> Option<()> {
     for (key, value) in node.state().section(Section::Locks) {
-        let (id, locks): (TransactionId, Locks) = (decode(key.get(1..)?)?, decode(value)?);
+        let (id, (mut locks, since)) = (decode(key.get(1..)?)?, decode_timed::<Locks>(value)?);
+        locks.since = since.unwrap_or(now);
         node.spawn(await_decision(Rc::clone(node), id, locks.nonce));
         lock(node, id, locks);
     }
@@ -167,7 +170,8 @@ impl Prepare {
             .all(|row| !row.has_conflict)
             .then(|| node.random().bits());
         if let Some(nonce) = nonce {
-            lock(node, id, Locks { nonce, rows });
+            let since = node.now();
+            lock(node, id, Locks { nonce, rows, since });
             if from != node.number() {
                 store(node, id);
                 node.spawn(await_decision(Rc::clone(node), id, nonce));

@@ -51,6 +51,7 @@ const ROUTES = {
   },
   // Its policy is tested in request-log.test.mjs: denied entries are omitted.
   '/_snowglobe/requests': { path: '/_snowglobe/requests', open: 'never' },
+  '/_snowglobe/status': { path: '/_snowglobe/status', open: 'never' },
   '/metrics': { path: '/metrics', open: 'never' },
   '/_snowglobe/metrics/*': { ...call('/_snowglobe/metrics/snapshot'), open: 'by default' },
   CloudWatch: { ...operation('GraniteServiceVersion20100801.ListMetrics', {}), open: 'by default', service: 'monitoring' },
@@ -75,7 +76,18 @@ async function served(t, more = {}, credentials = { KEY: KEY.secretAccessKey }) 
   db.cluster.advance(60_000);
   const { cluster, metrics } = db;
   const forks = new Forks({ origin: db, max: 2, endpointOf: (fork) => fork.httpEndpoint() });
-  const options = { control: cluster, forks, watch: cluster, metrics, scaled: () => db, live: db, past: db, ...keys, ...more };
+  const options = {
+    control: cluster,
+    forks,
+    watch: cluster,
+    metrics,
+    status: () => db.status(),
+    scaled: () => db,
+    live: db,
+    past: db,
+    ...keys,
+    ...more,
+  };
   const { url, stop } = await serve(db.httpEndpoint(), { port: 0, ...options });
   t.after(() => Promise.all([stop(), forks.close()]).then(() => db.close()));
   const withKey = async (route, key = KEY) => {

@@ -130,12 +130,12 @@ for (const [name, protocol] of [
       const answer = await client.send(new GetMetricDataCommand({ MetricDataQueries, ...span() }));
       const results = new Map(answer.MetricDataResults.map((result) => [result.Id, result]));
       assert.deepEqual(
-        [...results].map(([id, { Values, StatusCode }]) => [id, sum(Values), StatusCode]),
+        [...results].map(([id, { Values, StatusCode }]) => [id, id === 'slow' ? sum(Values) > 0 : sum(Values), StatusCode]),
         [
           ['writes', 3, 'Complete'],
           ['index', 3, 'Complete'],
           ['puts', 3, 'Complete'],
-          ['slow', 0, 'Complete'],
+          ['slow', true, 'Complete'],
           ['both', 6, 'Complete'],
           ['none', 0, 'Complete'],
           ['other', 0, 'Complete'],
@@ -171,7 +171,10 @@ for (const [name, protocol] of [
       assert.equal(answer.Label, 'SuccessfulRequestLatency');
       const [point] = answer.Datapoints;
       assert.ok(point.Timestamp instanceof Date);
-      assert.deepEqual([point.Maximum, point.Unit, point.ExtendedStatistics], [0, 'Milliseconds', { p99: 0 }]);
+      assert.deepEqual(
+        [point.Maximum > 0, point.Unit, point.ExtendedStatistics],
+        [true, 'Milliseconds', { p99: point.Maximum }],
+      );
       assert.equal(sum(answer.Datapoints.map(({ SampleCount }) => SampleCount)), 3);
     });
 

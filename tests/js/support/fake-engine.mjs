@@ -26,6 +26,11 @@ export function fakeModule() {
     log = [];
     freed = false;
 
+    measureLatency() {}
+    settleReceipt() {}
+    holdReceipt() {}
+    releaseReceipt() {}
+
     constructor(options) {
       this.options = options;
       this.latency = options.cluster?.network?.latencyMs?.[0] ?? 0;

@@ -67,6 +67,21 @@ test('shards() names the objects, whose ranges cover all hashes', async () => {
   );
 });
 
+test('status() has the figures of every object, and onRequest the units of a request', async () => {
+  const events = [];
+  const db = connect(env.SPREAD, name, { onRequest: (event) => events.push(event), locationHint: 'weur' });
+  const { problems, shards } = await db.status();
+  const range = ({ name, from, to }) => [name, from, to];
+  assert.deepEqual([problems, shards.map(range)], [[], (await db.shards()).map(range)]);
+  assert.ok(shards.every(({ storedBytes, space }) => storedBytes > 0 && space.usedBytes > 0 && space.limitBytes === 10e9));
+  for (const client of [db, new DynamoDB(db.clientConfig())])
+    await client.getItem({ TableName: 'KeysS', Key: { id: { S: 'a' } } });
+  assert.deepEqual(
+    events.map(({ operation, table, units }) => `${operation} ${table} ${units}`),
+    ['GetItem KeysS 0.5', 'GetItem KeysS 0.5'],
+  );
+});
+
 test('a client of the previous release, which sends no hint, reaches every shard through the root', async () => {
   const get = (id) => ({ snowglobe: (frame) => env.SPREAD.get(id.root).snowglobe(frame) });
   const old = connect({ idFromName: (name) => ({ root: env.SPREAD.idFromName(name) }), get }, name).documentClient();

@@ -1,7 +1,7 @@
 // The engine's interface for shards: see src/js/shard.rs.
 import type { Engine } from '../../engine/engine.js';
 import type { Session } from '../../engine/session.js';
-import type { Routing } from '../shard-map.js';
+import type { Route, Routing } from '../shard-map.js';
 
 /** The operations whose requests and responses are not trees. */
 export const ShardOperation = { Peer: 1000, Shards: 1001, Destroy: 1002, Verify: 1003 } as const;
@@ -35,6 +35,18 @@ export interface ShardIdentity {
   readonly isActive: boolean;
 }
 
+/** See src/shard/health.rs. */
+export interface ShardHealth {
+  readonly routes: readonly Route[];
+  readonly split: 'preparing' | 'copying' | 'activating' | 'cleaning' | null;
+  readonly splitSince: number | null;
+  readonly lockSince: number | null;
+  readonly indexChangeSince: number | null;
+  readonly isDestroying: boolean;
+  readonly rollback: string | null;
+  readonly conflict: string | null;
+}
+
 export interface ShardEngine extends Engine {
   /** The message must not be sent before all changes so far are stored. */
   takeMessage(): ShardMessage | undefined;
@@ -43,6 +55,8 @@ export interface ShardEngine extends Engine {
   /** A message for the log. */
   takeWarning(): string | undefined;
   shardStatus(): ShardStatus;
+  /** Undefined without `spread`. */
+  shardHealth(): ShardHealth | undefined;
   /** Undefined before the first split. */
   shardIdentity(): ShardIdentity | undefined;
   /** Changes with {@link shardRouting}. It is 0 unless the shard is active. */

@@ -16,6 +16,8 @@ export interface Addressee {
 
 const TIMEOUT_MS = 30_000;
 
+export const UNKNOWN_CALL = { name: 'UnknownOperationException', status: 400, message: 'Unknown call between shards' };
+
 export const NO_BYTES = new Uint8Array(0);
 
 export const encodeJson = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value ?? null));

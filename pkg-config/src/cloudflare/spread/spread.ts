@@ -21,7 +21,7 @@ import { type Begin, checkOptions, storeBegin } from './begin.js';
 import { Carrier } from './carrier.js';
 import { identityOf, type ShardIdentity, ShardOperation } from './engine.js';
 import { LiveForwarder } from './live.js';
-import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall } from './peers.js';
+import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall, UNKNOWN_CALL } from './peers.js';
 import { StreamHandover } from './stream-handover.js';
 import { SpreadTemplate } from './template.js';
 
@@ -42,8 +42,6 @@ export interface ShardObject extends ServiceHost {
   /** Deletes only the database, and changes {@link settings}. No load begins before `store` has ended. */
   restart(settings: Settings, store: () => Promise<void>): Promise<void>;
 }
-
-const UNKNOWN_CALL = { name: 'UnknownOperationException', status: 400, message: 'Unknown call between shards' };
 
 export class Spread implements Maintainer {
   readonly live: LiveForwarder;

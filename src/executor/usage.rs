@@ -1,9 +1,9 @@
 //! What a request has read and consumed, as `ReturnConsumedCapacity: TOTAL` reports it.
 
+use super::RequestMeter;
 use crate::cluster::{Claim, End, Kind, end, throttled};
 use crate::error::Error;
 use crate::error::throttling::Access;
-use crate::executor::RequestMeter;
 use crate::request::capacity::{self, Units};
 use crate::request::plan::Outcome;
 use serde::Serialize;
@@ -11,7 +11,7 @@ use serde::Serialize;
 /// Capacity is counted in half units.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Usage {
+pub struct Usage {
     read_halves: u64,
     write_halves: u64,
     /// The items that were scanned, and those that matched.
@@ -19,6 +19,11 @@ pub(super) struct Usage {
 }
 
 impl Usage {
+    /// Reads and writes together.
+    pub fn half_units(&self) -> u64 {
+        self.read_halves + self.write_halves
+    }
+
     /// `is_full_select` is true for a SELECT that scans from the first item.
     pub fn of(meter: &RequestMeter, result: &Result<Outcome, Error>, is_full_select: bool) -> Usage {
         let mut usage = Usage::default();

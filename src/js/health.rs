@@ -1,0 +1,39 @@
+//! The engine's part of `status()` (`pkg-config/src/database/status`).
+
+use super::engine::Engine;
+use crate::executor::MemoryEstimate;
+use wasm_bindgen::prelude::*;
+
+/// Memory counts as full if a write that needs so much would be rejected. That is an item of the maximum size with its copies.
+const WRITE_BYTES: usize = 2 << 20;
+
+#[wasm_bindgen]
+impl Engine {
+    /// The stored bytes, 1 if the storage is full, the memory limit, and 1 if the memory is full.
+    pub fn resources(&self) -> Vec<f64> {
+        let executor = &self.database.region.executor;
+        vec![
+            self.database.stored_bytes() as f64,
+            executor.gate.limits.is_some_and(|limits| limits.is_full).into(),
+            executor.memory().limit_bytes() as f64,
+            (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
+        ]
+    }
+}
+
+#[cfg(feature = "metrics")]
+#[wasm_bindgen]
+impl Engine {
+    /// The time of the oldest record that a named subscription has not handled, then that subscription's source and name. It is empty if
+    /// there is none or it cannot be read, and `undefined` after a cache miss.
+    #[wasm_bindgen(js_name = oldestUnhandled)]
+    pub fn oldest_unhandled(&self) -> Option<Vec<String>> {
+        use crate::runs::Unread;
+        let subscriptions = &self.database.journal.subscriptions;
+        match subscriptions.oldest_unhandled(&self.database.region.executor) {
+            Ok(Some((at, key))) => Some(vec![at.whole_ms().to_string(), key.source.clone(), key.name.clone()]),
+            Ok(None) | Err(Unread::Failed) => Some(Vec::new()),
+            Err(Unread::Miss) => None,
+        }
+    }
+}

@@ -1,0 +1,42 @@
+// `snowglobe status`.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { cli } from '../../support/package.mjs';
+import { serveDatabase, startServer } from '../../support/server.mjs';
+import { until } from '../../support/storage.mjs';
+import { codesOf } from './support.mjs';
+
+const KEY = ['--access-key', 'operator:secret'];
+
+/** Resolves with the exit code, then the output. */
+const status = ({ endpoint }, ...args) =>
+  new Promise((resolve) => {
+    execFile(process.execPath, [cli, 'status', '--endpoint', endpoint, ...args], { env: {} }, (error, stdout, stderr) =>
+      resolve(`${error?.code ?? 0} ${stdout}${stderr}`),
+    );
+  });
+
+test('it needs the key, and fails once the server needs action', async (t) => {
+  const data = await mkdtemp(join(tmpdir(), 'snowglobe-'));
+  const server = await startServer('--data', data, ...KEY);
+  t.after(() => server.stop());
+  assert.match(await status(server), /^1 .*requires a valid access key/);
+  assert.match(await status(server, ...KEY), /^0 State +ok\n.*\nSpace +[\d.]+ .B of .*\nMemory +[\d.]+ MB of 4 GB\n/s);
+  assert.deepEqual(codesOf(JSON.parse((await status(server, ...KEY, '--json')).replace(/^0 /, ''))), []);
+  await rm(data, { recursive: true });
+  await until(async () => /^1 State +critical\n.*critical \(storageFailing\)/s.test(await status(server, ...KEY)));
+});
+
+test('an endpoint without the route is an error, and so is a bad URL', async (t) => {
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const server = await serveDatabase(db);
+  t.after(() => server.stop().then(() => db.close()));
+  assert.match(await status(server), /^1 .*reports no status/);
+  assert.match(await status({ endpoint: 'nowhere' }), /^2 .*--endpoint must be a URL/);
+});
