@@ -7,8 +7,6 @@ import { host } from './host.mjs';
 import { tick } from './register.mjs';
 import { traffic } from './steps.mjs';
 
-const { HELD_BYTES_MAX } = await load('archive/shipper.js');
-
 /** The longest call that hangs, and the longest backoff. */
 const RECOVERY_MS = 200_000;
 const RETENTION_MS = 34 * 86_400_000;
@@ -16,6 +14,13 @@ const RETENTION_MS = 34 * 86_400_000;
 const isLasting = (item) => item.expires === undefined;
 
 export class ArchiveModel {
+  static #limits;
+
+  /** Not at import, because a simulated host has to replace its globals before the package loads. */
+  static async load() {
+    ArchiveModel.#limits = (await load('archive/shipper.js')).HELD_BYTES_MAX;
+  }
+
   #world;
   #values = new Map();
   /** `'down'`, `'flaky'`, `'slow'` or `'hung'`. */
@@ -34,7 +39,7 @@ export class ArchiveModel {
     const { has, config, random } = world;
     this.#world = world;
     config.intervalMs = random.pick([0, 100, 10_000]);
-    HELD_BYTES_MAX.directory = HELD_BYTES_MAX.object = has.smallHold ? 5_000 : 2 ** 30;
+    ArchiveModel.#limits.directory = ArchiveModel.#limits.object = has.smallHold ? 5_000 : 2 ** 30;
     this.#mayHaveGaps = has.smallHold || has.quotas;
   }
 

@@ -13,6 +13,11 @@ export default class Archived extends Directory {
   static capabilities = capabilitiesOf('directory', { untested: ['regions', 'backups'] });
   static features = { ...Directory.features, regions: 0, takeovers: 0.3, observers: 0.1, smallHold: 0.15, rewrites: 0.3 };
 
+  static async load() {
+    await Directory.load();
+    await ArchiveModel.load();
+  }
+
   #archive = new ArchiveModel(this.world);
   steps = { ...this.steps, ...this.#archive.steps };
 
