@@ -101,7 +101,8 @@ function bundleLinks(name) {
  * As a second entry of one build, it would split the index into several files.
  */
 function sharedWithIndex(publicNames) {
-  const isOwn = (id) => /[\\/](?:(?:cloudflare|spread|live)[\\/][\w-]+|base64-json|host-buffers)\.js$/.test(id);
+  const isOwn = (id) =>
+    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live)[\\/][\w-]+|base64-json|host-buffers)\.js$/.test(id);
   const reexports = [];
   const importer = {
     name: 'import-from-index',

@@ -14,6 +14,9 @@ import type { Progress } from './types.js';
 const CHAINS_MAX = 8;
 const NONE = Number.POSITIVE_INFINITY;
 
+export const RESTART_ADVICE =
+  'To start a new archive beside it, call db.flushArchive({ restart: true }) or run snowglobe serve --archive-restart';
+
 /** The journal from a batch on, and the segments up to a checkpoint. */
 interface Hold {
   readonly group: number;
@@ -203,7 +206,7 @@ export class Backlog {
   /** Ends this incarnation, because the bucket has another history. */
   stop(conflict: string): void {
     if (this.state.conflict !== undefined) return;
-    this.state.conflict = `${conflict}. To start a new archive beside it, call db.flushArchive({ restart: true }) or run snowglobe serve --archive-restart`;
+    this.state.conflict = `${conflict}. ${RESTART_ADVICE}`;
     console.error(`snowglobe: the database "${this.primary.name}" is no longer archived: ${this.state.conflict}`);
     void this.save();
   }

@@ -139,8 +139,23 @@ export class ShardWriter {
     this.#advance(log, previous);
   }
 
+  async hasKey(wrapped: Uint8Array): Promise<boolean> {
+    const value = await ArchiveValue.find(this.bucket, dataKeyKey(this.id), 'whole').catch(ignoreDamage);
+    const stored = await value?.body().catch(ignoreDamage);
+    return stored?.length === wrapped.length && haveSameStart(stored, wrapped);
+  }
+
   /** Stores the data key, as `wrapKey` has wrapped it. */
   async putKey(wrapped: Uint8Array): Promise<void> {
+    // It is the only value that is overwritten. A stale copy of the database could make all others unreadable.
+    const timeline = new Timeline(this.bucket, this.id);
+    const last = await timeline.lastReadable(0, await timeline.lastLog());
+    if (last !== undefined) {
+      if (last.group > this.options.storedGroup()) throw archiveConflict(logKey(this.id, last.log));
+      const name = (await timeline.bases()).findLast(({ log }) => log <= last.log)?.name ?? last.header.chain;
+      const base = await ArchiveValue.find(this.bucket, baseKey(this.id, name), 'whole').catch(ignoreDamage);
+      if (base?.isEncrypted && (await base.body().catch(ignoreDamage))) await this.#body(base);
+    }
     await this.bucket.put(dataKeyKey(this.id), await encodeValue(dataKeyKey(this.id), {}, wrapped));
   }
 

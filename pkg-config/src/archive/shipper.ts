@@ -12,9 +12,10 @@ import type { Found } from '../persistence/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { archiveKey } from '../storage/keys.js';
 import { Archive } from './archive.js';
-import { Backlog } from './backlog.js';
+import { Backlog, RESTART_ADVICE } from './backlog.js';
 import { type ArchiveBucket, openBucket } from './bucket.js';
-import { isArchiveConflict } from './errors.js';
+import { isArchiveConflict, isArchiveDamage } from './errors.js';
+import { archivePrefix } from './layout.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { prune } from './retention.js';
 import { DAY_MS, readState, type ShippingState } from './shipping-state.js';
@@ -147,8 +148,8 @@ export class Shipper implements LogObserver {
   }
 
   /**
-   * Resolves when all acknowledged writes are restorable; with `base`, from a base alone. It does not wait for a backoff. With `restart`, a
-   * conflict starts a new incarnation.
+   * Resolves when all acknowledged writes are restorable; with `base`, from a base alone. It does not wait for a backoff. `restart`
+   * begins a new incarnation.
    */
   async flush({ base = false, restart = false } = {}): Promise<Position> {
     const { backlog, primary } = this;
@@ -158,12 +159,8 @@ export class Shipper implements LogObserver {
       if (base || this.settings.durability !== 'strict') throw error;
     });
     const target = backlog.stored;
-    await this.#ship(target).catch((error) => {
-      if (!restart || backlog.state.conflict === undefined) throw error;
-      backlog.beginIncarnation();
-      this.#id = undefined;
-      return this.#ship(target);
-    });
+    if (restart) await this.#restart(target);
+    await this.#ship(target);
     while (base && backlog.state.base!.group < target) {
       if (backlog.root!.group < target) await primary.checkpoint();
       else {
@@ -172,6 +169,13 @@ export class Shipper implements LogObserver {
       }
     }
     return { shard: this.#id!.shard, ...backlog.state.progress! };
+  }
+
+  async #restart(target: number): Promise<void> {
+    await this.#ship(target).catch((error) => this.backlog.state.conflict ?? Promise.reject(error));
+    while (this.#step !== undefined) await this.#step.catch(() => {});
+    this.backlog.beginIncarnation();
+    this.#id = undefined;
   }
 
   async #ship(target: number): Promise<void> {
@@ -243,16 +247,20 @@ export class Shipper implements LogObserver {
   }
 
   /** A failure must not stop the uploads. */
-  async #prune({ source }: ShardId): Promise<void> {
+  async #prune(id: ShardId): Promise<void> {
+    const [{ source }, { state }] = [id, this.backlog];
     const { now } = this.primary;
     try {
       if (!(await prune(this.#bucket, source, { now, days: this.#options.days, deletesMax: PRUNE_DELETES })).isDone) return;
+      state.damage = undefined;
     } catch (error) {
       if (this.#ended !== undefined) throw error;
+      if (isArchiveDamage(error) && error.key.startsWith(archivePrefix(id)))
+        state.damage = `${error.message}. ${RESTART_ADVICE}`;
       console.warn(`snowglobe: the archive of the database "${source}" could not be pruned: ${messageOf(error)}`);
     }
     this.#mayPrune = false;
-    this.backlog.state.pruneAt = now + DAY_MS;
+    state.pruneAt = now + DAY_MS;
     await this.backlog.save();
   }
 
@@ -346,7 +354,7 @@ export class Shipper implements LogObserver {
 
   status(): ShipperStatus {
     const { state, bytes, isEmpty } = this.backlog;
-    const error = state.conflict ?? state.failure?.message;
+    const error = state.conflict ?? state.failure?.message ?? state.damage;
     return {
       intervalMs: this.#options.intervalMs,
       unshippedBytes: bytes,

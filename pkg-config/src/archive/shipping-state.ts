@@ -42,6 +42,8 @@ export interface ShippingState {
   pruneAt: number;
   gap?: (Pick<Gap, 'from'> & Partial<Gap>) | undefined;
   failure?: { readonly message: string; readonly count: number; readonly retryAt: number } | undefined;
+  /** The damage that the last pruning has found. */
+  damage?: string | undefined;
   conflict?: string;
 }
 

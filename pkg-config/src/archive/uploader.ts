@@ -91,6 +91,7 @@ export class Uploader {
         this.#base = undefined;
         backlog.restart(progress!.group);
       }
+      await this.#putKey(this.#writer);
     }
     return this.#writer;
   }
@@ -98,7 +99,8 @@ export class Uploader {
   async #putKey(writer: ShardWriter): Promise<void> {
     const wrapped = this.primary.database.encryption?.wrappedKey;
     if (wrapped === undefined) return;
-    await writer.putKey(wrapped);
+    if (!(await writer.hasKey(wrapped))) await writer.putKey(wrapped);
+    if (this.backlog.state.key === checksumOf(wrapped)) return;
     this.backlog.state.key = checksumOf(wrapped);
     await this.backlog.save();
   }

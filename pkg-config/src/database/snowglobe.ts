@@ -570,8 +570,8 @@ export class Snowglobe {
   }
 
   /**
-   * Resolves when every acknowledged write can be restored from the archive. If uploads have stopped because the archive has another
-   * history, `restart` starts a new archive beside it.
+   * Resolves when every acknowledged write can be restored from the archive. If the archive is damaged or has another history,
+   * `restart` uploads a new one beside it.
    *
    * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history
    */

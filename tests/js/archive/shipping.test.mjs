@@ -348,6 +348,37 @@ for (const kind of ['log', 'base'])
     await assertRestorable(site, [undone]);
   });
 
+for (const writes of [0, 5]) {
+  test(`a copy with another data key and ${writes} more commits does not replace the archive's key`, async (t) => {
+    const { site } = await withFirstUpload(t);
+    await site.db.close();
+    const copy = site.volume.copy('/data');
+    const { count } = await (await site.open({ encryptionKey })).write(10);
+    await site.db.close();
+    site.volume.remove('/data');
+    site.volume.restore(copy);
+    await site.open({ archive: undefined });
+    for (let left = writes; left > 0; left -= 1) await site.write();
+    await assert.rejects((await site.reopen({ encryptionKey })).db.flushArchive(), { reason: 'taken' });
+    assert.equal(await site.restored({}, { encryptionKey }), count);
+  });
+}
+
+test('a lost key is uploaded again; pruning reports a lost base, and a restart replaces it', async (t) => {
+  const { site } = await withFirstUpload(t, { encryptionKey, days: 1 });
+  const { values } = site.store;
+  assert.ok(values.delete([...values.keys()].find((key) => key.endsWith('/key'))));
+  await assertRestorable(site, [], { encryptionKey });
+  values.delete(site.store.keys('base')[0]);
+  site.now += 2 * DAY_MS;
+  await site.write();
+  await site.db.flushArchive();
+  await until(() => /is missing.*restart/.test(site.shipper.status().error));
+  await site.db.flushArchive({ restart: true });
+  assert.equal(site.shipper.status().error, undefined);
+  await assertRestorable(site, [], { encryptionKey });
+});
+
 test('Snowglobe.delete() lets the archive expire, and the next database has its own', async (t) => {
   const { site, first } = await withFirstUpload(t);
   await site.db.close();

@@ -179,6 +179,7 @@ const scenarios = {
     await past.close();
     return outcome;
   },
+  'Snowglobe.flushArchive': (db) => db.flushArchive().catch(({ message }) => message),
   'Snowglobe.version': (db) => db.version(),
   'Snowglobe.verify Snowglobe.compact Snowglobe.storageStats': async (db) => [
     await db.compact(),

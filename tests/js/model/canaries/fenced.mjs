@@ -31,7 +31,7 @@ const LATE_WRITES = { with: ['lateWrites'], without: ['shortJournal', 'smallCach
 export default {
   'ownership is checked after each batch': {
     file: LOG,
-    find: 'await this.fencing.refuseIfOvertaken(); return',
+    find: 'await this.fencing.refuseIfOvertaken(); if (!isCore && batches)',
     replace: 'if (!CANARY) $&',
     seed: 0,
   },
