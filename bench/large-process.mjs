@@ -19,10 +19,10 @@ const INDEXES = {
   byName: { keys: { name: 'S' }, projection: 'KEYS_ONLY' },
 };
 
-const { directory, items, indexes, memoryLimitBytes, paddingBytes, isKilled } = JSON.parse(process.argv[3]);
+const { directory, items, indexes, memoryLimitBytes, paddingBytes, isKilled, archive, killAt } = JSON.parse(process.argv[3]);
 const paddings = Array.from({ length: 257 }, (_, seed) => incompressibleString(paddingBytes ?? 0, seed));
 const item = paddingBytes === undefined ? smallItem : (n) => ({ ...smallItem(n), padding: paddings[n % paddings.length] });
-const open = (storage = { directory }) => Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage, memoryLimitBytes });
+const open = (storage = { directory }) => Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage, memoryLimitBytes, archive });
 
 const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000;
 
@@ -81,6 +81,26 @@ const STEPS = {
     return { db, bytes: (await db.describeTable({ TableName })).Table.TableSizeBytes };
   },
 
+  async upload() {
+    const db = await open();
+    await db.flushArchive();
+    return { db };
+  },
+
+  async restore() {
+    const reports = [];
+    const onProgress = ({ progress }) => {
+      reports.push(progress);
+      if (progress >= killAt) finish({ reports, wasmBytes: wasmMemoryBytes() });
+    };
+    const { wasmMemoryBytes } = await import('../tests/js/support/wasm-memory.mjs');
+    const db = await Snowglobe.restore(
+      { archive, onProgress },
+      { ...SNOWGLOBE_OPTIONS, storage: { directory }, memoryLimitBytes },
+    );
+    return { db, reports };
+  },
+
   async write() {
     const db = await open();
     await db.documentClient().put({ TableName, Item: { ...item(0), revision: 1 } });
@@ -128,9 +148,12 @@ const STEPS = {
   },
 };
 
+/** Prints the figures. Without a database, or with `isKilled`, it kills the process. */
+function finish({ db, ...figures }) {
+  const memory = { peakBytes: process.resourceUsage().maxRSS * 1024, wasmBytes: db?.session.module.memory.buffer.byteLength };
+  writeSync(1, JSON.stringify({ cpuMs: cpuMs() - began, elapsedMs: performance.now(), ...memory, ...figures }));
+  return isKilled || db === undefined ? process.kill(process.pid, 'SIGKILL') : db.close();
+}
+
 const began = cpuMs();
-const { db, ...figures } = await STEPS[process.argv[2]]().catch(({ name, message }) => ({ error: `${name}: ${message}` }));
-const memory = { peakBytes: process.resourceUsage().maxRSS * 1024, wasmBytes: db?.session.module.memory.buffer.byteLength };
-writeSync(1, JSON.stringify({ cpuMs: cpuMs() - began, ...memory, ...figures }));
-if (isKilled || db === undefined) process.kill(process.pid, 'SIGKILL');
-else await db.close();
+await finish(await STEPS[process.argv[2]]().catch(({ name, message }) => ({ error: `${name}: ${message}` })));

@@ -37,7 +37,7 @@ export async function inTemporaryFolder(work) {
 }
 
 /** Runs a step of large-process.mjs and returns its figures. */
-function step(name, plan) {
+export function step(name, plan) {
   const program = fileURLToPath(new URL('large-process.mjs', import.meta.url));
   const { stdout, status, signal } = spawnSync(process.execPath, [program, name, JSON.stringify(plan)], {
     stdio: ['ignore', 'pipe', 'inherit'],

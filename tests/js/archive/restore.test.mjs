@@ -1,0 +1,219 @@
+// `Snowglobe.restore({ archive })`: targets, interruptions and failures.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { FIXTURE, FIXTURE_ITEMS } from '../../released/restoring.mjs';
+import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { Store } from '../shared/store.mjs';
+import { encryptionKey, LAYOUTS, withDatabase } from '../support/layouts.mjs';
+import { assertOrders, damageLog, newDirectory, ORDERS, order, scanAll, TableName, ttlStatus, writeOrders } from './restore-support.mjs';
+
+const copyOf = ({ values }) => new Store(new Map(values));
+
+/** The archive has a base, and a log for each round of writes. `times` has the end of each. */
+async function archived(count, options = {}, more = {}) {
+  const [bucket, times] = [new Store(), []];
+  let now = Date.now() - 60_000;
+  const source = { storage: newDirectory(), template: ORDERS, clock: () => now, ...options };
+  await withDatabase(source, (db) => writeOrders(db, count, () => {}, more).then(() => db.compact()));
+  const items = await withDatabase({ ...source, archive: { storage: bucket.adapter() } }, async (db) => {
+    await db.flushArchive();
+    now += 1_000;
+    const afterRound = async () => {
+      await db.flushArchive();
+      times.push(now);
+      now += 1_000;
+    };
+    return writeOrders(db, count, afterRound, more);
+  });
+  return { bucket, archive: bucket.adapter(), items, times };
+}
+
+async function restored(source, options, use) {
+  const db = await Snowglobe.restore(source, options);
+  try {
+    return await use?.(db);
+  } finally {
+    await db.close();
+  }
+}
+
+const small = await archived(20);
+const firstRound = Array.from({ length: 20 }, (_, id) => order(id));
+
+for (const [name, layout] of [['memory', () => undefined], ['directory', newDirectory], ...Object.entries(LAYOUTS)]) {
+  test(`restores the latest state and an earlier one: ${name}`, async () => {
+    const { archive, items, times } = small;
+    await restored({ archive: { storage: archive } }, { storage: layout(new Store()) }, (db) => assertOrders(db, items));
+    const source = { archive, from: 'snowglobe', at: new Date(times[0]) };
+    await restored(source, { name: 'copy', storage: layout(new Store()) }, (db) => assertOrders(db, firstRound));
+  });
+}
+
+test('a kill after any write leaves no partial database, and the same call resumes', async () => {
+  const { archive, items } = await archived(10, {}, { text: 'x'.repeat(150_000) });
+  const [store, states, starts] = [new Store(), [], []];
+  const storage = Object.assign(LAYOUTS.locked(store), { maxValueBytes: undefined });
+  storage.after = (method, key) =>
+    method !== 'get' && method !== 'list' && !`${key}`.includes('/reserve/') && states.push(copyOf(store));
+  await restored({ archive }, { storage });
+  for (const state of states) {
+    const tables = await withDatabase({ storage: LAYOUTS.locked(copyOf(state)) }, async (db) => {
+      const { TableNames } = await db.listTables({});
+      if (TableNames.length > 0) await assertOrders(db, items);
+      return TableNames;
+    }).catch((error) => assert.match(error.message, /is incomplete: repeat the restore/));
+    if (tables?.length > 0) continue;
+    const reports = [];
+    const onProgress = ({ progress }) => reports.push(progress);
+    await restored({ archive, onProgress }, { storage: LAYOUTS.locked(state) }, (db) => assertOrders(db, items));
+    assert.deepEqual(
+      reports,
+      reports.toSorted((a, b) => a - b),
+    );
+    assert.equal(reports.at(-1), 1);
+    starts.push(reports[0]);
+  }
+  assert.ok(new Set(starts).size > 2, `${starts}`);
+});
+
+test('resumes the stored job of the first release', async () => {
+  const entries = JSON.parse(readFileSync(FIXTURE, 'utf8'));
+  const store = new Store(new Map(entries.map(({ key, value }) => [key, new Uint8Array(Buffer.from(value, 'base64'))])));
+  const [options, reports] = [{ name: 'target', storage: LAYOUTS.locked(store) }, []];
+  await assert.rejects(Snowglobe.open({ ...options, readOnly: true }), /is incomplete/);
+  const source = { archive: store.adapter(), from: 'source', onProgress: ({ progress }) => reports.push(progress) };
+  await restored(source, options, (db) => assertOrders(db, FIXTURE_ITEMS));
+  assert.ok(reports[0] > 0);
+});
+
+test('replaces empty tables, keeps the others, and never overwrites an item', async () => {
+  const options = { storage: LAYOUTS.locked(new Store()) };
+  const table = { BillingMode: 'PAY_PER_REQUEST', AttributeDefinitions: [attribute('k')], KeySchema: [key('k')] };
+  const template = [
+    { ...table, TableName },
+    { ...table, TableName: 'Other' },
+  ];
+  await withDatabase({ ...options, template }, (db) => db.documentClient().put({ TableName: 'Other', Item: { k: 'a' } }));
+  await assert.rejects(restored({ archive: small.archive }, options), { name: 'ValidationException', message: /has items/ });
+  await withDatabase(options, (db) =>
+    db.documentClient().delete({ TableName: 'Other', Key: { k: 'a' }, ConditionExpression: 'attribute_exists(k)' }),
+  );
+  await restored({ archive: small.archive }, options, async (db) => {
+    await assertOrders(db, small.items);
+    assert.deepEqual((await db.listTables({})).TableNames, [TableName, 'Other']);
+  });
+});
+
+test('keeps the version and the stream, records nothing, and leaves TTL off despite the template', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  const { archive, items } = await archived(5, { version: 3 }, { ttl: Math.floor(Date.now() / 1000) - 1 });
+  const options = { storage: LAYOUTS.locked(new Store()), template: ORDERS, version: 3, upgrade: () => assert.fail() };
+  await restored({ archive }, options);
+  await withDatabase(options, async (db) => {
+    assert.equal(await ttlStatus(db), 'DISABLED');
+    await assertOrders(db, items);
+    await db.documentClient().put({ TableName, Item: order(99) });
+    const { Records } = await new Promise((resolve) =>
+      db.streams.subscribe(TableName, resolve, { startingPosition: 'TRIM_HORIZON' }),
+    );
+    assert.deepEqual(
+      Records.map(({ dynamodb }) => dynamodb.Keys.id.N),
+      ['99'],
+    );
+  });
+  assert.match(warn.mock.calls[0].arguments[0], /differs from the template/);
+});
+
+test('is not throttled, and takes items that violate the key type of a later GSI', async () => {
+  const archive = { storage: new Store().adapter() };
+  const ProvisionedThroughput = { ReadCapacityUnits: 1_000, WriteCapacityUnits: 1 };
+  const template = { TableName, ProvisionedThroughput, AttributeDefinitions: [attribute('id', 'N')], KeySchema: [key('id')] };
+  const items = Array.from({ length: 1_000 }, (_, id) => ({ id, tag: id === 0 ? 'text' : id }));
+  await withDatabase({ storage: newDirectory(), archive, template }, async (db) => {
+    await Promise.all(items.map((Item) => db.documentClient().put({ TableName, Item })));
+    const Create = { IndexName: 'ByTag', KeySchema: [key('tag')], Projection: ALL, ProvisionedThroughput };
+    await db.updateTable({ TableName, AttributeDefinitions: [attribute('tag')], GlobalSecondaryIndexUpdates: [{ Create }] });
+    await db.flushArchive();
+  });
+  for (const options of [
+    { cluster: { throttling: true, transientStates: true } },
+    { clock: 'virtual', cluster: { network: { latencyMs: [1, 5] } } },
+  ]) {
+    await restored({ archive }, options, async (db) => {
+      assert.deepEqual(await scanAll(db), items);
+      assert.deepEqual(await scanAll(db, { IndexName: 'ByTag' }), items.slice(0, 1));
+    });
+  }
+});
+
+test('retries a failure of any call to the bucket', async () => {
+  const counted = small.bucket.adapter();
+  await restored({ archive: counted });
+  const attempt = (_, failing) => {
+    const archive = small.bucket.adapter();
+    archive.before = () => archive.calls.length === failing + 1 && Promise.reject(new Error('503 Slow Down'));
+    return restored({ archive }, {}, (db) => assertOrders(db, small.items));
+  };
+  await Promise.all(counted.calls.map(attempt));
+});
+
+test('a damaged value fails it with a time that can be restored into the same target', async () => {
+  const bucket = copyOf(small.bucket);
+  const name = damageLog(bucket, 'snowglobe');
+  const [archive, options] = [bucket.adapter(), { storage: LAYOUTS.locked(new Store()) }];
+  const error = await restored({ archive }, options).catch((error) => error);
+  assert.deepEqual([error.reason, error.key], ['damaged', name]);
+  await assert.rejects(Snowglobe.open(options), ({ message }) => message.includes(error.message));
+  await restored({ archive, at: error.latestRestorableTime }, options, (db) =>
+    assertOrders(
+      db,
+      firstRound,
+    ),
+  );
+});
+
+test('a full target stops it, and it resumes once there is space', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const { archive, items } = await archived(10, { encryptionKey }, { text: 'x'.repeat(200_000) });
+  const store = Object.assign(new Store(), { quota: 3e6 });
+  const options = { storage: LAYOUTS.locked(store), encryptionKey };
+  await assert.rejects(restored({ archive }, options), /full/);
+  store.quota = undefined;
+  await restored({ archive }, options, (db) => assertOrders(db, items));
+});
+
+test('bad arguments leave no trace in the target', async () => {
+  const { archive, items } = await archived(2, { encryptionKey });
+  const store = new Store();
+  const cases = [
+    [{}, { reason: 'key' }],
+    [{ from: 'other' }, { name: 'ResourceNotFoundException' }],
+    [{ at: 5 }, { name: 'InvalidRestoreTimeException' }],
+    ...[{ at: '2030' }, { at: new Date(Number.NaN) }, { from: '' }, { time: 1 }, { archive: 's3://b' }, { onProgress: 1 }].map(
+      (bad) => [bad, TypeError],
+    ),
+  ];
+  for (const [source, error] of cases) {
+    await assert.rejects(
+      restored({ archive, ...source }, { storage: LAYOUTS.locked(store), encryptionKey: new Uint8Array(32).fill(9) }),
+      error,
+    );
+  }
+  assert.equal(store.values.size, 0);
+  await restored({ archive }, { encryptionKey }, (db) => assertOrders(db, items));
+});
+
+test('the archive of an interrupted target does not hide its source, and then replaces it', async () => {
+  const archive = { storage: copyOf(small.bucket).adapter(), intervalMs: 0 };
+  const options = { storage: newDirectory(), archive };
+  const onProgress = ({ progress }) => assert.equal(progress, 0, 'interrupted');
+  await assert.rejects(restored({ archive, at: small.times[0], onProgress }, options), /interrupted/);
+  await restored({ archive }, options, async (db) => {
+    await db.documentClient().put({ TableName, Item: order(99) });
+    await db.flushArchive();
+  });
+  await restored({ archive }, {}, (db) => assertOrders(db, [...small.items, order(99)]));
+});
