@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,directory,slow-storage,
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
 // capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
@@ -32,6 +32,7 @@ import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.m
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
+import { measureRestore } from './restore.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
 
@@ -108,6 +109,7 @@ if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick
 if (sections.has('archive')) await measureArchive({ rounds: options.quick ? 2 : 12 });
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
+if (sections.has('restore')) await measureRestore({ scale });
 if (sections.has('directory')) await inDirectory();
 if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale });
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });

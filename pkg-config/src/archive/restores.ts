@@ -70,7 +70,7 @@ const isFinal = (error: unknown): boolean =>
 const isTransient = (error: unknown): boolean =>
   error instanceof StorageError
     ? ['failed', 'busy'].includes(error.reason)
-    : error instanceof DynamoDBServiceException && !isFinal(error);
+    : error instanceof DynamoDBServiceException && !isFinal(error) && Object(error.cause).reason !== 'full';
 
 export async function withRetries<Result>(call: () => Promise<Result>, mayRetry = isTransient): Promise<Result> {
   for (let failures = 0; ; failures += 1) {

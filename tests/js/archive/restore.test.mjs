@@ -8,7 +8,17 @@ import { FIXTURE, FIXTURE_ITEMS } from '../../released/restoring.mjs';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { Store } from '../shared/store.mjs';
 import { encryptionKey, LAYOUTS, withDatabase } from '../support/layouts.mjs';
-import { assertOrders, damageLog, newDirectory, ORDERS, order, scanAll, TableName, ttlStatus, writeOrders } from './restore-support.mjs';
+import {
+  assertOrders,
+  damageLog,
+  newDirectory,
+  ORDERS,
+  order,
+  scanAll,
+  TableName,
+  ttlStatus,
+  writeOrders,
+} from './restore-support.mjs';
 
 const copyOf = ({ values }) => new Store(new Map(values));
 
@@ -167,12 +177,7 @@ test('a damaged value fails it with a time that can be restored into the same ta
   const error = await restored({ archive }, options).catch((error) => error);
   assert.deepEqual([error.reason, error.key], ['damaged', name]);
   await assert.rejects(Snowglobe.open(options), ({ message }) => message.includes(error.message));
-  await restored({ archive, at: error.latestRestorableTime }, options, (db) =>
-    assertOrders(
-      db,
-      firstRound,
-    ),
-  );
+  await restored({ archive, at: error.latestRestorableTime }, options, (db) => assertOrders(db, firstRound));
 });
 
 test('a full target stops it, and it resumes once there is space', async (t) => {
