@@ -248,14 +248,14 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
         let (table, key) = (&write.table, write.key.bytes.as_bytes());
         let (old, new, item) = match &write.action {
             // A lookup would slow down every put.
-            Action::Put(item) => {
+            Action::Put(item) | Action::Migrate(Some(item)) => {
                 let new = item.bytes().len() as u64;
                 (paging::row_bytes(cluster, write, false).max(new), new, Some(item))
             }
             Action::Replace(replacement) if replacement.item.is_none() => {
                 (paging::row_bytes(cluster, write, true), 0, None)
             }
-            Action::Update { .. } | Action::Replace(_) | Action::Migrate(Some(_)) => {
+            Action::Update { .. } | Action::Replace(_) => {
                 let old = paging::row_bytes(cluster, write, true);
                 (old, old + std::mem::take(&mut request_bytes).max(1), None)
             }
