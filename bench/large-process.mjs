@@ -19,10 +19,20 @@ const INDEXES = {
   byName: { keys: { name: 'S' }, projection: 'KEYS_ONLY' },
 };
 
-const { directory, items, indexes, memoryLimitBytes, paddingBytes, isKilled, archive, killAt } = JSON.parse(process.argv[3]);
+const {
+  directory,
+  items,
+  indexes,
+  memoryLimitBytes,
+  paddingBytes,
+  isKilled,
+  archive,
+  killAt,
+  options = SNOWGLOBE_OPTIONS,
+} = JSON.parse(process.argv[3]);
 const paddings = Array.from({ length: 257 }, (_, seed) => incompressibleString(paddingBytes ?? 0, seed));
 const item = paddingBytes === undefined ? smallItem : (n) => ({ ...smallItem(n), padding: paddings[n % paddings.length] });
-const open = (storage = { directory }) => Snowglobe.open({ ...SNOWGLOBE_OPTIONS, storage, memoryLimitBytes, archive });
+const open = (storage = { directory }) => Snowglobe.open({ ...options, storage, memoryLimitBytes, archive });
 
 const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000;
 
@@ -94,10 +104,7 @@ const STEPS = {
       if (progress >= killAt) finish({ reports, wasmBytes: wasmMemoryBytes() });
     };
     const { wasmMemoryBytes } = await import('../tests/js/support/wasm-memory.mjs');
-    const db = await Snowglobe.restore(
-      { archive, onProgress },
-      { ...SNOWGLOBE_OPTIONS, storage: { directory }, memoryLimitBytes },
-    );
+    const db = await Snowglobe.restore({ archive, onProgress }, { ...options, storage: { directory }, memoryLimitBytes });
     return { db, reports };
   },
 

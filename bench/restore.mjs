@@ -7,7 +7,8 @@ import { duration, printTable, printTarget, ratio } from './report.mjs';
 import { scaled } from './sizes.mjs';
 
 const ITEMS = 1_000_000;
-const PLAN = { indexes: ['byAgeKeys'], paddingBytes: 660, memoryLimitBytes: 64 * 2 ** 20 };
+/** The cache has its default size, which follows the limit. */
+const PLAN = { options: { durability: 'strict' }, indexes: ['byAgeKeys'], paddingBytes: 660, memoryLimitBytes: 64 * 2 ** 20 };
 
 const megabytes = (bytes) => `${(bytes / 2 ** 20).toFixed(0)} MB`;
 

@@ -25,6 +25,7 @@ import { measureLive } from './live.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
+import { measureRestore } from './restore.mjs';
 import { measure, summary } from './rounds.mjs';
 import { measureShared } from './shared.mjs';
 import { measureSlowStorage } from './slow-storage/section.mjs';
@@ -32,7 +33,6 @@ import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.m
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
-import { measureRestore } from './restore.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
 
@@ -62,7 +62,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;

@@ -1,6 +1,7 @@
 //! The entry points of a restore from an archive, into one region or the root of a spread database.
 
 use super::{Database, Freshness};
+use crate::cluster::Network;
 use crate::cluster::fill::Command;
 use crate::error::Error;
 use crate::executor::{CallResult, Caller, MemoryEstimate, Request};
@@ -24,7 +25,15 @@ impl Database {
                 caller: Some(&caller),
                 ..Request::new(Operation::BatchWriteItem, rows)
             };
-            region.handle(now, request)
+            // With simulated latency, followers and indexes would lag when the database becomes available.
+            let network = *region.cluster().network();
+            if network.is_instant() || !region.catalog().is_restoring() {
+                return region.handle(now, request);
+            }
+            region.cluster_mut().set_network(Network::default());
+            let result = region.handle(now, request);
+            region.cluster_mut().set_network(network);
+            result
         })
     }
 

@@ -25,10 +25,12 @@ impl Engine {
     /// Begins to write the whole database as it is now.
     ///
     /// # Errors
-    /// As [`Engine::fork`].
+    /// As [`Engine::fork`], and while the database is being restored.
     #[wasm_bindgen(js_name = startSnapshot)]
     pub fn start_snapshot(&mut self) -> Result<SnapshotJob, JsValue> {
-        Ok(SnapshotJob(SnapshotWriter::new(self.readable()?.image())))
+        let region = self.readable()?;
+        (region.catalog().check_available()).map_err(|error| JsError::new(&error.to_string()))?;
+        Ok(SnapshotJob(SnapshotWriter::new(region.image())))
     }
 }
 

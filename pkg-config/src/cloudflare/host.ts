@@ -362,7 +362,11 @@ export class ObjectHost {
 
   /** A check must not create a database that was destroyed. */
   async #isReady(): Promise<boolean> {
-    return this.#state === 'destroyed' || isReady(this.instance.database.backend, this.#settings.readTimeoutMs);
+    if (this.#state === 'destroyed') return true;
+    const { backend } = this.instance.database;
+    return (
+      (await isReady(backend, this.#settings.readTimeoutMs)) && !(backend.session?.isOpen && backend.session.use(blockingJob))
+    );
   }
 
   #nextTime(): number | undefined {

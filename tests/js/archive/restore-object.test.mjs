@@ -2,9 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { ArchivedShop } from '../cloudflare/archive-support.mjs';
 import { sleep, time } from '../cloudflare/simulated-object.mjs';
-import { Shop } from '../cloudflare/spread-support.mjs';
-import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
 import { assertOrders, damageLog, ORDERS, order, TableName, ttlStatus, writeOrders } from './restore-support.mjs';
 
@@ -18,14 +17,13 @@ beforeEach((t) => {
 });
 
 /** A namespace without stored data, on a copy of a bucket. */
-class Site extends Shop {
+class Site extends ArchivedShop {
   constructor({ values }, members) {
-    const bucket = new Store(new Map(values));
-    const storage = bucket.adapter();
-    // The latency gives splits time between the pieces.
-    storage.before = (_, key) => (this.isDown?.(`${key}`) ? Promise.reject(new Error('the bucket is down')) : sleep(20));
-    super({ template: ORDERS, options: { archive: { storage } }, ...members });
-    this.bucket = bucket;
+    super({ template: ORDERS, ...members });
+    this.bucket.values = new Map(values);
+    // It gives splits time between the pieces.
+    this.bucket.latencyMs = () => 20;
+    this.bucket.fault = () => (this.isDown?.() ? 'lose request' : undefined);
   }
 
   restore(options) {
@@ -48,10 +46,11 @@ class Site extends Shop {
 
 /** The archive has a base, and logs that overwrite it. `times` has the end of each round of writes. */
 async function archived(count, members, more) {
-  const [site, times] = [new Site(new Store(), { splitBytes: undefined, ...members }), []];
+  const [site, times] = [new Site({}, { splitBytes: undefined, ...members }), []];
   const { options } = site.members;
   await site.deploy({ options: {} });
   await site.wait(writeOrders(site.db, count, () => {}, { text: `${order(0).text} in the base` }));
+  await site.root.advance(5_000);
   await site.inside(site.root, ({ instance }) => instance.db.compact());
   await site.deploy({ options });
   const afterRound = async () => {
@@ -70,6 +69,8 @@ async function archived(count, members, more) {
 }
 
 const source = await archived(30);
+/** Each of its shards gives pieces of its own. */
+const spreadSource = await archived(30, { splitBytes: KINDS.spread });
 
 for (const [kind, splitBytes] of Object.entries(KINDS)) {
   test(`${kind}: the template adds an index but not TTL, and onStream() gets only later writes`, async () => {
@@ -152,7 +153,7 @@ test('one object: a reset at any write, and only the alarm resumes', async () =>
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`spread: lost and late messages, resets and bucket failures, seed ${seed}`, async () => {
-    const [site, random] = [new Site(source.bucket, { splitBytes: KINDS.spread }), splitmix32(seed)];
+    const [site, random] = [new Site(spreadSource.bucket, { splitBytes: 3_000 }), splitmix32(seed)];
     await site.restore();
     site.lateMs = () => Math.ceil(2 ** (random() * 15));
     site.fault = (operation) =>
@@ -168,7 +169,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
 }
 
 test('spread: repeating every earlier message between the pieces undoes nothing', async () => {
-  const site = new Site(source.bucket, { splitBytes: KINDS.spread });
+  const site = new Site(spreadSource.bucket, { splitBytes: 3_000 });
   const [get, sent] = [site.get.bind(site), []];
   site.get = (id) => ({
     async snowglobe(frame, hint) {
@@ -199,6 +200,11 @@ test('it outlasts an outage of the bucket, and rejects other calls', async () =>
   site.isDown = () => true;
   await site.root.advance(600_000);
   await assert.rejects(site.wait(site.db.listTables({})), RESTORING);
+  await assert.rejects(
+    site.inside(site.root, ({ instance }) => instance.db.snapshot()),
+    /being restored/,
+  );
+  assert.equal((await site.wait(site.db.fetch('http://shop/ready'))).status, 503);
   site.isDown = undefined;
   await site.untilAsleep();
   await site.check(source.items);
@@ -210,4 +216,16 @@ test('it outlasts an outage of the bucket, and rejects other calls', async () =>
   assert.match(await site.wait(site.db.fetch('http://shop/', request).then((response) => response.text())), /UnknownOperation/);
   await site.deploy({ options: {} });
   await assert.rejects(site.restore(), /needs the option archive/);
+});
+
+test('destroy() ends a restore, and the next one starts over', async () => {
+  const site = new Site(spreadSource.bucket, { splitBytes: 3_000 });
+  await site.restore();
+  while (site.stored.length < 2) await site.root.advance(20);
+  await site.inside(site.root, (host) => host.destroy());
+  await site.untilAsleep();
+  assert.equal(site.stored.length, 0);
+  await site.restore();
+  await site.untilAvailable();
+  await site.check(source.items);
 });

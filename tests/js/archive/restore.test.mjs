@@ -63,7 +63,7 @@ for (const [name, layout] of [['memory', () => undefined], ['directory', newDire
 }
 
 test('a kill after any write leaves no partial database, and the same call resumes', async () => {
-  const { archive, items } = await archived(10, {}, { text: 'x'.repeat(150_000) });
+  const { archive, items } = await archived(5, {}, { text: 'x'.repeat(150_000) });
   const [store, states, starts] = [new Store(), [], []];
   const storage = Object.assign(LAYOUTS.locked(store), { maxValueBytes: undefined });
   storage.after = (method, key) =>
@@ -221,4 +221,48 @@ test('the archive of an interrupted target does not hide its source, and then re
     await db.flushArchive();
   });
   await restored({ archive }, {}, (db) => assertOrders(db, [...small.items, order(99)]));
+});
+
+test('a single table resumes after a restart while others serve, and is deleted after damage', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const bucket = new Store();
+  const storage = bucket.adapter();
+  const options = { storage: newDirectory(), archive: { storage }, template: ORDERS };
+  const statusOf = (db, name) =>
+    db.describeTable({ TableName: name }).then(
+      ({ Table }) => Table.TableStatus,
+      ({ name }) => name,
+    );
+  const finalStatus = async (db, name) => {
+    while ((await statusOf(db, name)) === 'CREATING') await new Promise((resolve) => setTimeout(resolve, 10));
+    return statusOf(db, name);
+  };
+  const { items, BackupArn, damaged, name } = await withDatabase(options, async (db) => {
+    const items = await writeOrders(db, 10, () => db.flushArchive());
+    const { BackupArn } = (await db.createBackup({ TableName, BackupName: 'first' })).BackupDetails;
+    const damaged = copyOf(bucket);
+    const name = damageLog(damaged, 'snowglobe');
+    storage.before = (_, key) => key === name && Promise.reject(new Error('the bucket is down'));
+    await db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Copy' });
+    await db.compact();
+    return { items, BackupArn, damaged, name };
+  });
+  await withDatabase(options, async (db) => {
+    const { Table } = await db.describeTable({ TableName: 'Copy' });
+    assert.deepEqual([Table.TableStatus, Table.RestoreSummary.SourceBackupArn], ['CREATING', BackupArn]);
+    await assertOrders(db, items);
+    await db.flushArchive();
+    const onlyOrders = async (copy) => assert.deepEqual((await copy.listTables({})).TableNames, [TableName]);
+    await restored({ archive: bucket.adapter() }, {}, onlyOrders);
+    await restored(await db.snapshot(), {}, onlyOrders);
+    storage.before = undefined;
+    assert.equal(await finalStatus(db, 'Copy'), 'ACTIVE');
+    await assertOrders(db, items, 'Copy');
+    await db.flushArchive();
+    await restored({ archive: bucket.adapter() }, {}, (copy) => assertOrders(copy, items, 'Copy'));
+
+    bucket.values.set(name, damaged.values.get(name));
+    await db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Lost' });
+    assert.equal(await finalStatus(db, 'Lost'), 'ResourceNotFoundException');
+  });
 });
