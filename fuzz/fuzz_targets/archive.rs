@@ -1,4 +1,5 @@
 //! Reads any bytes as the catalog of a base and as a group of a log, as if their checksums were right: no panic.
+//! Like `replay`, it needs a build without debug assertions, which assume that stored items were validated.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
