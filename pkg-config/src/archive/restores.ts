@@ -61,6 +61,8 @@ export interface RestoreHost {
 const retryMs = (failures: number): number => Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max);
 const isThrottled = (error: unknown): boolean => (error as Error).name === 'ThrottlingException';
 
+const isFull = (error: unknown): boolean => [error, Object(error).cause].some((one) => Object(one).reason === 'full');
+
 /** Whether no retry and no change of the options can help. */
 const isFinal = (error: unknown): boolean =>
   error instanceof DynamoDBServiceException
@@ -70,7 +72,7 @@ const isFinal = (error: unknown): boolean =>
 const isTransient = (error: unknown): boolean =>
   error instanceof StorageError
     ? ['failed', 'busy'].includes(error.reason)
-    : error instanceof DynamoDBServiceException && !isFinal(error) && Object(error.cause).reason !== 'full';
+    : error instanceof DynamoDBServiceException && !isFinal(error) && !isFull(error);
 
 export async function withRetries<Result>(call: () => Promise<Result>, mayRetry = isTransient): Promise<Result> {
   for (let failures = 0; ; failures += 1) {
@@ -192,7 +194,9 @@ export class Restores {
     const { engine } = this.#session;
     try {
       do {
-        const job = this.#unfinished.find(({ id }) => !this.#starting.has(id));
+        const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
+        // One that keeps failing must not block the others.
+        const job = jobs[this.#failures % jobs.length];
         if (job === undefined) return Number.POSITIVE_INFINITY;
         await this.step(job);
         this.#failures = 0;
@@ -237,10 +241,13 @@ export class Restores {
       if (!isThrottled(cause)) this.close();
       // Another restore may have replaced it.
       if (this.#tables(job).length === 0) return false;
-      if (!isFinal(cause)) throw cause;
+      // A single table would take all space from those that serve.
+      const lacksRoom = job.request === undefined && isFull(cause) && this.#failures + 1 >= ATTEMPTS_MAX;
+      if (!isFinal(cause) && !lacksRoom) throw cause;
       const error = (await archive.explain(cause)) as Error;
       this.#store(job, { progress, failure: { time: session.time(), message: error.message, table } });
-      await session.flush();
+      await (job.request === undefined ? command(session, job.id, 'discard') : session.flush());
+      this.#failures = 0;
       throw error;
     }
   }

@@ -1,6 +1,7 @@
 // `connect().restore()` on simulated Durable Objects, with and without `spread`.
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { beforeEach, test } from 'node:test';
 import { ArchivedShop } from '../cloudflare/archive-support.mjs';
 import { sleep, time } from '../cloudflare/simulated-object.mjs';
@@ -104,14 +105,13 @@ for (const [kind, splitBytes] of Object.entries(KINDS)) {
         RESTORING,
       );
     }
-    const { restoreStatus } = await load('engine/restore-state.js');
-    const status = () => site.inside(site.root, ({ instance }) => instance.database.backend.session.use(restoreStatus));
-    const [{ state, error }] = await status();
+    const status = async () => (await site.wait(site.db.status())).restore;
+    const { state, error } = await status();
     assert.ok(state === 'failed' && error.includes(name), error);
     await site.restore({ at: new Date(error.split(' ').at(-1)) });
     await site.untilAvailable();
     await site.check(Array.from({ length: 30 }, (_, id) => order(id)));
-    assert.deepEqual(await status(), []);
+    assert.equal(await status(), undefined);
   });
 
   test(`${kind}: a write that races with restore() is kept or rejected`, async () => {
@@ -228,4 +228,21 @@ test('destroy() ends a restore, and the next one starts over', async () => {
   await site.restore();
   await site.untilAvailable();
   await site.check(source.items);
+});
+
+test('a single table that does not fit is deleted, and writes resume', async () => {
+  const site = new Site({}, { splitBytes: undefined });
+  const put = (id) => site.wait(site.doc.put({ TableName, Item: { id, line: 0, data: randomBytes(100_000) } }));
+  for (let id = 0; id < 40; id += 1) await put(id);
+  const { BackupArn } = (await site.wait(site.db.createBackup({ TableName, BackupName: 'first' }))).BackupDetails;
+  await site.inside(site.root, ({ instance }) => instance.db.compact());
+  const [{ storedBytes }] = await site.wait(site.db.shards());
+  site.root.limits = { ...site.limits, storageBytes: storedBytes + 3e6 };
+  await site.deploy();
+  await site.wait(site.db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Copy' }));
+  await site.untilAsleep();
+  const { state, table, error } = (await site.wait(site.db.status())).restore;
+  assert.deepEqual([state, table, /full/.test(error)], ['failed', 'Copy', true]);
+  assert.deepEqual((await site.wait(site.db.listTables({}))).TableNames, [TableName]);
+  await put(0);
 });

@@ -51,6 +51,8 @@ async function restored(source, options, use) {
 }
 
 const small = await archived(20);
+/** It has several pieces. */
+const large = await archived(5, {}, { text: 'x'.repeat(150_000) });
 const firstRound = Array.from({ length: 20 }, (_, id) => order(id));
 
 for (const [name, layout] of [['memory', () => undefined], ['directory', newDirectory], ...Object.entries(LAYOUTS)]) {
@@ -63,7 +65,7 @@ for (const [name, layout] of [['memory', () => undefined], ['directory', newDire
 }
 
 test('a kill after any write leaves no partial database, and the same call resumes', async () => {
-  const { archive, items } = await archived(5, {}, { text: 'x'.repeat(150_000) });
+  const { archive, items } = large;
   const [store, states, starts] = [new Store(), [], []];
   const storage = Object.assign(LAYOUTS.locked(store), { maxValueBytes: undefined });
   storage.after = (method, key) =>
@@ -182,8 +184,8 @@ test('a damaged value fails it with a time that can be restored into the same ta
 
 test('a full target stops it, and it resumes once there is space', async (t) => {
   t.mock.method(console, 'error', () => {});
-  const { archive, items } = await archived(10, { encryptionKey }, { text: 'x'.repeat(200_000) });
-  const store = Object.assign(new Store(), { quota: 3e6 });
+  const { archive, items } = large;
+  const store = Object.assign(new Store(), { quota: 1e6 });
   const options = { storage: LAYOUTS.locked(store), encryptionKey };
   await assert.rejects(restored({ archive }, options), /full/);
   store.quota = undefined;
@@ -211,7 +213,8 @@ test('bad arguments leave no trace in the target', async () => {
   await restored({ archive }, { encryptionKey }, (db) => assertOrders(db, items));
 });
 
-test('the archive of an interrupted target does not hide its source, and then replaces it', async () => {
+test('the archive of an interrupted target does not hide its source, and then replaces it', async (t) => {
+  t.mock.method(console, 'warn', () => {});
   const archive = { storage: copyOf(small.bucket).adapter(), intervalMs: 0 };
   const options = { storage: newDirectory(), archive };
   const onProgress = ({ progress }) => assert.equal(progress, 0, 'interrupted');
