@@ -17,6 +17,10 @@ const GROWN = 2;
 const STORED = 4;
 const Orders = 'Orders';
 
+// Measured latencies must vary, and be the same in every build. The package captures this function when it is imported.
+let readings = 0;
+performance.now = () => ++readings / 10 + ((readings * readings) % 97) / 1_000;
+
 const definition = {
   TableName: Orders,
   BillingMode: 'PAY_PER_REQUEST',
@@ -250,5 +254,16 @@ async function store(seed) {
   await db.close();
 }
 
+/** Only a database on the real clock measures its requests. */
+async function measure(storage) {
+  Date.now = () => 1_800_000_000_123;
+  const db = await Snowglobe.open({ storage, seed: 1 });
+  await db.createTable(definition);
+  await useItems(db.documentClient(), Orders);
+  await db.close();
+}
+
 for (let seed = 1; seed <= SEEDS; seed += 1) await run(seed);
+await measure('memory');
+if (name === 'usual') await measure(new MemoryStorage());
 console.log(JSON.stringify(instances.flatMap(({ exports }) => functionsThatRan(exports))));
