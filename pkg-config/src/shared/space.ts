@@ -133,7 +133,10 @@ export class Space {
     [this.#isExhausted, this.isReleased] = [true, false];
     this.#room = await reserve.resize(asked);
     if (this.#room < asked) return false;
-    this.#known = { generation: loaded.generation, bytes: await reserve.resize(Math.max(target, demand)) };
+    // The retry needs a little more, because the log has grown. It must not have to extend the reserve, or it could fail after every refill:
+    // that overwrites a piece, for which a store may need the space of both versions.
+    const kept = Math.max(target, demand > 0 ? demand + HEADROOM_BYTES / 2 : 0);
+    this.#known = { generation: loaded.generation, bytes: await reserve.resize(kept) };
     await this.log!.notices?.clear(Notice.Full);
     [this.#isExhausted, this.#room] = [false, undefined];
     return true;

@@ -14,6 +14,8 @@ export const TABLE = {
 export class Store {
   /** The limit of {@link bytes}, if set. */
   quota;
+  /** Whether an overwrite needs space for both values, as a rename of a temporary file does. */
+  copiesOnWrite = false;
 
   constructor(values = new Map()) {
     this.values = values;
@@ -33,7 +35,8 @@ export class Store {
     const { values } = this;
     const set = ({ key, value }) => {
       if (value === undefined) return values.delete(key);
-      if (this.quota !== undefined && this.bytes + value.length - (values.get(key)?.length ?? 0) > this.quota) {
+      const freed = this.copiesOnWrite ? 0 : (values.get(key)?.length ?? 0);
+      if (this.quota !== undefined && this.bytes + value.length - freed > this.quota) {
         throw new StorageError('full', 'the store is full');
       }
       return values.set(key, value.slice());

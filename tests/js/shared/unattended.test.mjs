@@ -74,6 +74,30 @@ test('a store that is too small for the first reserve reclaims its log, and then
   }, isFull);
 });
 
+test('a write needs few refills of the reserve, although the log grows and overwrites need extra space', async (t) => {
+  const store = Object.assign(new Store(), { quota: 900 * KB, copiesOnWrite: true });
+  const open = () => store.open(t, { template, storage: Object.assign(store.adapter(), { maxValueBytes: undefined }) });
+  const [a, b] = [await open(), await open()];
+  for (const { db } of [a, b]) db.on('storage', () => {});
+  let refills = 0;
+  let most = 0;
+  // A refill ends by deleting the notice that the store is full.
+  const hasNotice = () => store.keys('head').some((key) => /-0+2(-\w+){3}$/.test(key));
+  let wasFull = false;
+  a.storage.after = async () => {
+    const isRefilled = wasFull && !hasNotice();
+    wasFull = hasNotice();
+    if (!isRefilled) return;
+    refills += 1;
+    most = Math.max(most, refills);
+    await b.increment();
+  };
+  await assert.rejects(async () => {
+    for (let id = 0; ; id += 1, refills = 0) await put(a, id, 8 * KB);
+  }, isFull);
+  assert.ok(most > 0 && most <= 4, `a write took ${most} refills`);
+});
+
 test('TTL can be enabled in a full store, and frees it', async (t) => {
   const { a } = await filled(t, { clock: { virtual: Date.now() } }, Math.floor(Date.now() / 1000) + 1_000);
   await a.db.updateTimeToLive({ TableName, TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true } });
