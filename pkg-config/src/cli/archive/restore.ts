@@ -20,7 +20,7 @@ Rerun the same command to resume an interrupted restore.
   --archive URL     ${locationHelp}
   --from ID         the database, as 'snowglobe archive list' shows it (default: the only one)
   --at TIME         a time with its zone, such as 2026-03-01T14:30:00Z, or Unix time (default latest)
-  --incarnation ID  selects among databases that had the same ID (default: the latest with items at that time)
+  --incarnation ID  selects among databases that had the same ID (default: the one written last)
   --data DIR        the directory of the new database
   --name NAME       its name within the directory (default snowglobe)
   --key-file FILE   ${keyHelp}
