@@ -20,6 +20,12 @@ const README = 'README.md';
 /** Examples for other hosts, and for a test runner: how each is brought to run here, what it prints, or where it must stop. */
 const SPECIAL = {
   'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
+  'docs/health.md: Requests to Durable Objects': {
+    last: `const SHOP = { idFromName: String, get: () => ({ snowglobe: () => Promise.reject({ overloaded: true }) }) };
+      const REQUESTS = { writeDataPoint: ({ blobs }) => console.log(blobs.join()) };
+      await shopOf({ SHOP, REQUESTS }, 'acme').scan({ TableName: 'Movie' }).catch(() => {});`,
+    prints: ['Scan,Movie,acme,ThrottlingException'],
+  },
   'docs/hosts.md: Browsers': { stops: /IndexedDB is not available on this host/ },
   'docs/live-queries.md: Live queries': { prints: ["1 [ 'Rush' ]", "2 [ 'Gravity', 'Rush' ]"] },
   'docs/live-queries.md: Over HTTP': { stops: /EventSource is not defined/ },

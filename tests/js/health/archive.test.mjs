@@ -27,6 +27,9 @@ test('it has the window and the lag, and responds while the bucket fails or hang
   assert.deepEqual([codesOf(before), before.archive.gaps], [[], []]);
   assert.ok(before.shards.length > 1 && before.archive.from <= before.archive.to);
   await shop.untilAsleep();
+  shop.bucket.latencyMs = () => 2_000;
+  assert.deepEqual(await codes(shop), []);
+  shop.bucket.latencyMs = () => 5;
   shop.bucket.fault = () => 'hang';
   assert.deepEqual(await codes(shop), ['archiveFailing']);
   shop.bucket.fault = () => 'lose request';

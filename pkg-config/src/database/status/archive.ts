@@ -1,4 +1,5 @@
 // The checks of the archive, and of restores from it.
+import type { Shipper } from '../../archive/shipper.js';
 import { restoreStatus } from '../../engine/restore-state.js';
 import type { Session } from '../../engine/session.js';
 import { CHECK_TIMEOUT_MS, describeError, type Report, seconds, withTimeout } from './report.js';
@@ -33,16 +34,25 @@ export async function checkArchive(report: Report, session: Session, isRoot: boo
   }
   if (!isRoot) return;
   try {
-    const window = await withTimeout(
-      CHECK_TIMEOUT_MS,
-      shipper.archive().then((archive) => archive.window()),
-    );
+    const window = await readWindow(shipper);
     if (window !== undefined) report.database.archive = { from: window.earliest, to: window.latest, gaps: window.gaps };
   } catch (cause) {
     if (error !== undefined) return;
     const action = "Check the archive's bucket and its credentials, and run 'snowglobe archive verify'";
     report.add('warning', 'archiveFailing', `The archive cannot be read: ${describeError(cause)}`, action);
   }
+}
+
+/** The window takes many calls, so a bucket that is only slow may not deliver it in time. That is no failure. */
+function readWindow(shipper: Shipper) {
+  let isOnlySlow = false;
+  const read = async () => {
+    const archive = await shipper.archive();
+    await archive.windowStart();
+    isOnlySlow = true;
+    return archive.window().finally(() => (isOnlySlow = false));
+  };
+  return withTimeout(CHECK_TIMEOUT_MS, read()).catch((error) => (isOnlySlow ? undefined : Promise.reject(error)));
 }
 
 export function checkRestores(report: Report, session: Session): void {
