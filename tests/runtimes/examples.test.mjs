@@ -131,6 +131,16 @@ describe('examples/cloudflare', () => {
     assert.deepEqual([reopened.title, reopened.expires], ['Mine', undefined]);
   });
 
+  test('a board is archived, and reports its status', { timeout: 120_000 }, async () => {
+    const board = `/boards/${randomUUID()}`;
+    await send('POST', `${board}/tasks`, '{"title":"Keep"}');
+    const status = async () => (await send('GET', `${board}/status`)).json();
+    while ((await status()).restorableUntil === undefined) await new Promise((resolve) => setTimeout(resolve, 500));
+    const { state, restorableUntil } = await status();
+    assert.equal(state, 'ok');
+    assert.match(restorableUntil, /^\d{4}-/);
+  });
+
   test("compiles with Cloudflare's types", () => app.shell('npm run check'));
 });
 

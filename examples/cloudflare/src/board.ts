@@ -1,5 +1,5 @@
-// The Durable Object of one board: its tables, its stream handler and its live queries.
-import type { StreamEvent, StreamEventRecord } from 'snowglobe';
+// The Durable Object of one board: its tables, its archive, its stream handler and its live queries.
+import { R2Storage, type StreamEvent, type StreamEventRecord } from 'snowglobe';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { type Activity, activity, type Task, tasks } from './schema';
 
@@ -29,6 +29,11 @@ const QUERIES = new Map(Object.entries({ open: tasksIn('open'), done: tasksIn('d
 
 export class Board extends SnowglobeObject<Env> {
   static template = { Tables: [tasks, activity] };
+
+  /** Each board can be restored from the bucket, to any second of the last 35 days. */
+  options() {
+    return { archive: { storage: new R2Storage(this.env.ARCHIVE) } };
+  }
 
   fetch(request: Request): Response {
     const query = QUERIES.get(new URL(request.url).searchParams.get('query') ?? '');

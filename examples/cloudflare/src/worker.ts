@@ -1,12 +1,12 @@
 // The HTTP API. Each board is a tenant with a database of its own, so no key or query names a board.
 import type { DocumentClient } from 'snowglobe';
-import { connect } from 'snowglobe/cloudflare';
+import { connect, type ObjectConnection } from 'snowglobe/cloudflare';
 import type { Task } from './schema';
 
 export { Board } from './board';
 
 const UUID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
-const ROUTE = new RegExp(`^/boards/(${UUID})/(?:(live|tasks)|tasks/(${UUID}))$`);
+const ROUTE = new RegExp(`^/boards/(${UUID})/(?:(live|status|tasks)|tasks/(${UUID}))$`);
 const TITLE_LENGTH_MAX = 200;
 
 const reject = (status: number, message: string) => new Response(message, { status });
@@ -17,12 +17,15 @@ export default {
     // With user accounts, take the id from the session instead.
     const [, board, resource = 'task', id] = ROUTE.exec(new URL(request.url).pathname) ?? [];
     if (board === undefined) return reject(404, 'Not found');
-    const doc = connect(env.BOARD, board).documentClient();
+    const database = connect(env.BOARD, board);
+    const doc = database.documentClient();
 
     switch (`${request.method} ${resource}`) {
       case 'GET live':
         if (request.headers.get('Upgrade') !== 'websocket') return reject(426, 'Expected a WebSocket');
         return env.BOARD.getByName(board).fetch(request);
+      case 'GET status':
+        return statusOf(database);
       case 'POST tasks':
         return addTask(doc, await fieldOf(request, 'title'));
       case 'PATCH task':
@@ -35,6 +38,14 @@ export default {
     }
   },
 } satisfies ExportedHandler<Env>;
+
+/** For an uptime monitor. The details of a problem are for the operator, so they go to the log. */
+async function statusOf(database: ObjectConnection): Promise<Response> {
+  const { state, problems, archive } = await database.status();
+  for (const { message, action } of problems) console.warn(message, action);
+  const restorableUntil = archive && new Date(archive.to);
+  return Response.json({ state, restorableUntil }, { status: state === 'critical' ? 503 : 200 });
+}
 
 async function fieldOf(request: Request, name: string): Promise<unknown> {
   const body = await request.json<Record<string, unknown> | null>().catch(() => null);
