@@ -69,9 +69,29 @@ async function withBackups() {
   return Object.assign(shop, { bucket });
 }
 
+/** A lock, index changes and a split, each with its time. They are more than an hour old. */
+async function withTimes() {
+  const shop = new Shop({ template: INDEXED });
+  await shop.put(FIXTURE_IDS.slice(0, 15));
+  await shop.settledShards();
+  const { Items } = await shop.wait(shop.doc.scan({ TableName }));
+  let calls = 0;
+  shop.fault = (_, __, caller) => caller && (calls++ === 0 ? 'lose response' : 'lose request');
+  const TransactItems = [Items[0], Items.at(-1)].map((Item) => ({ Put: { TableName, Item } }));
+  await assert.rejects(shop.wait(shop.doc.transactWrite({ TransactItems })));
+  await shop.put(FIXTURE_IDS.slice(15));
+  await shop.root.advance(3_700_000);
+  return shop;
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const name = process.argv[2];
-  const shop = await { 'spread-v10': unfinishedWork, 'spread-revisions': rolledBack, 'spread-backups': withBackups }[name]();
+  const shop = await {
+    'spread-v10': unfinishedWork,
+    'spread-revisions': rolledBack,
+    'spread-backups': withBackups,
+    'spread-times': withTimes,
+  }[name]();
   const encoded = ([key, value]) => [
     key,
     value instanceof Uint8Array ? Buffer.from(value).toString('base64') : { plain: value },

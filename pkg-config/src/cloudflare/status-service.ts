@@ -3,6 +3,7 @@ import { lazyModule } from '../database/lazy-modules.js';
 import { type Report, seconds } from '../database/status/report.js';
 import type { DatabaseStatus } from '../database/status/types.js';
 import type { Session } from '../engine/session.js';
+import { deliveringSince } from '../streams/streams.js';
 import type { ObjectService, ServiceHost } from './service.js';
 import { ROOT } from './shard-map.js';
 import { identityOf, type ShardHealth, useShard } from './spread/engine.js';
@@ -51,7 +52,7 @@ async function objectStatus(host: ServiceHost): Promise<ObjectStatus> {
     const { database, db } = host.instance();
     const [health, identity, now] = [healthOf(session), identityOf(session), session.time()];
     const isChild = (identity?.number ?? ROOT) !== ROOT;
-    const source = { opened: database, settings: host.settings, deliveringSince: db.streams.deliveringSince, isChild };
+    const source = { opened: database, settings: host.settings, deliveringSince: deliveringSince(db.streams), isChild };
     const report = await inspect(source, session);
     report.shard.storedBytes = sqliteBytes(host.ctx.storage) ?? report.shard.storedBytes!;
     if (health !== undefined) checkShard(report, health, now);

@@ -44,7 +44,7 @@ import { DatabaseServer, type Served } from '../remote/server.js';
 import { isPort, type Port } from '../remote/transport.js';
 import type { EncryptionKey } from '../storage/encryption/encrypted-storage.js';
 import { type PositionCommand, Positions } from '../streams/positions.js';
-import { Streams } from '../streams/streams.js';
+import { deliveringSince, Streams } from '../streams/streams.js';
 import { sleep, streamsAdvanced } from '../streams/waits.js';
 import { inheritedOptions, sharedOptions } from '../tabs/options.js';
 import type { TemplateTable } from '../template/create.js';
@@ -561,7 +561,7 @@ export class Snowglobe {
     const { backend, opened, settings, streams } = this;
     if (this.closing !== undefined) backend.check();
     const { databaseStatus } = await lazyModule('storing');
-    return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: streams.deliveringSince });
+    return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: deliveringSince(streams) });
   }
 
   /** Resolves when every acknowledged write is stored. */

@@ -168,11 +168,6 @@ export class Streams {
   }
 
   /** @internal */
-  get deliveringSince(): number {
-    return Math.min(...[...this.subscriptions.keys()].map(({ deliveringSince }) => deliveringSince));
-  }
-
-  /** @internal */
   rewind(): void {
     for (const subscription of this.subscriptions.keys()) subscription.rewind();
   }
@@ -208,6 +203,12 @@ export class Streams {
     this.subscriptions.set(subscription, name === undefined ? undefined : keyOf(source, name));
     return subscription;
   }
+}
+
+/** The time of the oldest record that is being delivered; Infinity if there is none. */
+export function deliveringSince(streams: Streams): number {
+  const readings = [...streams['subscriptions'].keys()].flatMap((subscription) => subscription['readings']);
+  return Math.min(...readings.flatMap(({ running, since }) => (running && since) || []));
 }
 
 const keyOf = (source: string, name: string): string => JSON.stringify([source, name]);

@@ -150,11 +150,6 @@ export class StreamSubscription {
     return this.stopped;
   }
 
-  /** @internal The time of the oldest record that is being delivered; Infinity if there is none. */
-  get deliveringSince(): number {
-    return Math.min(...this.readings.flatMap(({ running, since }) => (running && since) || []));
-  }
-
   /** Closes the subscription. A batch in progress is not interrupted. */
   close(): void {
     if (this.stopped) return;

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { loadFixture } from '../../released/spread.mjs';
 import { INDEXED, itemOf, range, Shop, TableName } from '../cloudflare/spread-support.mjs';
 import { codesOf } from './support.mjs';
 
@@ -102,6 +103,16 @@ test('a split shows its stage, and is a problem if it does not advance', async (
   assert.deepEqual([codesOf(status), status.shards[0].split], [[], 'copying']);
   await shop.root.advance(3_700_000);
   assert.deepEqual(await codes(shop), ['splitStalled']);
+});
+
+test('it reads the times that an earlier release has stored', async () => {
+  const shop = new Shop({ template: INDEXED });
+  shop.fault = (_, __, caller) => caller && 'lose request';
+  await loadFixture(shop, 'spread-times');
+  assert.deepEqual(await codes(shop), ['indexLag', 'oldLock', 'splitStalled']);
+  shop.fault = () => undefined;
+  await shop.untilAsleep();
+  assert.deepEqual(await codes(shop), []);
 });
 
 test('splits during the call cause no problem and no hole in the ranges', async () => {

@@ -181,6 +181,7 @@ const scenarios = {
   },
   'Snowglobe.flushArchive': (db) => db.flushArchive().catch(({ message }) => message),
   'Snowglobe.version': (db) => db.version(),
+  'Snowglobe.status': (db) => db.status().then(({ state, shards }) => [state, Object.keys(shards[0])]),
   'Snowglobe.verify Snowglobe.compact Snowglobe.storageStats': async (db) => [
     await db.compact(),
     await db.verify(),
