@@ -50,9 +50,6 @@ const READ_FAULTS = [
 /** The model's clock would jump to its next timer during a real turn of the event loop. */
 const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
 
-/** It would also jump while WebCrypto, which a Worker uses, runs on another thread. */
-const CIPHER = { file: 'storage/encryption/cipher.js', find: "&& !('WebSocketPair' in globalThis)", replace: '' };
-
 /** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
 const DIGESTS = { file: 'cloudflare/schema.js', find: 'digests = new Map()', replace: 'digests = modelSwitches.digests' };
 
@@ -72,7 +69,7 @@ export function installPatches(canaries, checkout) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN, CIPHER, DIGESTS]) apply(patch);
+  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {
     try {

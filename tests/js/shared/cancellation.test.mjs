@@ -13,7 +13,7 @@ import { CANCELLED, Isolate } from './hosts/compute.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { r2Binding } from './hosts/services.mjs';
 
-Isolate.install();
+await Isolate.install();
 const { MemoryStorage, R2Storage, Snowglobe } = await load('entries/node.js');
 const { TableName } = ID_TABLE;
 const KEY = new Uint8Array(32);

@@ -12,7 +12,7 @@ import { CANCELLED, Isolate } from './hosts/compute.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { r2Binding, S3_URL, s3Fetch } from './hosts/services.mjs';
 
-Isolate.install();
+await Isolate.install();
 const { MemoryStorage, R2Storage, S3Storage, Snowglobe } = await load('entries/node.js');
 const { TableName } = ID_TABLE;
 const KEY = new Uint8Array(32);

@@ -4,7 +4,7 @@ import { Isolate } from '../../shared/hosts/compute.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { SharedDeployment } from '../shared-deployment.mjs';
 
-Isolate.install();
+await Isolate.install();
 
 export default class Worker extends SharedDeployment {
   static seeds = 10;

@@ -5,6 +5,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { host } from '../../model/host.mjs';
+import { load } from '../../support/compiled.mjs';
 
 /** Workers, "Limits": the subrequests of an invocation, and how many of them can wait for headers at once. */
 const SUBREQUESTS = { paid: 10_000, free: 50, freeToCloudflare: 1_000 };
@@ -199,8 +200,11 @@ export class Isolate {
   }
 
   /** Makes the package take this process for workerd, if it is imported afterwards. */
-  static install() {
+  static async install() {
     globalThis.WebSocketPair = class {};
+    await load('base/workerd.js');
+    // Otherwise encryption would use WebCrypto, whose threads simulated time does not wait for.
+    delete globalThis.WebSocketPair;
   }
 
   /** The request is cancelled at its event number `endsAt`: a timer, or the start or the end of a storage call. */
