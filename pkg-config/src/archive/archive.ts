@@ -164,7 +164,8 @@ export class Archive {
 
   /** Adds the latest restorable time to an `ArchiveDamage`. Any other error is returned as it is. */
   async explain(error: unknown): Promise<unknown> {
-    return isArchiveDamage(error) ? withRestorableTime(error, await this.#timeBefore(error)) : error;
+    const isOwn = isArchiveDamage(error) && error.key.startsWith(archivePrefix(this.id));
+    return isOwn ? withRestorableTime(error, await this.#timeBefore(error)) : error;
   }
 
   async #timeBefore({ key: first }: ArchiveDamage): Promise<number | undefined> {

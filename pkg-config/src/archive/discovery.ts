@@ -5,8 +5,9 @@ import { Archive, isDuringRestore, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import type { Choice } from './cut.js';
 import { ignoreDamage, noArchive } from './errors.js';
+import { timeAt } from './headers.js';
 import { DATABASES, databasesPrefix, indexPrefix, isIncarnation, logKey, unescaped } from './layout.js';
-import type { ArchiveId, Cut } from './types.js';
+import { type ArchiveId, type Cut, ROOT_SHARD } from './types.js';
 import { ArchiveValue } from './value.js';
 
 export interface RestorePoint {
@@ -56,7 +57,13 @@ async function lastWritten(latest: Candidate, earlier: readonly ArchiveId[], at:
   let best = latest;
   for (const archive of earlier.map((other) => new Archive(bucket, other, keys))) {
     if ((await archive.destroyedAt().catch(ignoreDamage)) !== undefined) continue;
-    const choice = await archive.choose(at).catch(ignoreDamage);
+    const choice = await archive.choose(at).catch(async (error) => {
+      const root = archive.timeline(ROOT_SHARD);
+      const last = (await root.lastReadable(0, await root.lastLog()))?.header;
+      const time = last && (at === LATEST ? last.uploadedAt : Math.min(timeAt(last), at));
+      if ((time ?? 0) > writtenAt(best.choice!)) throw await archive.explain(error);
+      return ignoreDamage(error);
+    });
     if (choice !== undefined && !hasData(choice)) continue;
     names.push(archive.id.incarnation);
     if (choice !== undefined && writtenAt(choice) > writtenAt(best.choice!)) best = { archive, choice };

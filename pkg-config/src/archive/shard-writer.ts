@@ -4,7 +4,7 @@ import { joined } from '../base/bytes.js';
 import type { Location } from '../engine/stored-format.js';
 import type { ArchiveBucket } from './bucket.js';
 import { checksumOf } from './checksum.js';
-import { archiveConflict, ignoreDamage } from './errors.js';
+import { type ArchiveDamage, archiveConflict, ignoreDamage } from './errors.js';
 import { type BaseHeader, type LogHeader, lastGroup, nextHeader, timeAt } from './headers.js';
 import {
   baseKey,
@@ -70,6 +70,17 @@ export class ShardWriter {
     if (value !== undefined && lastGroup(value.header) > this.options.storedGroup()) throw archiveConflict(value.key);
     this.#header = value?.header;
     return value !== undefined;
+  }
+
+  /** Names a value that a restore to `progress` needs, and that the bucket has lost. */
+  async findLoss(): Promise<string | undefined> {
+    try {
+      await new Timeline(this.bucket, this.id).check(this.progress!);
+    } catch (error) {
+      ignoreDamage(error);
+      return (error as ArchiveDamage).key;
+    }
+    return undefined;
   }
 
   /**

@@ -160,6 +160,7 @@ export class Shipper implements LogObserver {
     });
     const target = backlog.stored;
     if (restart) await this.#restart(target);
+    this.#uploader.audit();
     await this.#ship(target);
     while (base && backlog.state.base!.group < target) {
       if (backlog.root!.group < target) await primary.checkpoint();
@@ -260,6 +261,7 @@ export class Shipper implements LogObserver {
       console.warn(`snowglobe: the archive of the database "${source}" could not be pruned: ${messageOf(error)}`);
     }
     this.#mayPrune = false;
+    this.#uploader.audit();
     state.pruneAt = now + DAY_MS;
     await this.backlog.save();
   }

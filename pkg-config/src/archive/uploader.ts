@@ -21,6 +21,7 @@ const STEP_SEGMENTS = 4;
 export class Uploader {
   #writer: ShardWriter | undefined;
   #checkedAt: number | undefined;
+  #isAuditDue = false;
   #isLogTurn = false;
   /** No upload of this database that has ended had a later batch. */
   #attempted: number;
@@ -48,6 +49,11 @@ export class Uploader {
   /** Makes the next step check the bucket. */
   recheck(): void {
     this.#checkedAt = undefined;
+  }
+
+  /** The same, for all values of the latest state. */
+  audit(): void {
+    this.#isAuditDue = true;
   }
 
   /** Works towards `target`, or on an extra base. Calls must not overlap. */
@@ -82,12 +88,15 @@ export class Uploader {
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
       this.recheck();
     }
-    if (this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
+    if (this.#isAuditDue || this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
       this.#checkedAt = Date.now();
-      if (!(await this.#writer.check()) && backlog.shipped >= 0) {
-        console.error(
-          `snowglobe: the bucket lacks the last upload of the database "${this.primary.name}", so it gets a full copy`,
-        );
+      let loss = (await this.#writer.check()) ? undefined : 'the last upload';
+      if (this.#isAuditDue) {
+        loss ??= await this.#writer.findLoss();
+        this.#isAuditDue = false;
+      }
+      if (loss !== undefined && backlog.shipped >= 0) {
+        console.error(`snowglobe: the bucket lacks ${loss} of the database "${this.primary.name}", so it gets a full copy`);
         this.#base = undefined;
         backlog.restart(progress!.group);
       }

@@ -293,6 +293,10 @@ test('an empty, half-restored or abandoned incarnation does not hide an earlier 
     [await chosen(135), await chosen(145), await chosen()],
     [next, lost, lost].map(({ id }) => id.incarnation),
   );
+  lost.commit(150);
+  await lost.upload();
+  await bucket.put(logKey(lost.id, 3), Uint8Array.of(0));
+  await assert.rejects(chosen(), { key: logKey(lost.id, 3), latestRestorableTime: new Date(140) });
   await assert.rejects(findRestorePoint(bucket, 'sho'), { name: 'ResourceNotFoundException' });
 });
 

@@ -281,11 +281,14 @@ test('failures name their cause, and change nothing', async (t) => {
   await assert.rejects(listed(shop), { name: 'ServiceUnavailable', message: /timed out/ });
   shop.bucket.before = () => {};
   assert.deepEqual(await listed(shop, { BackupType: 'ALL' }), [arn]);
-  for (const key of shop.bucket.values.keys()) if (key.includes('/segment/')) shop.bucket.values.delete(key);
-  await assert.rejects(backUp(shop), /segment\/.* is missing/);
+  const segments = [...shop.bucket.values.keys()].filter((key) => key.includes('/segment/'));
+  for (const key of segments) shop.bucket.values.set(key, Uint8Array.of(0));
+  assert.match((await endedExport(shop, await startExport(shop))).FailureMessage, /segment\/.* is damaged/);
+  for (const key of segments) shop.bucket.values.delete(key);
   await assert.rejects(restoreBackup(shop, arn), /segment\/.* is missing/);
-  assert.match((await endedExport(shop, await startExport(shop))).FailureMessage, /segment\/.* is missing/);
   assert.deepEqual((await shop.wait(shop.db.listTables({}))).TableNames, [TableName]);
+  // A new backup replaces what is missing.
+  await restoreBackup(shop, await backUp(shop));
 });
 
 test('without the option, backups are rejected, and that period cannot be restored later', async (t) => {

@@ -279,6 +279,24 @@ test('the daily run makes sleeping shards fill a bucket that was emptied', async
   assert.deepEqual(await restoredIds(shop), range(0, 41));
 });
 
+test('sleeping shards upload what they wrote while the option was removed', async () => {
+  const shop = await shopOf({ splitBytes: 2_000 });
+  await shop.deploy({ options: {} });
+  await shop.put(range(40, 60));
+  await shop.untilAsleep();
+  await shop.deploy({ options: { archive: { storage: shop.bucket } } });
+  await shop.put([60]);
+  await shop.untilAsleep();
+  assert.deepEqual(await restoredIds(shop), range(0, 61));
+});
+
+test('a flush replaces the bases that the bucket has lost', async () => {
+  const shop = await shopOf({ splitBytes: 2_000 });
+  for (const key of shop.bucket.values.keys()) if (key.includes('/base/')) shop.bucket.values.delete(key);
+  await shop.wait(shop.db.flushArchive());
+  assert.deepEqual(await restoredIds(shop), range(0, 40));
+});
+
 for (const isReported of [true, false]) {
   test(`the archive of an abandoned child is deleted, ${isReported ? 'on its report' : 'by retention'}`, async () => {
     const shop = new ArchivedShop({ template });

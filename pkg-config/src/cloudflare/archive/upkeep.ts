@@ -58,12 +58,21 @@ export class Upkeep implements ObjectService {
 
   async attach(): Promise<void> {
     const { host } = this;
-    if (host.settings.archive === undefined || !host.isRoot()) return;
+    if (!host.isRoot()) return;
+    if (host.settings.archive === undefined) return host.identity() && this.#notePause();
     const start = host.identity() && { time: Date.now(), failures: 0 };
     const stored = (await host.ctx.storage.get(KEY)) as State | undefined;
     this.#state = stored ?? { start, pruneAfter: Date.now() + DAY_MS, abandoned: [] };
     host.alarm.require(this.nextTime);
     if (stored === undefined) await this.#update({});
+  }
+
+  /** If the option returns, the root has to wake the shards that were written without it. */
+  async #notePause(): Promise<void> {
+    const { storage } = this.host.ctx;
+    const stored = (await storage.get(KEY).catch(() => {})) as State | undefined;
+    if (stored === undefined || stored.pruneTime !== undefined) return;
+    await putRecord(storage, KEY, { ...stored, pruneTime: Date.now() }).catch(() => {});
   }
 
   reset(): void {
@@ -126,8 +135,8 @@ export class Upkeep implements ObjectService {
   async #prune(archive: Archive): Promise<void> {
     const { host } = this;
     const now = host.instance().database.backend.clock.now();
-    // A sleeping shard does not notice a new bucket, or an option that has returned. A failure must not keep a full bucket from shrinking.
-    if (host.identity() !== undefined) await uploadRound(host).catch(() => {});
+    // Each shard checks its values, even one that sleeps. A failure must not keep a full bucket from shrinking.
+    await uploadRound(host).catch(() => {});
     const { prune, eraseShard } = await lazyModule('archive');
     const options = { now, days: host.settings.archive!.days, deletesMax: SLICE_DELETES };
     if (!(await prune(archive.bucket, archive.id.source, options)).isDone) return;
