@@ -115,7 +115,7 @@ test('restore needs a source and its key, and resumes', async (t) => {
   const onProgress = ({ progress }) => assert.ok(progress < 0.4, 'interrupted');
   const source = { archive: { storage: { directory: bucket } }, from: 'shop', onProgress };
   await assert.rejects(Snowglobe.restore(source, { storage: { directory: copy }, encryptionKey: KEY }), /interrupted/);
-  await check(restore, 0, /resuming at \d\d %/, withKeys(NEW_KEY, KEY));
+  await check(restore, 0, /Its name is now "snowglobe".*resuming at \d\d %/s, withKeys(NEW_KEY, KEY));
   assert.equal(await itemCount(copy, { encryptionKey: NEW_KEY }), 20);
 });
 

@@ -62,6 +62,7 @@ export async function restoreCommand(args: string[]): Promise<void> {
   const db = await Snowglobe.restore({ archive, from, at, incarnation, onProgress }, options).finally(() => bar.end());
   await db.close();
   console.log(`Restored ${state} to ${data}`);
+  if (name !== from) console.log(`Its name is now "${name}". Open it with that name, or restore again with --name.`);
   console.log('TTL is off in the restored tables. Enable it again with UpdateTimeToLive.');
 }
 
