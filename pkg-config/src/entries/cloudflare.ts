@@ -173,6 +173,9 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    * Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. With
    * `spread`, it does so for every shard. An archive gets the last writes and is retained, unless `archive` is `'delete'`.
    */
+  destroy(): Promise<void>;
+  // As a generic overload, it lets a subclass override the method with a parameter of its own.
+  destroy<Options extends DestroyOptions>(options?: Options): Promise<void>;
   destroy(options?: DestroyOptions): Promise<void> {
     return this.#host.destroy(options);
   }

@@ -205,11 +205,11 @@ export class Tab {
     if (this.#isLeader) this.#broadcast.send({ kind: 'here' });
   }
 
-  /** Changes the key as the leader. */
   get encryption() {
     return this.backend.local?.encryption;
   }
 
+  /** Changes the key as the leader. */
   async changeKey(key: MasterKey): Promise<void> {
     const { encryption } = this;
     if (encryption === undefined) return changeKeyOf(encryption, key);

@@ -101,3 +101,21 @@ export default {
     return request.method === 'POST' ? connection.fetch(request) : Response.json([total, count, status, Item?.id, shards]);
   },
 } satisfies ExportedHandler<Env>;
+
+/** Its members predate the archive. */
+export class Account extends SnowglobeObject {
+  status = 'open';
+  restore = (status: string) => status;
+
+  override async destroy(reason?: string): Promise<void> {
+    this.status = reason ?? 'closed';
+    await super.destroy();
+  }
+}
+
+export async function erase(stub: DurableObjectStub<Minimal>): Promise<void> {
+  await stub.destroy();
+  await stub.destroy({ archive: 'delete' });
+  // @ts-expect-error
+  await stub.destroy({ archive: 'erase' });
+}
