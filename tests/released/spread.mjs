@@ -10,9 +10,9 @@ import { INDEXED, PLAIN, range, Shop, TableName } from '../js/cloudflare/spread-
 const fileOf = (name) => new URL(`${name}.json`, import.meta.url);
 export const FIXTURE_IDS = range(0, 30);
 
-/** Gives the objects of a namespace the stored values of a fixture. */
+/** Gives the objects of a namespace the stored values of a fixture. Returns the notes of its scenario. */
 export async function loadFixture(shop, fixture) {
-  const { now, objects, bucket = {} } = JSON.parse(await readFile(fileOf(fixture), 'utf8'));
+  const { now, objects, bucket = {}, notes } = JSON.parse(await readFile(fileOf(fixture), 'utf8'));
   time.now = Math.max(time.now, now);
   const decoded = ([key, value]) => [key, value.plain ?? new Uint8Array(Buffer.from(value, 'base64'))];
   for (const entry of Object.entries(bucket)) shop.bucket.values.set(...decoded(entry));
@@ -22,6 +22,7 @@ export async function loadFixture(shop, fixture) {
       alarm: alarm && { time: time.now, retries: 0 },
     };
   }
+  return notes;
 }
 
 /** Checkpoints, journals, undelivered index changes and an unfinished split. */
@@ -91,6 +92,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     'spread-revisions': rolledBack,
     'spread-backups': withBackups,
     'spread-times': withTimes,
+    ...(await import('./archives.mjs')).SCENARIOS,
   }[name]();
   const encoded = ([key, value]) => [
     key,
@@ -102,5 +104,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   ];
   const objects = Object.fromEntries(shop.stored.map(stored));
   const bucket = shop.bucket && Object.fromEntries([...shop.bucket.values].map(encoded));
-  await writeFile(fileOf(name), `${JSON.stringify({ now: time.now, objects, bucket }, undefined, 2)}\n`, { flag: 'wx' });
+  const fixture = { now: time.now, notes: shop.notes, objects, bucket };
+  await writeFile(fileOf(name), `${JSON.stringify(fixture, undefined, 2)}\n`, { flag: 'wx' });
 }
