@@ -16,12 +16,14 @@ const BASE_AFTER_BYTES = 16 * 2 ** 20;
 const LOG_WEIGHT_MIN = 4096;
 /** How often uploads check that the bucket still has the previous one. */
 const CHECK_MS = 600_000;
+/** The same for all values of the latest state. An emptied bucket has the previous upload again after the next. */
+const AUDIT_MS = 3_600_000;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
   #writer: ShardWriter | undefined;
   #checkedAt: number | undefined;
-  #isAuditDue = false;
+  #auditAt = Date.now() + AUDIT_MS;
   #isLogTurn = false;
   /** No upload of this database that has ended had a later batch. */
   #attempted: number;
@@ -53,7 +55,7 @@ export class Uploader {
 
   /** The same, for all values of the latest state. */
   audit(): void {
-    this.#isAuditDue = true;
+    this.#auditAt = 0;
   }
 
   /** Works towards `target`, or on an extra base. Calls must not overlap. */
@@ -88,12 +90,13 @@ export class Uploader {
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
       this.recheck();
     }
-    if (this.#isAuditDue || this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
+    const isAuditDue = this.#auditAt <= Date.now();
+    if (isAuditDue || this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
       this.#checkedAt = Date.now();
       let loss = (await this.#writer.check()) ? undefined : 'the last upload';
-      if (this.#isAuditDue) {
+      if (isAuditDue) {
         loss ??= await this.#writer.findLoss();
-        this.#isAuditDue = false;
+        this.#auditAt = Date.now() + AUDIT_MS;
       }
       if (loss !== undefined && backlog.shipped >= 0) {
         console.error(`snowglobe: the bucket lacks ${loss} of the database "${this.primary.name}", so it gets a full copy`);
