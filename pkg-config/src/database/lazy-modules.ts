@@ -16,7 +16,7 @@ const importers = {
   encryption: isPageBuild ? absent : () => import('../storage/encryption/encrypted-storage.js'),
   template: () => import('../template/template.js'),
   transfers: isCore ? absent : () => import('../transfers/transfers.js'),
-  // Through `storing`, so that the code that both use stays in that chunk. No storage of a browser has an archive.
+  // Through `storing`, so that the code that both use stays in that chunk.
   archive: isCore ? absent : async (): Promise<ArchiveModule> => (await lazyModule('storing')).importArchive(),
 };
 
