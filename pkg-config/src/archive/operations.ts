@@ -1,5 +1,5 @@
 // The I/O of DynamoDB's backup, PITR and export operations on the archive. The engine validates the requests and builds the responses.
-import { concatBytes } from '@noble/hashes/utils.js';
+import { joined } from '../base/bytes.js';
 import { clearHostTimeout, delay, hostTimeout } from '../base/host-timers.js';
 import type {
   BackupEngine,
@@ -97,9 +97,7 @@ export class ArchiveOperation {
   async #execute({ ticket, prefix }: RequestJob): Promise<RequestResult> {
     await this.#session.whenExecuted();
     const backups = prefix === undefined ? [] : await findBackups(await this.#host.archive(), prefix, this.#session.time());
-    const step = this.#change((engine) =>
-      engine.planBackupRequest(ticket, concatBytes(...backups.map(({ record }) => record))),
-    );
+    const step = this.#change((engine) => engine.planBackupRequest(ticket, joined(backups.map(({ record }) => record))));
     if (step?.kind === 'restore')
       return this.#restore(
         step,
