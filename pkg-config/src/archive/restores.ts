@@ -30,7 +30,7 @@ import { command, writePiece } from './restore-target.js';
 import type { ArchiveId, Cut } from './types.js';
 
 const RETRY_MS = { first: 50, max: 60_000 };
-/** The attempts of a call that somebody waits for. They take about six seconds. */
+/** The retry limit of a foreground call. Its backoff totals about six seconds. */
 const ATTEMPTS_MAX = 8;
 
 export interface Job extends JobHeader, ArchiveId {

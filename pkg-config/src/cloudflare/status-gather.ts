@@ -13,7 +13,7 @@ const CONCURRENT_CALLS = 32;
 const ACTION =
   "Check the object's logs and Cloudflare's status page. If its data is lost, restore the database from its archive";
 
-/** The shards that somebody knows. */
+/** The shards in a routing map, which may be stale. */
 export interface KnownShards {
   readonly database: string;
   readonly routes: readonly Route[];

@@ -20,7 +20,7 @@ export interface DatabaseStatus {
 
 /** A condition that needs an operator's attention. */
 export interface StatusProblem {
-  /** Stable across releases, unlike the texts. Later releases may add codes. */
+  /** Stable across releases, unlike `message` and `action`. Later releases may add codes. */
   readonly code:
     | 'unreachable'
     | 'storageFailing'
