@@ -1,6 +1,7 @@
 // Where requests go: what an endpoint and the region of the page itself have in common.
-import type { AutoscaleOptions, Autoscaling, RequestLogPage } from 'snowglobe';
+import type { AutoscaleOptions, Autoscaling, DatabaseStatus, RequestLogPage } from 'snowglobe';
 import type { ClusterWatcher } from './cluster.js';
+import type { Features } from './features.js';
 
 /** An attribute value in DynamoDB JSON, binary as base64. */
 export type AttributeValue = Record<string, unknown>;
@@ -30,8 +31,15 @@ export type MeasuredMethod = 'get' | 'heat' | 'replay';
 
 /** Where the page's requests go. */
 export interface Backend {
-  readonly kind: 'browser' | 'endpoint';
+  /** The console's own database, `snowglobe serve`, an application's database in its page, or the target of `snowglobe console`. */
+  readonly kind: 'browser' | 'endpoint' | 'page' | 'proxy';
   readonly label: string;
+  /** Where an SDK reaches the database. Undefined if it runs in the browser. */
+  readonly endpoint?: { readonly url: string; readonly region?: string };
+  /** The methods of a missing feature reject, except that `watch()` reports no views. */
+  readonly features: Features;
+  /** True if every write is rejected. */
+  readonly isReadOnly: boolean;
   /** True for a region in the memory of this tab: it is lost when the tab is closed. */
   readonly isInMemory: boolean;
   /** Calls an operation. After `patience`, nobody waits for the answer any more; the operation goes on all the same. */
@@ -50,6 +58,8 @@ export interface Backend {
   control(method: string, ...given: readonly unknown[]): Promise<unknown>;
   /** Calls `db.autoscale()`. An endpoint that moves no capacity refuses that. */
   autoscale(options: AutoscaleOptions): Promise<Autoscaling>;
+  /** Calls `db.status()`. */
+  status(): Promise<DatabaseStatus>;
   /** Calls `db.metrics.requests()`. */
   requests(cursor: string | undefined): Promise<RequestLogPage>;
   closeRequests(cursor: string): Promise<void>;

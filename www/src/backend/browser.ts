@@ -1,14 +1,26 @@
-import type { AutoscaleOptions, Autoscaling, HeatQuery, MetricQuery, ReplayQuery, RequestLogPage, Snowglobe } from 'snowglobe';
+import type {
+  AutoscaleOptions,
+  Autoscaling,
+  DatabaseStatus,
+  HeatQuery,
+  MetricQuery,
+  ReplayQuery,
+  RequestLogPage,
+  Snowglobe,
+} from 'snowglobe';
 import { fromBase64, toBase64 } from '../../../pkg-config/src/codec/base64-json.js';
 import { type Backend, type Document, type Item, type MeasuredMethod, UnavailableError } from './backend.js';
 import type { ClusterWatcher } from './cluster.js';
 import { answer, headersOf, UNSIGNED } from './exchange.js';
+import { ALL_FEATURES } from './features.js';
 import { formatJson } from './json.js';
 
 /** A region of the page's own, kept in this browser's IndexedDB. */
 export class BrowserBackend implements Backend {
   readonly kind = 'browser';
   readonly label: string;
+  readonly features = { ...ALL_FEATURES, buckets: false };
+  readonly isReadOnly = false;
   readonly isInMemory: boolean;
   readonly #db: Snowglobe;
   /** The moment that was asked for last. */
@@ -76,6 +88,10 @@ export class BrowserBackend implements Backend {
 
   autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
     return this.#db.autoscale(options);
+  }
+
+  status(): Promise<DatabaseStatus> {
+    return this.#db.status();
   }
 
   async requests(cursor: string | undefined): Promise<RequestLogPage> {

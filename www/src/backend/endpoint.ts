@@ -1,7 +1,8 @@
-import type { AutoscaleOptions, Autoscaling, RequestLogPage } from 'snowglobe';
+import type { AutoscaleOptions, Autoscaling, DatabaseStatus, RequestLogPage } from 'snowglobe';
 import { type Backend, type Document, type Item, type MeasuredMethod, ServiceError } from './backend.js';
 import type { ClusterWatcher } from './cluster.js';
 import { answer, headersOf, UNSIGNED } from './exchange.js';
+import { ALL_FEATURES } from './features.js';
 import { formatJson } from './json.js';
 import { type Keys, signed } from './signature.js';
 import { readEvents, watchByFetch, watchStream } from './stream.js';
@@ -16,6 +17,9 @@ let isPrivate = false;
 export class EndpointBackend implements Backend {
   readonly kind = 'endpoint';
   readonly label: string;
+  readonly endpoint: { readonly url: string };
+  readonly features = ALL_FEATURES;
+  readonly isReadOnly = false;
   readonly isInMemory = false;
   readonly #origin: string;
   readonly #keys: Keys | undefined;
@@ -23,6 +27,7 @@ export class EndpointBackend implements Backend {
   constructor(origin: string, keys?: Keys) {
     this.#origin = origin;
     this.#keys = keys;
+    this.endpoint = { url: origin };
     this.label = new URL(origin).host;
   }
 
@@ -107,6 +112,10 @@ export class EndpointBackend implements Backend {
 
   control(method: string, ...given: readonly unknown[]): Promise<unknown> {
     return this.#post(`cluster/${method}`, given);
+  }
+
+  async status(): Promise<DatabaseStatus> {
+    return (await answered(await fetch(`${this.#origin}/_snowglobe/status`, { headers: this.#basic() }))) as DatabaseStatus;
   }
 
   requests(cursor: string | undefined): Promise<RequestLogPage> {
