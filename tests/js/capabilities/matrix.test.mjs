@@ -24,14 +24,14 @@ const RESETS = { browser: 'reset on failover', object: 'reset on eviction', ...i
 const ROWS = {
   backups: ['[Backups, PITR](backups.md)', { spread: 'unless it has an [`archive`](backups.md#with-an-archive)' }],
   archive: ['[Archive in a bucket](archive.md)'],
-  snapshots: ['[Snapshots](storage.md#snapshots), forks'],
-  salvage: ['[Salvage](storage.md#salvage)', { core: 'use the CLI' }],
+  snapshots: ['[Snapshots](backups.md#snapshots), forks'],
+  salvage: ['[Salvage](recovery.md#salvage)', { core: 'use the CLI' }],
   readOnly: [
-    '[`readOnly`](storage.md#read-only-databases)',
+    '[`readOnly`](directory.md#read-only-databases)',
     { browser: 'in IndexedDB', worker: 'in memory', core: 'except in browsers' },
   ],
-  keyChanges: ['[`changeKey()`](storage.md#key-rotation)'],
-  upgrades: ['[`version`, `upgrade`](web.md#upgrades)', inStores('may run concurrently')],
+  keyChanges: ['[`changeKey()`](encryption.md#key-rotation)'],
+  upgrades: ['[`version`, `upgrade`](schema.md#upgrades)', inStores('may run concurrently')],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
     '[Stream subscriptions](streams.md)',
