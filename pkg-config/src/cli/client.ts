@@ -1,6 +1,7 @@
 // The interface through which the commands call DynamoDB, and its implementation for an endpoint.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRecord } from '../base/checks.js';
+import { statusPath } from '../client/status-route.js';
 import { excerpt } from '../formats/visible.js';
 import { awsDomain, type Identity, isAws, resolveIdentity } from './credentials.js';
 import { signPost } from './signature.js';
@@ -82,13 +83,13 @@ export class EndpointClient implements Client {
 
   private constructor(
     readonly url: URL,
-    private readonly identity: Identity,
+    readonly identity: Identity,
   ) {}
 
-  /** `address` is a URL, or `aws`. @throws UsageError */
-  static async open(option: string, address: string, region?: string): Promise<EndpointClient> {
+  /** `address` is a URL, or `aws`. `key` is the value of --access-key. @throws UsageError */
+  static async open(option: string, address: string, region?: string, key?: string): Promise<EndpointClient> {
     const url = address === 'aws' ? undefined : urlOf(option, address);
-    const identity = await resolveIdentity(url === undefined || isAws(url.hostname), region);
+    const identity = await resolveIdentity(url === undefined || isAws(url.hostname), region, undefined, key);
     return new EndpointClient(url ?? new URL(`https://dynamodb.${identity.region}.${awsDomain(identity.region)}`), identity);
   }
 
@@ -99,6 +100,13 @@ export class EndpointClient implements Client {
 
   get region(): string {
     return this.identity.region;
+  }
+
+  /** Below the endpoint's path, which may select a tenant. */
+  get statusUrl(): URL {
+    const url = new URL(this.url);
+    url.pathname = url.pathname.replace(/\/?$/, statusPath);
+    return url;
   }
 
   async call(operation: string, input: object): Promise<Document> {
@@ -131,7 +139,7 @@ export class EndpointClient implements Client {
   }
 
   /** Sends a signed request to one of the routes of `snowglobe serve`. */
-  async post(path: string, body: string, signal: AbortSignal | null = null): Promise<Response> {
+  async post(path: string | URL, body: string, signal: AbortSignal | null = null): Promise<Response> {
     const url = new URL(path, this.url);
     const headers = await signPost(await this.identity.credentials(), this.identity.region, url, {}, body);
     return fetch(url, { method: 'POST', headers, body, signal });
@@ -155,5 +163,6 @@ function urlOf(option: string, address: string): URL {
   if (url === undefined || !/^https?:$/.test(url.protocol)) {
     throw new UsageError(`${option} must be a URL such as http://127.0.0.1:8000, not '${address}'`);
   }
+  if (url.username || url.password) throw new UsageError(`${option} must not contain a user name or password`);
   return url;
 }

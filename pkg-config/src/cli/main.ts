@@ -3,6 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { archiveCommand } from './archive/commands.js';
 import { restoreCommand } from './archive/restore.js';
+import { consoleCommand } from './console/command.js';
 import { copyTables } from './copy.js';
 import { exportItems } from './export.js';
 import { importItems } from './import.js';
@@ -18,6 +19,7 @@ import { UsageError, withoutSingleDashNames } from './usage.js';
 const help = `snowglobe: a DynamoDB-compatible database and emulator
 
   snowglobe serve     serve a database over HTTP
+  snowglobe console   open the console on any DynamoDB endpoint
   snowglobe status    show the health of a running server
   snowglobe import    load items from files into a table
   snowglobe export    write a table's items to a file
@@ -34,6 +36,7 @@ Run 'snowglobe COMMAND --help' for the options of a command.
 ${serveHelp}`;
 
 const COMMANDS: Readonly<Record<string, (args: string[]) => Promise<void>>> = {
+  console: consoleCommand,
   status: showStatus,
   import: importItems,
   export: exportItems,

@@ -1,10 +1,7 @@
 // `snowglobe status`: the health of a running server.
 import { parseArgs } from 'node:util';
 import type { DatabaseStatus, ResourceUsage, ShardStatus } from '../database/status/types.js';
-import { statusPath } from '../server/status.js';
 import { EndpointClient, endpointFromEnvironment, parseBody, reasonOf, responseError } from './client.js';
-import { resolveIdentity } from './credentials.js';
-import { accessKey } from './usage.js';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 /** Longer than the server's own checks. */
@@ -34,30 +31,23 @@ export async function showStatus(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options });
   if (values.help) return void process.stdout.write(help);
   const endpoint = values.endpoint ?? endpointFromEnvironment() ?? DEFAULT_ENDPOINT;
-  const status = await fetchStatus(await clientOf(endpoint, values['access-key'], values.region));
+  const status = await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
   console.log(values.json ? JSON.stringify(status, undefined, 2) : statusLines(status).join('\n'));
   if (status.state !== 'ok') process.exitCode = 1;
 }
 
-async function clientOf(endpoint: string, key: string | undefined, region: string | undefined): Promise<EndpointClient> {
-  const identity = await resolveIdentity(false, region);
-  if (key === undefined) return EndpointClient.withIdentity('--endpoint', endpoint, identity);
-  const [accessKeyId, secretAccessKey] = accessKey(key);
-  const credentials = async () => ({ accessKeyId, secretAccessKey });
-  return EndpointClient.withIdentity('--endpoint', endpoint, { ...identity, credentials });
-}
-
 async function fetchStatus(client: EndpointClient): Promise<DatabaseStatus> {
   const { origin } = client.url;
-  const response = await client.post(statusPath, '', AbortSignal.timeout(TIMEOUT_MS)).catch((error) => {
+  const response = await client.post(client.statusUrl, '', AbortSignal.timeout(TIMEOUT_MS)).catch((error) => {
     throw new Error(`${origin} is unreachable: ${reasonOf(error)}`);
   });
   const text = await response.text();
   const body = parseBody(text);
   if (response.ok && Array.isArray(body?.['shards'])) return body as unknown as DatabaseStatus;
-  if (response.status === 401) throw new Error(`${origin} requires a valid access key: use --access-key ID:SECRET`);
-  const { message } = responseError(text, response.status);
-  throw new Error(`${origin} reports no status. Is it a current 'snowglobe serve'? ${message}`);
+  const { name, message } = responseError(text, response.status);
+  if (response.status === 401 || /UnrecognizedClient|InvalidSignature/.test(name))
+    throw new Error(`${origin} requires a valid access key: use --access-key ID:SECRET`);
+  throw new Error(`${origin} reports no status. Is it a current Snowglobe endpoint? ${message}`);
 }
 
 function size(bytes: number): string {

@@ -18,6 +18,7 @@ import {
 import { defineOperations, type Operations } from '../client/operations.js';
 import { isReadinessCheck, readinessResponse } from '../client/readiness.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
+import { withStatusRoute } from '../client/status-route.js';
 import type { DatabaseStatus } from '../database/status/types.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
@@ -94,7 +95,7 @@ export class ObjectConnection {
 
   /** Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full access. */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
-    return answerFetch({ exchange: (request, signal) => this.#exchange(request, signal) }, input, init);
+    return answerFetch(withStatusRoute({ exchange: (request, signal) => this.#exchange(request, signal) }, this), input, init);
   }
 
   /** Returns the health of the database and of each shard. A shard that is down is part of the result, so it never rejects. */

@@ -13,6 +13,7 @@ import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } 
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../client/live-query.js';
 import { defineOperations, type Operations } from '../client/operations.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
+import { withStatusRoute } from '../client/status-route.js';
 import type { TableTypes, TypedDocumentClient } from '../client/typed-client.js';
 import { Cluster } from '../cluster/cluster.js';
 import { type Fault, FaultControls, Faults } from '../cluster/faults.js';
@@ -385,7 +386,7 @@ export class Snowglobe {
 
   /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
-    return answerFetch(this.endpoint, input, init);
+    return answerFetch(isCore ? this.endpoint : withStatusRoute(this.endpoint, this), input, init);
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import type { AccessCheck, HttpRequest, HttpResponse } from '../client/http.js';
 import { isReadinessCheck, jointReadiness, readinessPath } from '../client/readiness.js';
+import { statusPath } from '../client/status-route.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { DatabaseStatus } from '../database/status/types.js';
 import type { Metrics } from '../metrics/metrics.js';
@@ -17,7 +18,7 @@ import { answerCloudWatch, answerMethod, answerPrometheus, isCloudWatch, methods
 import { localRejection, OriginGuard, type OriginOptions, sameOriginRejection } from './origins.js';
 import { type PastDatabase, PastEndpoint, pastPath } from './past.js';
 import { answerRequests, requestsPath } from './request-log.js';
-import { answerStatus, statusPath } from './status.js';
+import { answerStatus } from './status.js';
 
 /** What the server needs of a database. */
 export interface Endpoint {
@@ -173,7 +174,7 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
     },
     status && {
       name: statusPath,
-      matches: ({ method, path }) => (method === 'GET' || method === 'POST') && path === statusPath,
+      matches: ({ method, path }) => (method === 'GET' || method === 'POST') && path.split('?')[0]!.endsWith(statusPath),
       // It shows the errors of the storage, and each request reads the archive's bucket.
       key: 'always',
       service: 'dynamodb',

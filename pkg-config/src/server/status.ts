@@ -2,8 +2,6 @@
 import type { DatabaseStatus } from '../database/status/types.js';
 import { json, type Reply } from './messages.js';
 
-export const statusPath = '/_snowglobe/status';
-
 /** The HTTP status is 200 whatever the verdict, so that a proxy passes the body on. Load balancers use `/ready`. */
 export const answerStatus = async (status: () => Promise<DatabaseStatus>): Promise<Reply> =>
   json(200, await status(), { 'cache-control': 'no-store' });

@@ -47,6 +47,17 @@ test('it has the window and the lag, and responds while the bucket fails or hang
   assert.ok(after.archive.to > before.archive.to && after.shards.every(({ oldestMs }) => oldestMs.unshippedCommit === 0));
 });
 
+test('fetch() serves the status of all shards, with a key', async () => {
+  const shop = await archivedShop();
+  await shop.deploy({ options: { credentials: { admin: 'secret' } } });
+  const post = (key) =>
+    shop.wait(
+      shop.db.fetch('http://shop/acme/_snowglobe/status', { method: 'POST', headers: { authorization: `Basic ${btoa(key)}` } }),
+    );
+  assert.equal((await post('admin:wrong')).status, 400);
+  assert.ok((await (await post('admin:secret')).json()).shards.length > 1);
+});
+
 test('a gap is a problem for a day, and stays in the window', async () => {
   const shop = await archivedShop({ splitBytes: undefined });
   const { options } = shop.members;

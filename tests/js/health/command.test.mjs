@@ -33,10 +33,20 @@ test('it needs the key, and fails once the server needs action', async (t) => {
   await until(async () => /^1 State +critical\n.*critical \(storageFailing\)/s.test(await status(server, ...KEY)));
 });
 
-test('an endpoint without the route is an error, and so is a bad URL', async (t) => {
-  const db = await Snowglobe.open({ storage: 'memory' });
+test('fetch() serves it below any path, to signed requests only', async (t) => {
+  const db = await Snowglobe.open({ storage: 'memory', credentials: { operator: 'secret' } });
   const server = await serveDatabase(db);
   t.after(() => server.stop().then(() => db.close()));
+  const tenant = { endpoint: `${server.endpoint}/acme` };
+  assert.match(await status(tenant, ...KEY), /^0 State +ok/);
+  assert.match(await status(tenant, '--access-key', 'operator:wrong'), /^1 .*requires a valid access key/);
+  for (const method of ['GET', 'POST'])
+    assert.doesNotMatch(await (await db.fetch('http://db/_snowglobe/status', { method })).text(), /shards/);
+});
+
+test('an endpoint without the route is an error, and so is a bad URL', async (t) => {
+  const server = await serveDatabase({ fetch: () => new Response('Not found', { status: 404 }) });
+  t.after(() => server.stop());
   assert.match(await status(server), /^1 .*reports no status/);
   assert.match(await status({ endpoint: 'nowhere' }), /^2 .*--endpoint must be a URL/);
 });

@@ -56,12 +56,14 @@ test('declarations', () => {
 
 test('commands and flags', () => {
   const run = (...args) => execFileSync(process.execPath, [cli, ...args, '--help'], { encoding: 'utf8' });
-  const flags = ['serve', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse', 'shake'].flatMap((command) => {
-    const listed = run(command).match(/(?<=^ {2,6}(?:-\w, )?)--[a-z-]+( [A-Z])?/gm);
-    // The parser accepts them all: it would reject an unknown flag before it prints the help.
-    run(command, ...listed.flatMap((flag) => flag.split(' ')));
-    return listed.map((flag) => `${command} ${flag.split(' ')[0]}`);
-  });
+  const flags = ['serve', 'console', 'status', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse', 'shake'].flatMap(
+    (command) => {
+      const listed = run(command).match(/(?<=^ {2,6}(?:-\w, )?)--[a-z-]+( [A-Z])?/gm);
+      // The parser accepts them all: it would reject an unknown flag before it prints the help.
+      run(command, ...listed.flatMap((flag) => flag.split(' ')));
+      return listed.map((flag) => `${command} ${flag.split(' ')[0]}`);
+    },
+  );
   check('flag', flags);
 });
 

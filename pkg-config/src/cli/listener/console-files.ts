@@ -1,6 +1,8 @@
 // Serves the console's static files from a folder.
+import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { extname, join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { BodyReply, ServerRequest } from '../../server/messages.js';
 
 const mediaTypes: Record<string, string> = {
@@ -43,8 +45,16 @@ function pathOf(url: string): string | undefined {
   }
 }
 
+/** The package includes the console next to `dist`. A checkout may not have built it. */
+export function bundledConsole(): string | undefined {
+  const folder = fileURLToPath(new URL('../console', import.meta.url));
+  return existsSync(folder) ? folder : undefined;
+}
+
+export type ConsoleFiles = (request: ServerRequest) => Promise<BodyReply | undefined>;
+
 /** Returns the handler for the console's files. */
-export async function consoleFiles(given: string): Promise<(request: ServerRequest) => Promise<BodyReply | undefined>> {
+export async function consoleFiles(given: string): Promise<ConsoleFiles> {
   const folder = await realpath(given);
   return async ({ path, headers }) => {
     const file = await consoleFile(folder, path, headers['accept'] ?? '');

@@ -1,4 +1,4 @@
-// The HTTP server of `snowglobe serve`, on `node:http`. It reads requests, passes them to the routes, and compresses long responses for
+// The HTTP server of the commands, on `node:http`. It reads requests, passes them to the routes, and compresses long responses for
 // clients that accept it. When it stops, it finishes the requests in flight.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -43,10 +43,19 @@ const gzip = promisify(zlib.gzip);
 /** Node's own checksum is ten times as fast as the engine's. Node before 20.15 has none. */
 const checksum: typeof crc32 = zlib.crc32 ?? crc32;
 
-/** Starts serving. @throws Error that explains the cause if the port is in use or not permitted */
+type Routes = Pick<Router, 'answer'> & Partial<Pick<Router, 'openRoutes' | 'close'>>;
+
+/** Starts serving a database. */
 export async function serve(endpoint: Endpoint, options: ServeOptions): Promise<RunningServer> {
-  const { port, host = '127.0.0.1', requestTimeoutMs = 60_000 } = options;
   const files = options.console === undefined ? undefined : await consoleFiles(options.console);
+  return startServer(options, (isOnLoopback) => new Router(endpoint, { ...options, files }, isOnLoopback));
+}
+
+/** @throws Error that explains the cause if the port is in use or not permitted */
+export async function startServer(
+  { port, host = '127.0.0.1', requestTimeoutMs = 60_000 }: Pick<ServeOptions, 'port' | 'host' | 'requestTimeoutMs'>,
+  routesFor: (isOnLoopback: boolean) => Routes,
+): Promise<RunningServer> {
   const timeouts = {
     requestTimeout: requestTimeoutMs,
     headersTimeout: Math.min(requestTimeoutMs, 20_000),
@@ -57,7 +66,7 @@ export async function serve(endpoint: Endpoint, options: ServeOptions): Promise<
   server.keepAliveTimeout = 65_000;
   await listen(server, port, host);
   const address = server.address() as AddressInfo;
-  const router = new Router(endpoint, { ...options, files }, isLoopback(address.address));
+  const router = routesFor(isLoopback(address.address));
   const streams = new EventStreams();
   let stopping = false;
   server.on('request', (request, response) => {
@@ -65,11 +74,11 @@ export async function serve(endpoint: Endpoint, options: ServeOptions): Promise<
   });
   return {
     url: `http://${urlHost(host)}:${address.port}`,
-    openRoutes: router.openRoutes,
+    openRoutes: router.openRoutes ?? [],
     stop: () => {
       stopping = true;
       streams.close();
-      router.close();
+      router.close?.();
       return stop(server);
     },
   };
@@ -117,7 +126,7 @@ async function stop(server: Server): Promise<void> {
 }
 
 async function handleRequest(
-  router: Router,
+  router: Routes,
   streams: EventStreams,
   request: IncomingMessage,
   response: ServerResponse,

@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { OpenOptions, RegionNetworkOptions } from 'snowglobe';
 import type { ServedBuckets } from '../../server/buckets.js';
 import type { TableDelays } from '../../server/table-delays.js';
 import { DAYS_MAX, locationHelp } from '../archive/location.js';
 import { keyHelp, keyOptions } from '../keys.js';
+import { bundledConsole } from '../listener/console-files.js';
 import { accessKey, assignment, integer, UsageError } from '../usage.js';
 import { checkDynaliteOptions, emulatorHelp, emulatorOptions, tableDelaysOf, withEmulatorFlags } from './emulator-flags.js';
 import type { SeparateOptions } from './separate-databases.js';
@@ -315,13 +315,11 @@ function isBucketName(name: string): boolean {
   return basename(name) === name && !name.startsWith('.');
 }
 
-/** The package includes the console next to `dist`. A checkout may not have built it. */
 function consoleFolder(given: string | undefined): string | undefined {
   if (given === 'none') return undefined;
   if (given !== undefined) {
     if (!existsSync(given)) throw new UsageError(`--console: directory not found: ${given}`);
     return given;
   }
-  const bundled = fileURLToPath(new URL('../console', import.meta.url));
-  return existsSync(bundled) ? bundled : undefined;
+  return bundledConsole();
 }

@@ -1,0 +1,47 @@
+// `snowglobe console`: serves the console for any DynamoDB endpoint until the process is stopped.
+import { parseArgs } from 'node:util';
+import { EndpointClient, endpointFromEnvironment } from '../client.js';
+import { bundledConsole, consoleFiles } from '../listener/console-files.js';
+import { startServer } from '../listener/server.js';
+import { integer, UsageError } from '../usage.js';
+import { ConsoleProxy } from './proxy.js';
+import { Upstream } from './upstream.js';
+
+const help = `snowglobe console: open the console on any DynamoDB endpoint
+
+  snowglobe console --endpoint URL [options]
+
+  --endpoint URL          the endpoint, such as http://127.0.0.1:8787/acme, or 'aws' (default AWS_ENDPOINT_URL)
+  --access-key ID:SECRET  sign with this key (default: the AWS credentials of the environment)
+  --region NAME           region used to sign requests (default AWS_REGION)
+  --write                 allow changes; otherwise only reads are forwarded
+  --port N                port on 127.0.0.1 (default: any free port)
+
+It prints a URL with a random token. The credentials stay in this process.
+`;
+
+const options = {
+  endpoint: { type: 'string' },
+  'access-key': { type: 'string' },
+  region: { type: 'string' },
+  write: { type: 'boolean', default: false },
+  port: { type: 'string', default: '0' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
+
+export async function consoleCommand(args: string[]): Promise<void> {
+  const { values } = parseArgs({ args, options });
+  if (values.help) return void process.stdout.write(help);
+  const port = integer('--port', values.port, 65_535);
+  const address = values.endpoint ?? endpointFromEnvironment();
+  if (address === undefined) throw new UsageError('--endpoint URL is required');
+  const folder = bundledConsole();
+  if (folder === undefined) throw new Error('This build of the package has no console');
+  const upstream = new Upstream(await EndpointClient.open('--endpoint', address, values.region, values['access-key']));
+  const proxy = new ConsoleProxy(upstream, await consoleFiles(folder), !values.write);
+  const { url } = await startServer({ port }, () => proxy);
+  const access = values.write ? 'with write access' : 'read-only (--write allows changes)';
+  console.log(`Open ${url}/#token=${proxy.token}\nIt shows ${upstream.describe().endpoint}, ${access}.`);
+  // The proxy has no state to save.
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit());
+}
