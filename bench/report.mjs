@@ -1,8 +1,8 @@
-// Prints results as Markdown tables. With --write, each table also replaces the one after `<!-- bench: TITLE -->` in docs/performance.md.
+// Prints results as Markdown tables. With --write, each table also replaces the one after `<!-- bench: TITLE -->` in the documentation.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const PAGE = new URL('../docs/performance.md', import.meta.url);
+const PAGES = ['performance.md', 'internals/benchmarks.md'].map((name) => new URL(`../docs/${name}`, import.meta.url));
 let isWriting = false;
 
 export function writeTablesToPage() {
@@ -11,20 +11,24 @@ export function writeTablesToPage() {
 
 function replaceInPage(title, table) {
   const marker = `<!-- bench: ${title} -->\n\n`;
-  const [before, after] = readFileSync(PAGE, 'utf8').split(marker);
-  if (after === undefined) throw new Error(`docs/performance.md has no ${marker.trim()}`);
-  writeFileSync(PAGE, before + marker + after.replace(/^(\|.*\n)*/, () => `${table}\n`));
+  const page = PAGES.find((url) => readFileSync(url, 'utf8').includes(marker));
+  if (page === undefined) return console.log('  (no page shows this table)');
+  const [before, after] = readFileSync(page, 'utf8').split(marker);
+  writeFileSync(page, before + marker + after.replace(/^(\|.*\n)*/, () => `${table}\n`));
 }
 
-/** `rows` starts with the header. All columns but the first are right-aligned. */
-export function printTable(title, rows) {
+function markdown(rows) {
   const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
   const pad = (cell, column) => (column === 0 ? cell.padEnd(widths[0]) : cell.padStart(widths[column]));
   const [header, ...body] = rows.map((row) => `| ${row.map(pad).join(' | ')} |`);
   const rule = `|${widths.map((width, column) => '-'.repeat(width + 1) + (column === 0 ? '-' : ':')).join('|')}|`;
-  const table = [header, rule, ...body].join('\n');
-  console.log(`\n${title}\n\n${table}`);
-  if (isWriting) replaceInPage(title, table);
+  return [header, rule, ...body].join('\n');
+}
+
+/** `rows` starts with the header. All columns but the first are right-aligned. The pages omit the column `Target`. */
+export function printTable(title, rows) {
+  console.log(`\n${title}\n\n${markdown(rows)}`);
+  if (isWriting) replaceInPage(title, markdown(rows.map((row) => row.filter((_, column) => rows[0][column] !== 'Target'))));
 }
 
 /** Two significant digits, or three from 100 on. */

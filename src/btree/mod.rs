@@ -67,7 +67,7 @@
 //!
 //! # Why not a map of a library
 //! `std::collections::BTreeMap` has no cheap clone: a fork or a checkpoint would copy all rows. `imbl::OrdMap` has one, but keeps no
-//! heads and no sums, and cannot be cut. `cargo bench --bench btree` compares the three; docs/performance.md has the figures.
+//! heads and no sums, and cannot be cut. `cargo bench --bench btree` compares the three.
 //!
 //! Smaller nodes were slower to insert into and to search, and took more memory. Larger ones were no faster.
 
