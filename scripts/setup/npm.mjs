@@ -77,7 +77,7 @@ async function install(folder, what, { built = [], outputs = [] } = {}) {
 
 export const ensureNpm = () => install('.', 'build and tests');
 export const ensureRuntimes = () => install('tests/runtimes', 'Deno, Bun and workerd', { built: ['bun'] });
-export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, Next.js, Vue, Svelte, Vitest and Jest');
+export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, Next.js, Vue, SvelteKit, Vitest and Jest');
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
 export const ensureTools = () => install('scripts/tools', 'publint and TypeDoc');
 export const ensurePeers = () => install('bench', 'the databases to measure beside', { built: ['better-sqlite3'] });
