@@ -11,7 +11,7 @@ const DELETED = [{ oldVersion: 1, newVersion: null }];
 const PAGES = {
   '/core': PAGE.replace('/dist/entries/browser.js', '/dist/core/entries/browser.js'),
   '/sign-out': { body: '', headers: { 'clear-site-data': '"storage"', 'cache-control': 'no-store' } },
-  '/db.js': script(files['db.js']),
+  '/db.js': script(files['db.js'].replace('snowglobe/core', 'snowglobe')),
   '/tables.js': script(`export const template = ${JSON.stringify(NOTES)}`),
   '/worker.js': script(`
     import { Snowglobe } from '/dist/entries/browser.js';
@@ -25,6 +25,7 @@ async function open(where) {
   if (where === 'guide') globalThis.db = (await import('/db.js')).db;
   else if (where === 'page') globalThis.db = await Snowglobe.open({ name: 'movies', template, version: 1 });
   else globalThis.db = await Snowglobe.connect(new Worker('/worker.js', { type: 'module', name: where }));
+  if (where === 'guide') await db.ready();
   Object.assign(globalThis, { Snowglobe, events: [] });
   db.on('versionchange', (event) => events.push(event));
 }

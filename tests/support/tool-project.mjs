@@ -14,6 +14,9 @@ import { packedProject } from './packed.mjs';
 const run = promisify(execFile);
 const tools = fileURLToPath(new URL('../packaging/node_modules', import.meta.url));
 
+export const VITE = 'node_modules/vite/bin/vite.js';
+export const ANY_PORT = ['--host', '127.0.0.1', '--port', '0'];
+
 /** What a tool is run in: nothing of the test runner around it, and nobody is told of it. */
 function environment() {
   const env = { ...process.env, NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1', CI: 'true' };
@@ -47,8 +50,8 @@ export async function toolProject() {
     },
 
     /** Runs a Node program to its end; answers all that it printed. */
-    async run(program, args, env) {
-      const options = { cwd: project, env: { ...environment(), ...env }, timeout: 120_000 };
+    async run(program, args, env, folder = '.') {
+      const options = { cwd: join(project, folder), env: { ...environment(), ...env }, timeout: 120_000 };
       const { stdout, stderr } = await run(process.execPath, [join(project, program), ...args], options).catch((error) => {
         throw new Error(`${program} ${args.join(' ')}:\n${error.stdout}\n${error.stderr}`);
       });
@@ -56,9 +59,9 @@ export async function toolProject() {
     },
 
     /** Starts a Node program that serves, and waits for a line that has its address. */
-    async serve(program, args) {
+    async serve(program, args, folder = '.') {
       const child = spawn(process.execPath, [join(project, program), ...args], {
-        cwd: project,
+        cwd: join(project, folder),
         env: environment(),
         stdio: ['ignore', 'pipe', 'inherit'],
         detached: true,
@@ -74,7 +77,7 @@ export async function toolProject() {
         return {
           address: address.replace('localhost', '127.0.0.1'),
           async stop() {
-            process.kill(-child.pid, 'SIGTERM');
+            if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, 'SIGTERM');
             await ended;
           },
         };

@@ -1,20 +1,25 @@
-// The code of docs/web.md, for the tests that run it in browsers.
+// The code of the guides for browsers, for the tests that run it.
 import { readFileSync } from 'node:fs';
 
-const blocks = [
-  ...readFileSync(new URL('../../docs/web.md', import.meta.url), 'utf8').matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm),
-];
+function blocksOf(page) {
+  const text = readFileSync(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');
+  return [...text.matchAll(/^```\w+\n([\s\S]*?)^```$/gm)].map(([, code]) => code);
+}
 
-/** The first example in a language. */
-export const example = (language) => blocks.find(([, name]) => name === language)[2];
+/** The examples that start with a file name in a comment, by that name. */
+function filesOf(page) {
+  const entries = blocksOf(page).map((code) => [/^(?:\/\/|<!--) (\w+\.\w+)(?: -->)?\n/.exec(code)?.[1], code]);
+  return Object.fromEntries(entries.filter(([name]) => name !== undefined));
+}
 
-/** The examples that start with a file name, by that name. */
-export const files = Object.fromEntries(
-  blocks.flatMap(
-    ([, , code]) =>
-      /^\/\/ (\w+\.js)\n/
-        .exec(code)
-        ?.slice(1)
-        .map((name) => [name, code]) ?? [],
-  ),
-);
+export const files = filesOf('web');
+
+/** The files that move the database into a worker. */
+export const workerFiles = filesOf('tabs');
+
+/** The first example of a page that contains `text`. */
+export function snippet(page, text) {
+  const code = blocksOf(page).find((code) => code.includes(text));
+  if (code === undefined) throw new Error(`docs/${page}.md has no example with ${text}`);
+  return code;
+}

@@ -26,7 +26,6 @@ const SPECIAL = {
       await shopOf({ SHOP, REQUESTS }, 'acme').scan({ TableName: 'Movie' }).catch(() => {});`,
     prints: ['Scan,Movie,acme,ThrottlingException'],
   },
-  'docs/hosts.md: Browsers': { stops: /IndexedDB is not available on this host/ },
   'docs/live-queries.md: Live queries': { prints: ["1 [ 'Rush' ]", "2 [ 'Gravity', 'Rush' ]"] },
   'docs/live-queries.md: Over HTTP': { stops: /EventSource is not defined/ },
   'docs/live-queries.md: From your own server': {

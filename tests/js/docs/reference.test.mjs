@@ -73,13 +73,12 @@ test('document-client.md has every option and method of a document client', asyn
     const names = await known(() => db.documentClient({ [group]: { unknown: true } }));
     for (const name of names) assert.ok(documented.has(`${group}.${name}`), name);
   }
-  const text = await page('document-client');
   const DocumentClient = db.documentClient().constructor;
   const own = Object.getOwnPropertyNames(DocumentClient.prototype).filter(
     (name) => !['constructor', 'destroy', 'run'].includes(name),
   );
   assert.ok(own.length > 10);
-  for (const method of own) assert.ok(text.includes(`| \`${method}\` |`), method);
+  for (const method of own) assert.ok(documented.has(method), method);
   await db.close();
 });
 
