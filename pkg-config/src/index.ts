@@ -66,6 +66,7 @@ export {
   type ConnectedSnowglobe,
   type CreateFromOptions,
   type DeleteOptions,
+  type LazySnowglobe,
   type OpenOptions,
   Snowglobe,
 } from './database/snowglobe.js';

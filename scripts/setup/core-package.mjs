@@ -2,7 +2,7 @@
 // of the missing features is removed. It goes to pkg/dist/core, beside its own wasm module.
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compiled, coreGlue, glue } from '../lib/paths.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
@@ -48,21 +48,28 @@ function edition(glueCode, names) {
   };
 }
 
-/** Pages get a bundle of their own: one file, without the storages of servers. */
+/** Pages get a bundle of their own: one file, without the storages of servers. `snowglobe/connect` also lacks the engine. */
 async function bundle(folder, plugin) {
   const { build } = await import('rolldown');
-  const options = (source, name, isPageBuild) => {
-    const common = bundleOptions(source, folder, name);
+  const options = (source, name, isPageBuild, hasEngine = true) => {
+    const common = bundleOptions(source, hasEngine ? folder : dirname(folder), name);
     return {
       ...common,
       plugins: [plugin, !isPageBuild && folderInStorageChunk],
       preserveEntrySignatures: 'allow-extension',
-      transform: { ...common.transform, define: { isCore: 'true', isPageBuild: String(isPageBuild) } },
+      transform: {
+        ...common.transform,
+        define: { isCore: 'true', isPageBuild: String(isPageBuild), hasEngine: String(hasEngine) },
+      },
       output: { ...common.output, chunkFileNames: isPageBuild ? 'page-[name].js' : '[name].js' },
     };
   };
   try {
-    await build([options('index.js', 'index.js', false), options('entries/core-page.js', 'page.js', true)]);
+    await build([
+      options('index.js', 'index.js', false),
+      options('entries/core-page.js', 'page.js', true),
+      options('entries/connect.js', 'connect.js', true, false),
+    ]);
   } catch (error) {
     throw new StepFailed(`package: bundle core: ${error.message}`, 'see the modules named above in pkg-config/src.');
   }

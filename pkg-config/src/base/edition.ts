@@ -6,3 +6,6 @@ export const isCore: boolean = false;
 
 /** True in the bundle of `snowglobe/core` for browsers, which has no directories and no Durable Objects. */
 export const isPageBuild: boolean = false;
+
+/** False in `snowglobe/connect`, which is otherwise built like the bundle for browsers. */
+export const hasEngine: boolean = true;

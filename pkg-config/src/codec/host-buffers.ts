@@ -4,6 +4,9 @@ import { MemoryWindow } from './memory.js';
 /** A larger buffer is released after use: an isolate may have hundreds of databases. */
 export const BUFFER_BYTES_KEPT = 256 * 1024;
 
+/** The engine's limit. */
+export const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
+
 /** A request area at address 0. */
 export class RequestBuffer {
   readonly #memory = { buffer: new ArrayBuffer(0) };

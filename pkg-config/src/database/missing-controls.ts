@@ -13,10 +13,15 @@ export interface ControlObjects {
   readonly metrics: Metrics;
 }
 
-/** Every method calls `reject` with its path. `working` has the members of `db.cluster` that remain. */
-export function missingControls(reject: (method: string) => void, working: object): ControlObjects {
+/** Every method calls `reject` with its path and arguments. `working` has the members of `db.cluster` that remain. */
+export function missingControls(reject: (method: string, args: unknown[]) => unknown, working: object): ControlObjects {
   const missing = (group: keyof ControlObjects, ...localMethods: string[]): object =>
-    Object.fromEntries([...controlMethods[group], ...localMethods].map((name) => [name, () => reject(`${group}.${name}`)]));
+    Object.fromEntries(
+      [...controlMethods[group], ...localMethods].map((name) => [
+        name,
+        (...args: unknown[]) => reject(`${group}.${name}`, args),
+      ]),
+    );
   const cluster = { ...missing('cluster', 'describe', 'trace', 'on', 'watch'), ...working };
   return { cluster, faults: missing('faults'), metrics: missing('metrics') } as ControlObjects;
 }

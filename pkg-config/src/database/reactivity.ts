@@ -1,8 +1,8 @@
-// Keeps Vue (and Alpine, which uses its reactivity) from wrapping the package's objects in proxies, as its `markRaw` does: methods that use private
-// fields throw when they are called on a proxy. Svelte, Solid and MobX leave instances of classes alone.
+// Keeps frameworks from wrapping the package's objects in proxies.
 
 import { isCore, isPageBuild } from '../base/edition.js';
 import { ResponseMetadata } from '../base/metadata.js';
+import { markRaw } from '../base/raw.js';
 import { Caller } from '../client/caller.js';
 import { DocumentClient } from '../client/document-client.js';
 import { HttpEndpoint } from '../client/http.js';
@@ -31,7 +31,4 @@ const classes = [
   isPageBuild ? [] : [DirectoryStorage, DenoKvStorage, DurableObjectStorage, R2Storage, S3Storage],
 ];
 
-/** Inherited, so that the flag is not among the members of the public classes. None of them has a base class. */
-const raw = Object.defineProperty({}, '__v_skip', { value: true, writable: true });
-
-for (const { prototype } of classes.flat()) Object.setPrototypeOf(prototype, raw);
+markRaw(classes.flat());

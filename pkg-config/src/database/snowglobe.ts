@@ -9,6 +9,7 @@ import { isWorkerd } from '../base/workerd.js';
 import { type Caller, jsonCaller } from '../client/caller.js';
 import type { DocumentClientOptions } from '../client/client-options.js';
 import { type ClientConfig, DocumentClient } from '../client/document-client.js';
+import { Handle } from '../client/handle.js';
 import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from '../client/http.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from '../client/live-query.js';
 import { defineOperations, type Operations } from '../client/operations.js';
@@ -53,6 +54,7 @@ import type { Parameters } from '../template/open-names.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../types/api.js';
 import { runLocalBackups } from './backups.js';
 import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
+import { LazyDatabase } from './lazy.js';
 import { lazyModule } from './lazy-modules.js';
 import { compact, type SalvageReport, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
 import { coreControls } from './missing-controls.js';
@@ -98,6 +100,12 @@ export type ConnectedSnowglobe = {
   readonly faults: Promised<Pick<Faults, 'next' | 'loseKey'>>;
   readonly metrics: Promised<Metrics>;
 } & Snowglobe;
+
+/** A database that opens on first use: see {@link Snowglobe.lazy}. */
+export type LazySnowglobe = Snowglobe & {
+  /** Starts the opening. Resolves with this handle when the database is open, or rejects with the opening error. */
+  ready(): Promise<LazySnowglobe>;
+};
 
 // The methods of the operations are generated from their names below.
 /** A DynamoDB region in this process. Every operation of the API is a method that takes and returns DynamoDB JSON. */
@@ -202,6 +210,15 @@ export class Snowglobe {
     const { openInWorker } = await lazyModule('storing');
     const wrap = (opened: OpenDatabase) => new Snowglobe(opened, settings);
     return (await openInWorker(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
+  }
+
+  /**
+   * Returns a handle synchronously, without any I/O. It opens the database at the first request, live query or `ready()`. Requests are
+   * queued until it is open and upgraded, or rejected with the opening error. Until then, `httpEndpoint()` and the synchronous methods of
+   * `cluster`, `faults` and `metrics` throw.
+   */
+  static lazy(options?: OpenOptions): LazySnowglobe {
+    return new LazyDatabase(Snowglobe, options) as unknown as LazySnowglobe;
   }
 
   private static async migrated(settings: Settings, open: () => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {
@@ -627,5 +644,6 @@ export class Snowglobe {
 
   static {
     defineOperations(Snowglobe.prototype, (database) => database.json);
+    Object.setPrototypeOf(Handle.prototype, Snowglobe.prototype);
   }
 }

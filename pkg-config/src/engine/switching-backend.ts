@@ -2,10 +2,10 @@
 // queries, watchers and counters continue when the session changes. A subclass decides where work goes while there is no session.
 
 import { isVirtual, makeClock } from '../base/clock.js';
-import { isCore } from '../base/edition.js';
+import { hasEngine, isCore } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
-import { BUFFER_BYTES_KEPT, RequestBuffer } from '../codec/host-buffers.js';
+import { BUFFER_BYTES_KEPT, REQUEST_BYTES_MAX, RequestBuffer } from '../codec/host-buffers.js';
 import type { Settings } from '../options/options.js';
 import {
   Backend,
@@ -52,9 +52,6 @@ export interface LiveQuery {
   close: (() => void) | undefined;
 }
 
-/** The engine's limit. */
-const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
-
 export abstract class SwitchingBackend extends Backend {
   recordCount = 0;
   eventCount = 0;
@@ -99,6 +96,7 @@ export abstract class SwitchingBackend extends Backend {
 
   /** Continues on an engine in this thread. The caller reopens the live queries. */
   protected attach(engine: Engine, module: EngineModule, persistence: SessionPersistence): Session {
+    if (!hasEngine) throw new Error('unreachable');
     // A virtual clock has stood still here while the database ran elsewhere.
     if (this.#isVirtual) this.clock.advanceTo(engine.now());
     const session = new Session(engine, module, this.clock, this.ids, persistence);

@@ -23,6 +23,13 @@ export type StorageEventHandler = (event: StorageEvent) => void;
 /** Whether an event neither begins nor ends an outage. */
 export const isWarning = ({ state }: StorageEvent): boolean => state === 'growing' || state === 'stalled';
 
+/** Validates the arguments of `db.on()`. */
+export function checkHandler(event: string, handler: unknown): void {
+  if (event !== 'storage' && event !== 'versionchange')
+    throw new TypeError(`Unknown event '${String(event)}'; use 'storage' or 'versionchange'`);
+  if (typeof handler !== 'function') throw new TypeError('on() expects a handler function');
+}
+
 export class StorageEvents {
   /** The latest state, apart from warnings. */
   state: StorageEvent['state'] = 'saved';
@@ -33,8 +40,7 @@ export class StorageEvents {
 
   /** @throws TypeError for another event, or for anything but a function */
   on(event: 'storage', handler: StorageEventHandler): () => void {
-    if (event !== 'storage') throw new TypeError(`Unknown event '${String(event)}'; use 'storage' or 'versionchange'`);
-    if (typeof handler !== 'function') throw new TypeError('on() expects a handler function');
+    checkHandler(event, handler);
     // Wrapped, so that a function that is given twice is called twice, and removed once.
     const listener: StorageEventHandler = (told) => handler(told);
     this.#handlers.add(listener);

@@ -1,5 +1,6 @@
 // The state of a live query, shared by the components that show it. It reopens the query after an error that can go away.
 import type { LiveErrorHandler } from 'snowglobe';
+import { isTransient } from '../base/transient.js';
 
 export interface LiveSource {
   live(query: object, handler: (result: object) => void, failed: LiveErrorHandler): () => void;
@@ -54,7 +55,7 @@ function newStore(client: LiveSource, query: object, loading: object, ended: () 
     show({ ...empty, ...result });
   };
   const onError = (error: Error): void => {
-    if (isMissing(error) || isServerError(error)) {
+    if (isMissing(error) || isServerError(error) || isTransient(error)) {
       const timer = setTimeout(start, retryMs);
       stop = () => clearTimeout(timer);
       retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);

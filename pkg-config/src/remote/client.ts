@@ -8,6 +8,7 @@ import { StorageError } from '../base/storage-error.js';
 import { responseWindow } from '../codec/host-buffers.js';
 import type { EncodedResponse, StorageState } from '../engine/backend.js';
 import { RemoteResult } from '../engine/control.js';
+import { Pending } from '../engine/pending.js';
 import { SupersededError } from '../engine/session.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import { StorageEvents } from '../persistence/storage-events.js';
@@ -272,6 +273,14 @@ export class RemoteBackend extends SwitchingBackend {
   setPaused(isPaused: boolean): void {
     if (isPaused) this.forgetOwner();
     this.#isPaused = isPaused;
+  }
+
+  /** Like {@link flush}, after {@link drain}. An owner that has left stores its writes itself. */
+  async flushDrained(): Promise<void> {
+    const pending = new Pending<unknown>();
+    const number = ++this.lastNumber;
+    this.dispatch({ kind: 'control', number, name: 'database.flush', args: [], run() {}, onProgress: undefined, pending });
+    await pending.promise().catch((error) => this.hasOwner && Promise.reject(error));
   }
 
   /** Tells the owner to release what it holds for this client. */

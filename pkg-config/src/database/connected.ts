@@ -1,0 +1,76 @@
+// `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
+import { Handle, type HandleTarget, handleMethods } from '../client/handle.js';
+import type { Opened } from '../client/lazy-channel.js';
+import { defineOperations, type Operations } from '../client/operations.js';
+import { type ConnectOptions, connect as openConnection } from '../remote/connection.js';
+import { randomId } from '../remote/protocol.js';
+import type { Port } from '../remote/transport.js';
+import type { Snowglobe } from './snowglobe.js';
+
+type Members = 'documentClient' | 'clientConfig' | 'requestHandler' | 'fetch' | 'live' | 'on' | 'close';
+
+/** A handle on a database that another thread serves. `Snowglobe.connect()` also has streams, forks and the simulator. */
+export interface SnowglobeConnection
+  extends Operations,
+    AsyncDisposable,
+    Pick<Snowglobe, Members | (typeof handleMethods)[number]> {
+  /** Starts connecting. Resolves with this handle when the database is open, or rejects with the opening error. */
+  ready(): Promise<this>;
+}
+
+class ConnectionHandle extends Handle<HandleTarget> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  static {
+    defineOperations(ConnectionHandle.prototype, (handle) => handle.json);
+  }
+}
+
+/**
+ * Returns a handle on the database that a worker serves. It connects at the first request, live query or `ready()`, and queues requests
+ * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`.
+ */
+export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection {
+  let shared = {};
+  const open = async (signal: AbortSignal): Promise<Opened<HandleTarget>> => {
+    const target = typeof port === 'function' ? await port() : port;
+    const worker = target === port ? undefined : (target as { terminate?(): unknown } | undefined);
+    const connection = await openConnection(target, { clock: 'real', seed: randomId() } as never, options).catch(
+      async (error) => {
+        void signal;
+        await worker?.terminate?.();
+        throw error;
+      },
+    );
+    const { backend, events, versionChange } = connection;
+    shared = connection.options;
+    let closing: Promise<void> | undefined;
+    const disconnect = (): Promise<void> => {
+      closing ??= backend
+        .drain(true)
+        .then(() => worker?.terminate && backend.flushDrained())
+        .finally(connection.close);
+      return closing;
+    };
+    // The worker stays, because it may still be storing its last writes.
+    versionChange.onFire = () => void disconnect().catch(() => {});
+    if (versionChange.event !== undefined) versionChange.onFire();
+    const methods = handleMethods.map((name) => [
+      name,
+      (...args: unknown[]) => backend.control(`database.${name}`, name === 'changeKey' ? args : [], () => {}),
+    ]);
+    const db: HandleTarget = {
+      ...Object.fromEntries(methods),
+      on: (event: 'storage' | 'versionchange', handler: () => void) =>
+        event === 'versionchange' ? versionChange.on(handler) : events.on(event, handler),
+      close: () => disconnect().finally(() => worker?.terminate?.()),
+    };
+    return { db, backend };
+  };
+  const handle = new ConnectionHandle(open, () => shared);
+  // A running worker reports a failed start only once.
+  if ('terminate' in Object(port)) void handle.ready();
+  return handle as unknown as SnowglobeConnection;
+}
