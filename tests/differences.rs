@@ -1,4 +1,4 @@
-//! The tables of `docs/differences.md` say of each difference what AWS does, what Snowglobe does, and why; where it names the tests
+//! The tables of `PAGES` say of each difference what AWS does, what Snowglobe does, and why; where they name the tests
 //! that show a difference, they exist.
 
 #![allow(
@@ -11,19 +11,21 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+const PAGES: [&str; 2] = ["docs/differences.md", "docs/internals/unrecorded-responses.md"];
+
 fn root() -> &'static Path {
     Path::new(".")
 }
 
 /// The cells of the rows of all tables, without their heads. Each heading has one table.
 fn rows() -> Vec<Vec<String>> {
-    let text = std::fs::read_to_string(root().join("docs/differences.md")).expect("docs/differences.md");
+    let pages = PAGES.map(|page| std::fs::read_to_string(root().join(page)).expect(page));
     let cells = |line: &str| {
         let inner = line.trim().trim_matches('|');
         inner.split(" | ").map(|cell| cell.trim().to_owned()).collect()
     };
     let mut rows = Vec::new();
-    for section in text.split("\n## ").skip(1) {
+    for section in pages.iter().flat_map(|text| text.split("\n## ").skip(1)) {
         let lines: Vec<&str> = section.lines().filter(|line| line.starts_with('|')).collect();
         assert_eq!(lines.first(), Some(&"| What | AWS | Snowglobe | Why |"));
         assert_eq!(lines.get(1), Some(&"|---|---|---|---|"));

@@ -23,10 +23,18 @@ test('the plan of the guide shows what the page says', async () => {
   ]);
 });
 
-test('the plan about capacity has one design for each way to pay', async () => {
-  // Its conclusions need a whole day.
-  const plan = planOf('capacity.json');
-  const { designs } = await rehearse({ ...plan, load: [{ ...plan.load[0], rate: 1 }], hours: 1 });
+test('designs can be on-demand, provisioned or auto scaled', async () => {
+  const [table] = planOf('visits.json').tables;
+  const { designs } = await rehearse({
+    tables: [{ ...table, BillingMode: 'PROVISIONED', ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits: 25 } }],
+    load: [{ request: 'put', table: 'Visits', rate: 1 }],
+    hours: 1,
+    designs: {
+      'on demand': { tables: [{ TableName: 'Visits', BillingMode: 'PAY_PER_REQUEST' }] },
+      provisioned: {},
+      autoscaled: { autoscale: [{ TableName: 'Visits', write: { min: 1, max: 40 } }] },
+    },
+  });
   const writes = designs.map(({ places }) => places[0].provisioned?.writes[0]);
   assert.deepEqual(writes.slice(0, 2), [undefined, 25]);
   assert.ok(writes[2] < 25);
