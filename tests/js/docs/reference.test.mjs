@@ -41,8 +41,8 @@ test('operations.md lists every operation, and each is implemented', async () =>
   assert.match(await page('operations'), new RegExp(`all ${operationNames.length} operations`));
 });
 
-test('options.md has every option of a database and of the command', async () => {
-  const documented = await rows('options');
+test('options.md and cli.md have every option of a database and of the command', async () => {
+  const documented = new Map([...(await rows('options')), ...(await rows('cli'))]);
   const { checkNetwork } = await load('options/options.js');
   const unknown = { unknown: 1 };
   const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
