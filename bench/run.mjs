@@ -2,8 +2,8 @@
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
 // capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the tables of docs/performance.md; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
-// docs/performance.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
+// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
+// docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath, pathToFileURL } from 'node:url';

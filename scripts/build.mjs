@@ -157,7 +157,6 @@ async function reportSizes() {
   }).map(([entry, module]) =>
     Promise.all([entry, module, measure(readFileSync(module)), pageScript(dirname(module)).then(measure)]),
   );
-  // In the format of docs/performance.md.
   console.log('\n| | Bytes | gzip | Brotli |\n|---|--:|--:|--:|');
   for (const [entry, module, moduleSize, scriptSize] of await Promise.all(downloads)) {
     row(basename(module), moduleSize);
