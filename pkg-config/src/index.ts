@@ -105,6 +105,7 @@ export type { StorageEvent, StorageEventHandler } from './persistence/storage-ev
 export type { VersionChangeEvent, VersionChangeHandler } from './persistence/version-change.js';
 export type { RegionNetworkOptions } from './regions/region-network.js';
 export type { ConnectOptions } from './remote/connection.js';
+export type { Opening } from './remote/opening-server.js';
 export type { Port } from './remote/transport.js';
 export type { StorageAdapter, StorageOperation } from './storage/adapter.js';
 export type { Bucket, BucketOption, BucketsOption } from './storage/bucket.js';

@@ -41,6 +41,7 @@ import type { StorageEventHandler } from '../persistence/storage-events.js';
 import { type VersionChangeHandler, VersionChangeSignal } from '../persistence/version-change.js';
 import type { Member } from '../regions/joined-regions.js';
 import type { ConnectOptions } from '../remote/connection.js';
+import { type Opening, serveOpening } from '../remote/opening-server.js';
 import { nextOwnerId } from '../remote/protocol.js';
 import { DatabaseServer, type Served } from '../remote/server.js';
 import { isPort, type Port } from '../remote/transport.js';
@@ -390,10 +391,20 @@ export class Snowglobe {
   }
 
   /**
-   * Connects to a database that another thread serves with `db.serve(port)`. It has all methods of a local database, but those of
+   * Serves a database as soon as it is open: `Snowglobe.serve(Snowglobe.open(options), globalThis)` in a worker. If the opening fails,
+   * every `connect()` on the other side rejects with its error. Returns a function that stops serving, and leaves the database open.
+   *
+   * @throws TypeError for invalid arguments
+   */
+  static serve(opening: Opening<Snowglobe>, port: Port): () => void {
+    return serveOpening(opening, port);
+  }
+
+  /**
+   * Connects to a database that another thread serves with `serve()`. It has all methods of a local database, but those of
    * `cluster`, `faults` and `metrics` that run in the owner return promises.
    *
-   * @throws TypeError if `port` is no port; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
+   * @throws TypeError if `port` is no port; the error of the opening; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
     const { connect } = await lazyModule('storing');

@@ -1,17 +1,21 @@
 // `Snowglobe.connect()`: a database that is served through a port, by a worker or to one. There is no failover.
+import { deferred } from '../base/deferred.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
-import type { Settings } from '../options/options.js';
+import type { ProgressHandler } from '../options/options.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
 import { VersionChangeSignal } from '../persistence/version-change.js';
 import { RemoteBackend } from './client.js';
+import { decodeOpeningError } from './opening-error.js';
 import { PresenceWatch } from './presence-watch.js';
-import { isOwnerMessage, PROTOCOL, type SharedOptions } from './protocol.js';
+import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from './protocol.js';
 import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 
 /** The options of `Snowglobe.connect()`. */
 export interface ConnectOptions {
-  /** How long to wait for the other side to call `db.serve()`. By default there is no timeout. */
+  /** How long to wait for the other side to open and serve the database. By default there is no timeout. */
   timeoutMs?: number;
+  /** Receives the progress of the opening, if the other side passes a function to `Snowglobe.serve()`. */
+  onProgress?: ProgressHandler;
 }
 
 export interface Connection {
@@ -28,9 +32,14 @@ export interface Connection {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const CLOSED = 'The database was closed by its owner';
 
-/** @throws TypeError if `port` is no port; Error if the other side fails before it serves, times out, or has another protocol version */
-export async function connect(port: Port, settings: Settings, options: ConnectOptions = {}): Promise<Connection> {
-  const { timeoutMs = Number.POSITIVE_INFINITY } = options;
+/** @throws TypeError if `port` is no port; the error of the opening; Error if the other side fails before it serves, times out, or has another protocol version */
+export async function connect(
+  port: Port,
+  settings: ConstructorParameters<typeof RemoteBackend>[0],
+  options: ConnectOptions = {},
+  signal?: AbortSignal,
+): Promise<Connection> {
+  const { timeoutMs = Number.POSITIVE_INFINITY, onProgress } = options;
   if (isStub(port)) {
     throw new TypeError(
       'Snowglobe.connect() expects a MessagePort or a worker, not an RPC stub. Open the database inside the Durable Object and call the methods of the object',
@@ -38,54 +47,63 @@ export async function connect(port: Port, settings: Settings, options: ConnectOp
   }
   if (!isPort(port)) throw new TypeError('Snowglobe.connect() expects a MessagePort or a worker');
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be a positive number of milliseconds, not ${String(timeoutMs)}`);
+  if (onProgress !== undefined && typeof onProgress !== 'function') throw new TypeError('onProgress must be a function');
 
   const backend = new RemoteBackend(settings);
   const sayHello = (): void => backend.transport?.send(backend.hello);
-  const presence = new PresenceWatch(sayHello, () => backend.setUnavailable('The worker that served the database has ended'));
+  const { promise: connected, resolve, reject } = deferred();
+  const fail = (reason: string): void => {
+    backend.setUnavailable(reason);
+    reject(new Error(reason));
+  };
+  const presence = new PresenceWatch(sayHello, () => fail('The worker that served the database has ended'));
   const versionChange = new VersionChangeSignal();
   let shared: SharedOptions = {};
   let owner: number | undefined;
   const receive = (message: unknown): void => {
-    // The release of a worker's lock may overtake its last message, which the backend then ignores.
-    const isLeave = isOwnerMessage(message) && message.kind === 'leave';
-    if (isLeave && message.owner === owner && message.versionChange) versionChange.fire(message.versionChange);
+    const kind = (message as Partial<OwnerMessage> | undefined)?.kind;
+    if ((kind === 'leave' || kind === 'failed') && isOwnerMessage(message)) {
+      // The release of a worker's lock may overtake its last message, which the backend then ignores.
+      if (message.kind === 'leave' && message.owner === owner && message.versionChange)
+        versionChange.fire(message.versionChange);
+      if (message.kind === 'failed' && message.client === backend.hello.from)
+        reject(decodeOpeningError(message.error, (status) => backend.metadata(status)));
+    }
     backend.receive(message);
   };
-  let timer: ReturnType<typeof hostTimeout> | undefined;
-  let ignoreErrors = (): void => {};
-  try {
-    await new Promise<void>((resolve, reject) => {
-      const fail = (reason: string): void => {
-        backend.setUnavailable(reason);
-        reject(new Error(reason));
-      };
-      ignoreErrors = onWorkerError(port, (cause) => {
-        reject(new Error(`The worker failed before it served a database: ${cause.message}`, { cause }));
-      });
-      backend.onMessage = (message) => {
-        if (message.kind === 'welcome' && message.protocol !== PROTOCOL) {
-          fail(`The database is served by another release of Snowglobe: protocol version ${message.protocol}, not ${PROTOCOL}`);
-        } else if (message.kind === 'welcome') {
-          clearHostTimeout(timer);
-          ({ owner, options: shared } = message);
-          if (!message.hasPresence) resolve();
-        } else if (message.kind === 'presence') {
-          // The caller may terminate the worker as soon as it is connected.
-          void presence.watch(message.lock, 'terminate' in port).then(resolve);
-        } else if (message.kind === 'leave') {
-          presence.stop();
-          backend.setUnavailable(CLOSED);
-          // Another database may be served on the same port.
-          sayHello();
-          resolve();
-        }
-      };
-      backend.transport = new PortTransport(port, receive, () => fail(CLOSED));
+  backend.onMessage = (message) => {
+    if (message.kind === 'opening' && owner === undefined) {
+      if (message.progress !== undefined) onProgress?.(message.progress);
+      else if (message.lock !== undefined) void presence.watch(message.lock, 'terminate' in port);
+      else sayHello();
+    } else if (message.kind === 'welcome' && message.protocol !== PROTOCOL) {
+      fail(`The database is served by another release of Snowglobe: protocol version ${message.protocol}, not ${PROTOCOL}`);
+    } else if (message.kind === 'welcome') {
+      clearHostTimeout(timer);
+      ({ owner, options: shared } = message);
+      if (!message.hasPresence) resolve();
+    } else if (message.kind === 'presence') {
+      // The caller may terminate the worker as soon as it is connected.
+      void presence.watch(message.lock, 'terminate' in port).then(resolve);
+    } else if (message.kind === 'leave') {
+      presence.stop();
+      backend.setUnavailable(CLOSED);
+      // Another database may be served on the same port.
       sayHello();
-      if (timeoutMs > TIMER_MS_MAX) return;
-      const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
-      timer = hostTimeout(() => fail(timedOut), timeoutMs);
-    });
+      resolve();
+    }
+  };
+  const ignoreErrors = onWorkerError(port, (cause) => {
+    reject(new Error(`The worker failed before it served a database: ${cause.message}`, { cause }));
+  });
+  const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
+  const timer = timeoutMs > TIMER_MS_MAX ? undefined : hostTimeout(() => fail(timedOut), timeoutMs);
+  signal?.addEventListener('abort', () => reject(signal.reason));
+  try {
+    signal?.throwIfAborted();
+    backend.transport = new PortTransport(port, receive, () => fail(CLOSED));
+    sayHello();
+    await connected;
   } catch (error) {
     presence.end();
     // Without `bye`: it would wait in the port, and could end the server of the next attempt.

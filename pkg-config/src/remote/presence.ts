@@ -15,9 +15,9 @@ export class Presence {
   }
 
   /** Returns undefined outside web workers, or if Web Locks are unavailable. */
-  static ofWorker(owner: number): Presence | undefined {
+  static ofWorker(): Presence | undefined {
     const locks = 'WorkerGlobalScope' in globalThis ? hostLocks() : undefined;
-    return locks && new Presence(locks, `snowglobe worker ${owner}-${Math.random()}`);
+    return locks && new Presence(locks, `snowglobe worker ${Math.random()}`);
   }
 
   /** Acquires the lock, or reacquires it in case the browser has released it. Returns its name, or undefined if locks are denied. */

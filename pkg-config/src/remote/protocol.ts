@@ -5,10 +5,12 @@ import { isRecord } from '../base/checks.js';
 import type { SerializedError } from '../base/serialized-error.js';
 import type { ClusterNetwork, ClusterView } from '../cluster/watch.js';
 import type { EventLog, RequestId } from '../engine/backend.js';
+import type { Progress } from '../options/options.js';
 import type { StorageEvent } from '../persistence/storage-events.js';
 import type { VersionChangeEvent } from '../persistence/version-change.js';
 import type { ClusterDescription } from '../types/cluster.js';
 import type { Feed } from '../types/feed.js';
+import type { OpeningError } from './opening-error.js';
 
 /** The protocol version. A client sends no requests to an owner with another one. */
 export const PROTOCOL = 3;
@@ -71,8 +73,10 @@ export interface Welcome {
 }
 
 export type OwnerMessage =
-  /** The database is being opened, and `welcome` will follow. */
-  | { readonly kind: 'opening' }
+  /** The database is being opened, and `welcome` or `failed` will follow. `lock` is that of `presence`. Without fields, it requests a hello on a port. */
+  | { readonly kind: 'opening'; readonly progress?: Progress; readonly lock?: string }
+  /** Responds to a client's hello on a port: the database could not be opened. */
+  | { readonly kind: 'failed'; readonly owner?: never; readonly client: number; readonly error: OpeningError }
   | Welcome
   | Readonly<
       { owner: number } & (
@@ -148,7 +152,8 @@ export const isClientMessage = oneOf<ClientMessage>(() => ({
 const errorShape = (): Shape => ({ name: string, message: string, status: optional(number) });
 
 export const isOwnerMessage = oneOf<OwnerMessage>(() => ({
-  opening: {},
+  opening: { progress: optional(object({ done: number, total: number })), lock: optional(string) },
+  failed: { client: number, error: object(errorShape()) },
   // The other fields depend on the version.
   welcome: { owner: number, protocol: number },
   status: { status: object(statusShape()) },

@@ -11,7 +11,8 @@ import { type Controls, invokeControl } from '../engine/control.js';
 import { Pending } from '../engine/pending.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
 import type { VersionChangeEvent } from '../persistence/version-change.js';
-import { Presence } from './presence.js';
+import { claimPort } from './opening-server.js';
+import type { Presence } from './presence.js';
 import {
   type ClientMessage,
   isClientMessage,
@@ -73,7 +74,7 @@ export class DatabaseServer {
   constructor(served: Served, port: Port, options: ServerOptions) {
     this.#served = served;
     this.#options = options;
-    this.#presence = options.hasFailover ? undefined : Presence.ofWorker(options.owner);
+    this.#presence = options.hasFailover ? undefined : claimPort(port);
     this.#transport = new PortTransport(
       port,
       (message) => this.#receive(message),
