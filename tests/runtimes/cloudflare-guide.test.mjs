@@ -3,30 +3,27 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connect } from 'snowglobe/cloudflare/client';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { blocksOf, filesOf, page } from '../support/manual.mjs';
 import { startServer } from '../support/server.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
 
-const read = (name) => readFile(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
-const page = await read('cloudflare');
-const blocks = [...page.matchAll(/^```\w+(?: (\S+))?\n([\s\S]*?)^```$/gm)].map(([, file, text]) => [file, text]);
-const files = Object.fromEntries(blocks);
+const guide = await page('cloudflare');
+const files = filesOf(guide);
 
 let app;
 before(async () => {
   app = await cloudflareProject();
   await app.write(files);
-  for (const name of ['archive', 'recovery']) {
-    const [, file, text] = /^ *```ts (\S+)\n([\s\S]*?)^ *```$/m.exec(await read(name));
-    await app.write({ [file]: text });
-  }
+  for (const name of ['adapters', 'recovery']) await app.write(filesOf(await page(name)));
+  await app.write({ 'src/spread.ts': filesOf(await page('spread'))['src/index.ts'] });
 });
 after(() => app.remove());
 
@@ -61,12 +58,21 @@ async function until(condition) {
 }
 
 const scan = async (doc, TableName = 'Orders') => (await doc.scan({ TableName })).Items;
+const client = (endpoint, secretAccessKey, accessKeyId = 'admin') =>
+  new DynamoDB({ endpoint, region: 'eu-west-1', maxAttempts: 1, credentials: { accessKeyId, secretAccessKey } });
+const table = (TableName) => ({
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+});
+const production = () => ({ r2Buckets: ['ARCHIVE'], bindings: { DATA_KEY: randomBytes(32).toString('base64') } });
 const timeout = 120_000;
 
 test("every block is a file, and compiles with Cloudflare's types", async () => {
   assert.deepEqual(
     Object.keys(files),
-    blocks.map(([file]) => file),
+    blocksOf(guide).map(({ file }) => file),
   );
   const compilerOptions = { strict: true, noEmit: true, target: 'ES2022', lib: ['ES2022'], module: 'preserve', types: [] };
   await app.write({
@@ -80,51 +86,47 @@ test('the examples of the archive and of recovery restore a tenant', { timeout }
   await app.write({
     'recovery.js': `import { connect } from 'snowglobe/cloudflare';
       import { recover } from './src/recover';
-      import { orders } from './src/tables';
-      export { Shop } from './src/archived';
+      export { Shop } from './src/production';
       export default {
         async fetch(request, { SHOP }) {
-          await connect(SHOP, 'acme').createTable({ ...orders, TimeToLiveSpecification: undefined });
+          await connect(SHOP, 'acme').documentClient().put({ TableName: 'Orders', Item: { id: '1' } });
           await connect(SHOP, 'acme').flushArchive();
           await recover(SHOP, 'acme', 'copy');
-          return Response.json((await connect(SHOP, 'copy').listTables({})).TableNames);
+          return Response.json((await connect(SHOP, 'copy').documentClient().scan({ TableName: 'Orders' })).Items);
         },
       };`,
   });
-  await withWorker('recovery.js', { r2Buckets: ['ARCHIVE'] }, async ({ origin }) => {
-    assert.equal(await (await fetch(origin)).text(), '["Orders"]');
+  await withWorker('recovery.js', production(), async ({ origin }) => {
+    assert.equal(await (await fetch(origin)).text(), '[{"id":"1"}]');
   });
 });
 
 test('setup: the Worker stores an order, until destroy()', () =>
   withWorker('src/index.ts', {}, async ({ origin, stub }) => {
     const printed = await (await fetch(origin, { method: 'POST' })).text();
-    assert.ok(page.includes(`prints \`${printed}\``), printed);
+    assert.ok(guide.includes(`prints \`${printed}\``), printed);
     await stub().destroy();
     assert.deepEqual(await (await fetch(origin)).json(), []);
   }));
 
-test('errors keep their names', async () => {
-  await app.write({
-    'errors.js': `import { placeOrder } from './src/place-order';
-      export { Shop } from './src/index';
-      export default { fetch: async (_, env) => new Response(await placeOrder(env, 'acme', '1')) };`,
-  });
-  await withWorker('errors.js', {}, async ({ origin }) => {
-    for (const expected of ['placed', 'duplicate']) assert.equal(await (await fetch(origin)).text(), expected);
-  });
-});
+test('errors keep their names', () =>
+  withWorker('src/index.ts', {}, async ({ doc }) => {
+    const put = { TableName: 'Orders', Item: { id: '1' }, ConditionExpression: 'attribute_not_exists(id)' };
+    await doc().put(put);
+    await assert.rejects(doc().put(put), { name: 'ConditionalCheckFailedException' });
+  }));
 
 test('options: the data is readable with its key only', async () => {
   const durableObjectsPersist = await mkdtemp(join(app.project, 'objects-'));
   const [right, wrong] = [0, 1].map(() => ({
     durableObjectsPersist,
-    bindings: { DATA_KEY: randomBytes(32).toString('base64') },
+    ...production(),
+    r2Persist: join(durableObjectsPersist, 'r2'),
     handleRuntimeStdio: (...streams) => streams.map((stream) => stream.resume()),
   }));
-  await withWorker('src/encrypted.ts', right, ({ doc }) => doc().put({ TableName: 'Orders', Item: { id: '1' } }));
-  await withWorker('src/encrypted.ts', wrong, ({ doc }) => assert.rejects(scan(doc()), /key/));
-  await withWorker('src/encrypted.ts', right, async ({ doc }) => assert.deepEqual(await scan(doc()), [{ id: '1' }]));
+  await withWorker('src/production.ts', right, ({ doc }) => doc().put({ TableName: 'Orders', Item: { id: '1' } }));
+  await withWorker('src/production.ts', wrong, ({ doc }) => assert.rejects(scan(doc()), /key/));
+  await withWorker('src/production.ts', right, async ({ doc }) => assert.deepEqual(await scan(doc()), [{ id: '1' }]));
 });
 
 test('the stream handler records each change', { timeout }, () =>
@@ -161,15 +163,19 @@ test('the alarm calls onAlarm()', { timeout }, async () => {
   });
 });
 
-test('the object of docs/storage.md migrates with its data', async () => {
-  const [, code] = /^## Durable Object$[\s\S]*?^```js\n([\s\S]*?)^```$/m.exec(await read('storage'));
-  await app.write({ 'old.js': `${code}export default { fetch: (request, env) => env.SHOP.getByName('acme').fetch(request) }` });
+test('the object of docs/adapters.md migrates with its data, as docs/upgrading.md says', async () => {
+  await app.write({
+    'old.js': `export { Shop } from './adapter';
+      export default { fetch: (request, env) => env.SHOP.getByName('acme').fetch(request) };`,
+    'migrated.js': `import { SnowglobeObject } from 'snowglobe/cloudflare';
+      export class Shop extends SnowglobeObject { options() { return { name: 'shop' } } }`,
+  });
   const options = { durableObjectsPersist: await mkdtemp(join(app.project, 'objects-')) };
-  const Item = { path: '/figs', visits: 1 };
-  await withWorker('old.js', options, async ({ origin }) =>
-    assert.deepEqual(await (await fetch(`${origin}/figs`)).json(), Item),
-  );
-  await withWorker('src/migrated.ts', options, async ({ doc }) => assert.deepEqual(await scan(doc(), 'Visits'), [Item]));
+  await withWorker('old.js', options, async ({ origin }) => {
+    await client(origin, 'any').createTable(table('Orders'));
+    await client(origin, 'any').putItem({ TableName: 'Orders', Item: { id: { S: '1' } } });
+  });
+  await withWorker('migrated.js', options, async ({ doc }) => assert.deepEqual(await scan(doc()), [{ id: '1' }]));
 });
 
 test('testing: with Vitest', async () => {
@@ -189,9 +195,6 @@ describe('the signed endpoint', () => {
     [worker, aws] = await Promise.all([start('src/endpoint.ts', { bindings: secrets }), startServer('--memory')]);
   });
   after(() => Promise.all([worker?.stop(), aws?.stop()]));
-
-  const client = (endpoint, secretAccessKey, accessKeyId = 'admin') =>
-    new DynamoDB({ endpoint, region: 'eu-west-1', maxAttempts: 1, credentials: { accessKeyId, secretAccessKey } });
 
   /** Runs a script of the page for a tenant. A local server stands in for AWS. */
   function run(script, tenant) {
@@ -217,12 +220,6 @@ describe('the signed endpoint', () => {
 
   test('data arrives by copy, and returns by export and import', async () => {
     const source = client(aws.endpoint, 'any');
-    const table = (TableName) => ({
-      TableName,
-      BillingMode: 'PAY_PER_REQUEST',
-      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-      KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-    });
     const items = Array.from({ length: 60 }, (_, at) => ({
       id: { S: String(at + 100) },
       customer: { S: at % 2 ? 'Ada' : 'Zoë' },

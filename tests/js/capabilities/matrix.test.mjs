@@ -31,11 +31,16 @@ const ROWS = {
     { browser: 'in IndexedDB', worker: 'in memory', core: 'except in browsers' },
   ],
   keyChanges: ['[`changeKey()`](encryption.md#key-rotation)'],
-  upgrades: ['[`version`, `upgrade`](schema.md#upgrades)', inStores('may run concurrently')],
+  upgrades: ['[`version`, `upgrade`](schema.md#upgrades)'],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
     '[Stream subscriptions](streams.md)',
-    { browser: 'in every tab', object: 'or `onStream()`', spread: 'use `onStream()`', shared: 'in every instance' },
+    {
+      browser: 'in every tab unless `exclusive`',
+      object: 'or `onStream()`',
+      spread: 'use `onStream()`',
+      shared: 'in every instance unless `exclusive`',
+    },
   ],
   live: ['[Live](live-queries.md) GetItem and Query', { spread: 'with `acceptLive()`', shared: 'polled' }],
   liveScans: ['Live Scan', { shared: 'polled' }],

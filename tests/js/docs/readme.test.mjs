@@ -36,35 +36,8 @@ const SPECIAL = {
       process.exit();`,
     prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
   },
-  'docs/scaling.md: Deno KV': { stops: /Deno is not defined/ },
-  // tests/runtimes has these two with a real bucket.
-  'docs/scaling.md: R2': { last: 'console.log(typeof R2Storage, template.TableName);', prints: ['function Visits'] },
-  'docs/scaling.md: S3': { stops: /Cannot find package 'aws4fetch'/ },
-  'docs/storage.md: Custom storage adapters': { prints: /^true$[\s\S]*^. pass 16\n. fail 0$/m },
-  'docs/storage.md: Storage events': {
-    prints: ['failing disk full', 'InternalServerError', 'saved undefined'],
-  },
-  'docs/storage.md: Durable Object': {
-    last: `const kept = new Map();
-      const storage = {
-        get: async (key) => kept.get(key),
-        put: async (key, value) => void kept.set(key, value),
-        delete: async (key) => kept.delete(key),
-        list: async ({ prefix }) => new Map([...kept].filter(([key]) => key.startsWith(prefix))),
-        transaction: (work) => work(storage),
-      };
-      const shop = new Shop({ storage });
-      console.log((await shop.fetch(new Request('https://shop.example/'))).status);
-      await (await shop.db).createTable({
-        TableName: 'Orders',
-        BillingMode: 'PAY_PER_REQUEST',
-        AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-        KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-      });
-      await (await shop.db).close();
-      console.log(kept.size > 0);`,
-    prints: ['200', 'true'],
-  },
+  'docs/adapters.md: Custom adapters': { prints: /^. pass 16\n. fail 0$/m },
+  'docs/errors.md: Storage events': { prints: ['failing', 'InternalServerError', 'saved'] },
   // The module has been loaded by then, from where the package has it.
   'docs/hosts.md: Bundlers': { last: 'console.log((await db.listTables()).TableNames);', prints: ["[ 'Movie' ]"] },
 };

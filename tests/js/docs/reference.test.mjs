@@ -2,15 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { Snowglobe } from 'snowglobe';
 import { rehearse, shake } from 'snowglobe/testing';
+import { page } from '../../support/manual.mjs';
 import { cli } from '../../support/package.mjs';
 import { load } from '../support/compiled.mjs';
 
-const page = (name) => readFile(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+const root = new URL('../../../', import.meta.url);
+const read = (path) => readFile(new URL(path, root), 'utf8');
 
 /** The cells of a page's rows by the names that their first cells have in backquotes. */
 async function rows(name) {
@@ -151,23 +154,73 @@ test('streams.md has every option of a subscription', async () => {
   await db.close();
 });
 
+for (const [name, file, declaration] of [
+  ['errors', 'base/storage-error.ts', 'type StorageErrorReason ='],
+  ['errors', 'persistence/storage-events.ts', '  state:'],
+  ['health', 'database/status/types.ts', 'readonly code:'],
+]) {
+  test(`${name}.md has a meaning and an action for each value in ${file}`, async () => {
+    const [union] = (await read(`pkg-config/src/${file}`)).split(declaration)[1].split(';');
+    const values = [...union.matchAll(/'(\w+)'/g)].map(([, value]) => value);
+    assert.ok(values.length >= 5, union);
+    const documented = await rows(name);
+    assert.deepEqual(
+      values.filter((value) => documented.get(value)?.filter(Boolean).length !== 2),
+      [],
+    );
+  });
+}
+
 /** The places in a page that a link can lead to, named after its headings as GitHub does. */
 function anchors(text) {
   const headings = [...text.matchAll(/^#+ (.+)$/gm)].map(([, title]) => title.toLowerCase());
   return new Set(headings.map((title) => title.replaceAll(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-')));
 }
 
-test('links from one page to another lead to a heading', async () => {
-  const root = new URL('../../../', import.meta.url);
-  const files = await readdir(new URL('docs', root), { recursive: true });
-  const pages = ['README.md', 'CONTRIBUTING.md', ...files.filter((file) => file.endsWith('.md')).map((file) => `docs/${file}`)];
+async function filesIn(folder, pattern) {
+  const files = await readdir(new URL(folder, root), { recursive: true });
+  return files.filter((file) => pattern.test(file)).map((file) => `${folder}/${file}`);
+}
+
+async function exists(url, anchor) {
+  return existsSync(url) && (anchor === undefined || anchors(await read(url)).has(anchor));
+}
+
+test('links lead to a file and a heading', async () => {
+  const examples = (await readdir(new URL('examples', root))).map((name) => `examples/${name}/README.md`);
+  const pages = [
+    ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md'],
+    ...examples.filter((file) => existsSync(new URL(file, root))),
+    ...(await filesIn('docs', /\.md$/)),
+  ];
   const missing = [];
   for (const from of pages) {
-    const text = await readFile(new URL(from, root), 'utf8');
-    for (const [, file, anchor] of text.matchAll(/\]\(([^)#:]*)#([^)]+)\)/g)) {
-      const to = file === '' ? text : await readFile(new URL(file, new URL(from, root)), 'utf8');
-      if (!anchors(to).has(anchor)) missing.push(`${from}: ${file}#${anchor}`);
+    for (const [link, file, anchor] of (await read(from)).matchAll(/\]\(([^)#:]*)(?:#([^)]+))?\)/g)) {
+      if (!(await exists(new URL(file, new URL(from, root)), anchor))) missing.push(`${from}: ${link}`);
     }
   }
   assert.deepEqual(missing, []);
+});
+
+test('the pages and headings that messages and comments name exist', async () => {
+  const sources = await Promise.all(['src', 'pkg-config/src', 'www/src'].map((folder) => filesIn(folder, /\.(?:rs|tsx?)$/)));
+  const named = [];
+  for (const from of sources.flat()) {
+    const references = (await read(from)).matchAll(/(?:"([\w -]+)\\?" in )?(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g);
+    for (const [text, heading, file, anchor = heading?.toLowerCase().replaceAll(' ', '-')] of references) {
+      assert.ok(await exists(new URL(file, root), anchor), `${from}: ${text}`);
+      named.push(`${file}#${anchor}`);
+    }
+  }
+  assert.ok(named.includes('docs/spread.md#restoring-shards'));
+  // The action of `archiveStopped` names no heading.
+  assert.match(await page('archive'), /start a new archive.+restart: true/);
+});
+
+test('the README lists every page', async () => {
+  const [, index] = (await read('README.md')).split('## Documentation');
+  assert.deepEqual(
+    (await filesIn('docs', /^[\w-]+\.md$/)).filter((file) => !index.includes(`(${file})`)),
+    [],
+  );
 });

@@ -1,0 +1,120 @@
+// The program at the start of each deployment's page, with the packed package on its host. Each gets only the files of that section,
+// so it must be complete.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { delimiter, join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AwsClient } from 'aws4fetch';
+import { inRoot } from '../../scripts/lib/paths.mjs';
+import { findProgram } from '../../scripts/setup/conda.mjs';
+import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { blocksOf, filesOf, firstSection, page } from '../support/manual.mjs';
+import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
+
+const weed = await findProgram('weed');
+const timeout = 240_000;
+
+let app;
+before(async () => {
+  app = await cloudflareProject();
+});
+after(() => app.remove());
+
+const write = (folder, text) =>
+  app.write(Object.fromEntries(Object.entries(filesOf(text)).map(([file, code]) => [join(folder, file), code])));
+
+const shell = (folder, script, env) =>
+  app.shell(`cd ${folder}\n${script}`, {
+    PATH: [app.environment.PATH, inRoot('tests', 'runtimes', 'node_modules', '.bin')].join(delimiter),
+    NODE_OPTIONS: '',
+    DENO_NO_UPDATE_CHECK: '1',
+    DO_NOT_TRACK: '1',
+    ...env,
+  });
+
+/** Runs `wrangler dev` until the test ends, and returns its origin. */
+function wranglerDev(t, folder) {
+  const flags = ['dev', '--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0'];
+  const child = spawn('wrangler', flags, { cwd: join(app.project, folder), env: app.environment, detached: true });
+  const closed = once(child, 'close');
+  t.after(async () => {
+    if (child.exitCode === null) process.kill(-child.pid, 'SIGKILL');
+    await closed;
+  });
+  return new Promise((resolve, reject) => {
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (text) => {
+        output += text;
+        const [, origin] = /Ready on (http:\S+)\s/.exec(output) ?? [];
+        if (origin !== undefined) resolve(origin);
+      });
+    }
+    closed.then(() => reject(new Error(output)), reject);
+  });
+}
+
+const PROGRAMS = {
+  async directory() {
+    assert.equal(await shell('directory', '. ./run.sh'), '1\n2\n3\n');
+  },
+  async cloudflare(t, section) {
+    const printed = await (await fetch(await wranglerDev(t, 'cloudflare'), { method: 'POST' })).text();
+    assert.ok(section.includes(`prints \`${printed}\``), printed);
+  },
+  async spread(t) {
+    const origin = await wranglerDev(t, 'spread');
+    const shards = async () => (await (await fetch(origin)).json()).length;
+    assert.equal(await shards(), 1);
+    while ((await shards()) < 3) await sleep(100);
+  },
+  async 'shared-stores'(_, section) {
+    const [, command] = /`(deno run .+?)`/.exec(section);
+    assert.equal(await shell('shared-stores', `${command}\n${command}`), '1\n2\n');
+  },
+};
+
+test('every deployment has a page that starts with a program', async () => {
+  const names = [...(await page('deployments')).matchAll(/^\|[^|]+\|[^|]*\]\(([\w-]+)\.md\)/gm)].map(([, name]) => name);
+  // Browsers run that of web.md: see tests/support/web-guide.mjs.
+  assert.deepEqual(names, ['web', ...Object.keys(PROGRAMS)]);
+  for (const name of names) {
+    const isProgram = ({ code }) => /^import .+ from 'snowglobe/m.test(code);
+    assert.ok(blocksOf(firstSection(await page(name))).some(isProgram), name);
+  }
+});
+
+for (const [name, run] of Object.entries(PROGRAMS)) {
+  test(`${name}.md: the first program runs`, { timeout }, async (t) => {
+    const section = firstSection(await page(name));
+    await write(name, section);
+    await run(t, section);
+  });
+}
+
+test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
+  await write('r2', await page('shared-stores'));
+  const modules = await bundleWorker(join(app.project, 'r2', 'worker.mjs'), app.project);
+  const miniflare = new Miniflare({ modules, compatibilityDate: '2026-04-26', cf: false, r2Buckets: ['BUCKET'] });
+  t.after(() => miniflare.dispose());
+  for (const visits of [1, 2]) assert.equal(await (await fetch(await miniflare.ready)).json(), visits);
+});
+
+test('shared-stores.md: two processes count in S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
+  await write('s3', await page('shared-stores'));
+  const aws = new AwsClient({ ...CREDENTIALS, retries: 0 });
+  const server = await startS3(weed, (url, init) => aws.fetch(url, init));
+  t.after(server.stop);
+  const env = {
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    AWS_REGION: CREDENTIALS.region,
+    BUCKET_URL: server.url,
+  };
+  assert.equal(await shell('s3', 'node s3.mjs; node s3.mjs', env), '1\n2\n');
+});
