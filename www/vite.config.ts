@@ -1,11 +1,12 @@
 import { fileURLToPath } from 'node:url';
 import preact from '@preact/preset-vite';
 import { defineConfig } from 'vite';
+import { embedded } from './embedded/plugin.js';
 import { offline } from './offline/plugin.js';
 
 export default defineConfig({
   base: './',
-  plugins: [preact(), offline()],
+  plugins: [preact(), offline(), embedded()],
   resolve: {
     alias: { snowglobe: fileURLToPath(new URL('../pkg/dist/entries/browser.js', import.meta.url)) },
   },

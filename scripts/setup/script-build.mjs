@@ -21,6 +21,7 @@ const ENTRIES = [
 const BUNDLES = {
   'index.js': 'index.js',
   'cli.js': 'cli/main.js',
+  'console.js': 'console/console.js',
   'testing.js': 'testing/testing.js',
   'react.js': 'react/react.js',
   'live.js': 'live/live.js',
@@ -41,7 +42,7 @@ const CHUNKS = {
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
 /** The entries whose declarations package.json names. */
-const DECLARED = ['testing.js', 'react.js', 'live.js'];
+const DECLARED = ['console.js', 'testing.js', 'react.js', 'live.js'];
 
 /** Compiles the TypeScript sources. The folder is complete: its modules run as the package's do, one by one. */
 async function compile() {
@@ -130,7 +131,7 @@ export const bundleOptions = (source, dist, name) => ({
   input: join(compiled, source),
   makeAbsoluteExternalsRelative: false,
   // The command and the test tools use the package as others do; what they take of its modules themselves has no state.
-  external: (id) => id.startsWith('node:') || ['snowglobe', 'react'].includes(id),
+  external: (id) => id.startsWith('node:') || ['snowglobe', 'react', '../console/embedded.js'].includes(id),
   platform: 'neutral',
   // For packages without `exports`.
   resolve: { mainFields: ['module'] },

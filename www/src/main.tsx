@@ -7,7 +7,9 @@ import { App } from './app.js';
 import './state/follow.js';
 import { start } from './state/connection.js';
 import { prepareOffline } from './state/offline.js';
+import { startProxy } from './state/proxy-connection.js';
 
+if (document.querySelector('meta[name="snowglobe-proxy"]')) startProxy();
+else void start().then(prepareOffline);
 const root = document.getElementById('app');
 if (root) render(<App />, root);
-void start().then(prepareOffline);

@@ -27,12 +27,19 @@ const recentActivity = {
 /** A page chooses a query by name. It cannot send one of its own. */
 const QUERIES = new Map(Object.entries({ open: tasksIn('open'), done: tasksIn('done'), activity: recentActivity }));
 
+/** The secret of the access key `admin`. Without it, boards have no DynamoDB endpoint. */
+export const adminSecret = (env: Env & { ADMIN_SECRET?: string }) => env.ADMIN_SECRET;
+
 export class Board extends SnowglobeObject<Env> {
   static template = { Tables: [tasks, activity] };
 
-  /** Each board can be restored from the bucket, to any second of the last 35 days. */
   options() {
-    return { archive: { storage: new R2Storage(this.env.ARCHIVE) } };
+    return {
+      // Each board can be restored from the bucket, to any second of the last 35 days.
+      archive: { storage: new R2Storage(this.env.ARCHIVE) },
+      // Without a secret, no signature matches.
+      credentials: { admin: adminSecret(this.env) || crypto.randomUUID() },
+    };
   }
 
   fetch(request: Request): Response {

@@ -1,21 +1,28 @@
 // The HTTP API. Each board is a tenant with a database of its own, so no key or query names a board.
 import type { DocumentClient } from 'snowglobe';
 import { connect, type ObjectConnection } from 'snowglobe/cloudflare';
+import { adminSecret } from './board';
 import type { Task } from './schema';
 
 export { Board } from './board';
 
 const UUID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
 const ROUTE = new RegExp(`^/boards/(${UUID})/(?:(live|status|tasks)|tasks/(${UUID}))$`);
+const ADMIN_ROUTE = new RegExp(`^/admin/(${UUID})(?:/|$)`);
 const TITLE_LENGTH_MAX = 200;
 
 const reject = (status: number, message: string) => new Response(message, { status });
 
 export default {
   async fetch(request, env) {
-    // The only place that selects a tenant. A board's random id is its credential: anybody with the link can edit it, or create a board.
+    const { pathname } = new URL(request.url);
+    // A DynamoDB endpoint for the console and the AWS CLI. The board verifies each request's signature.
+    const [, administered] = ADMIN_ROUTE.exec(pathname) ?? [];
+    if (administered !== undefined && adminSecret(env)) return connect(env.BOARD, administered).fetch(request);
+
+    // A board's random id is its credential: anybody with the link can edit it, or create a board.
     // With user accounts, take the id from the session instead.
-    const [, board, resource = 'task', id] = ROUTE.exec(new URL(request.url).pathname) ?? [];
+    const [, board, resource = 'task', id] = ROUTE.exec(pathname) ?? [];
     if (board === undefined) return reject(404, 'Not found');
     const database = connect(env.BOARD, board);
     const doc = database.documentClient();

@@ -18,6 +18,14 @@ export class ServiceError extends Error {
   }
 }
 
+/** Errors that other credentials would end. */
+export const SIGNATURE_ERRORS = [
+  'MissingAuthenticationTokenException',
+  'IncompleteSignatureException',
+  'InvalidSignatureException',
+  'UnrecognizedClientException',
+];
+
 /** True for a refusal of one of these names. */
 export function isRefusal(error: unknown, ...names: readonly string[]): error is ServiceError {
   return error instanceof ServiceError && names.includes(error.name);

@@ -17,8 +17,16 @@ export function headersOf(operation: string): Record<string, string> {
   };
 }
 
+function parseBody(text: string, status: number): Document {
+  try {
+    return text === '' && status === 200 ? {} : (JSON.parse(text) as Document);
+  } catch {
+    throw new Error(`The response is not DynamoDB JSON (HTTP ${status}): ${text.slice(0, 200)}`);
+  }
+}
+
 export function answer(text: string, status: number): Document {
-  const body = text === '' ? {} : (JSON.parse(text) as Document);
+  const body = parseBody(text, status);
   if (status === 200) return body;
   const type = String(body['__type'] ?? 'UnknownError');
   throw new ServiceError(type.slice(type.lastIndexOf('#') + 1), String(body['message'] ?? body['Message'] ?? ''));

@@ -25,3 +25,5 @@ export const ALL_FEATURES = {
 };
 
 export type Features = Readonly<typeof ALL_FEATURES>;
+
+export const NO_FEATURES = Object.fromEntries(Object.keys(ALL_FEATURES).map((name) => [name, false])) as Features;

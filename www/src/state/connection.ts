@@ -15,6 +15,18 @@ export const unavailable = signal<string | undefined>(undefined);
 /** Set where the endpoint asks for keys: why it refused the ones that it was given, nothing if it was given none. */
 export const keysWanted = signal<string | undefined>(undefined);
 
+/** Why the target of `snowglobe/console` or `snowglobe console` cannot be shown. */
+export interface Failure {
+  readonly title: string;
+  readonly cause?: string;
+  readonly advice?: string;
+  readonly retry?: () => Promise<void>;
+}
+export const failure = signal<Failure | undefined>(undefined);
+/** False if the console was opened for one target. */
+export const hasChoice = signal(false);
+export type Choice = 'endpoint' | 'browser';
+
 const CHOICE = 'snowglobe-console-backend';
 const KEYS = 'snowglobe-console-keys';
 let browserRegion: Promise<BrowserBackend> | undefined;
@@ -23,6 +35,7 @@ let choices = 0;
 
 /** Connects to what was chosen last; at first to the endpoint that served the page, if there is one. */
 export async function start(): Promise<void> {
+  hasChoice.value = true;
   hasEndpoint.value = await new EndpointBackend(location.origin).isThere();
   // Somebody may have chosen meanwhile.
   if (choices > 0) return;
@@ -30,7 +43,7 @@ export async function start(): Promise<void> {
 }
 
 /** Switches to the endpoint or to the region in this browser. If that one is not open yet, `isInMemory` opens it in memory. */
-export async function connect(kind: Backend['kind'], isInMemory = false): Promise<void> {
+export async function connect(kind: Choice, isInMemory = false): Promise<void> {
   choices += 1;
   const choice = choices;
   try {
@@ -43,7 +56,7 @@ export async function connect(kind: Backend['kind'], isInMemory = false): Promis
   }
 }
 
-function enter(kind: Backend['kind'], next: Backend | undefined, problem?: string): void {
+function enter(kind: Choice, next: Backend | undefined, problem?: string): void {
   remember(CHOICE, kind);
   keysWanted.value = undefined;
   unavailable.value = problem;
@@ -65,19 +78,15 @@ let given: Keys | undefined;
 /** Signs all further requests of this tab to the endpoint. */
 export async function signWith(keys: Keys): Promise<void> {
   given = keys;
-  try {
-    sessionStorage.setItem(KEYS, JSON.stringify(keys));
-  } catch {
-    // Then the page asks for them again after a reload.
-  }
+  remember(KEYS, JSON.stringify(keys), 'sessionStorage');
   await connect('endpoint');
 }
 
 export function storedKeys(): Keys | undefined {
   if (given !== undefined) return given;
   try {
-    const text = sessionStorage.getItem(KEYS);
-    return text === null ? undefined : (JSON.parse(text) as Keys);
+    const text = recall(KEYS, 'sessionStorage');
+    return text === undefined ? undefined : (JSON.parse(text) as Keys);
   } catch {
     return undefined;
   }

@@ -1,12 +1,14 @@
 // Keeps the list of tables true, whoever changes them: this page, an application, or an endpoint that was started anew.
-import { effect, untracked } from '@preact/signals';
+import { computed, effect, signal, untracked } from '@preact/signals';
 import type { PartitionDescription } from '../backend/cluster.js';
 import { backend } from './connection.js';
 import { tell } from './notices.js';
 import { frame, silence } from './region.js';
-import { readTable, readTables, tables } from './tables.js';
+import { readChangedTables, readTable, readTables, tables } from './tables.js';
+import { repeatWhileVisible } from './visibility.js';
 
 const PAUSE_MS = 500;
+const TRANSITION_POLL_MS = 3_000;
 
 /** How much was written to each table when it was last described. */
 let described: ReadonlyMap<string, number> = new Map();
@@ -17,6 +19,28 @@ let wasAway = false;
 effect(() => {
   if (silence.value !== undefined) wasAway = true;
   else if (frame.value !== undefined && (tables.value !== undefined || wasAway)) untracked(() => void catchUp());
+});
+
+/** Counts the polls of a database that does not report its writes. Any item may have changed between two of them. */
+export const polls = signal(0);
+
+export async function pollTables(): Promise<void> {
+  await readChangedTables();
+  polls.value += 1;
+}
+
+const TRANSITIONS: readonly unknown[] = ['CREATING', 'UPDATING', 'DELETING'];
+const isInTransition = computed(() =>
+  tables.value?.some(({ TableStatus, GlobalSecondaryIndexes = [] }) =>
+    [TableStatus, ...GlobalSecondaryIndexes.map(({ IndexStatus }) => IndexStatus)].some((status) =>
+      TRANSITIONS.includes(status),
+    ),
+  ),
+);
+
+// A remote target may bill requests, so it is polled only until its tables and indexes are active.
+effect(() => {
+  if (backend.value?.kind === 'proxy' && isInTransition.value) return repeatWhileVisible(TRANSITION_POLL_MS, readChangedTables);
 });
 
 /** Reads what has changed, and goes on as long as there is more: once in half a second, however much is written. */

@@ -45,8 +45,8 @@ effect(() => {
   const { writes, reads } = load.value;
   if (region === undefined || !isSnowy.value || writes + reads === 0) return;
   const streams = {
-    writes: { slots: SLOTS[region.kind].writes, due: 0, underWay: 0 },
-    reads: { slots: SLOTS[region.kind].reads, due: 0, underWay: 0 },
+    writes: { slots: SLOTS[region.endpoint ? 'endpoint' : 'browser'].writes, due: 0, underWay: 0 },
+    reads: { slots: SLOTS[region.endpoint ? 'endpoint' : 'browser'].reads, due: 0, underWay: 0 },
   };
   let last = performance.now();
   const timer = setInterval(() => {

@@ -1,16 +1,23 @@
 // What the console remembers between visits. A browser may refuse to keep anything for a page: then it forgets.
+import { isEmbedded } from './host.js';
 
-export function remember(key: string, text: string): void {
+type Area = 'localStorage' | 'sessionStorage';
+
+/** Stands in for the storage in an application's page. */
+const unsaved = new Map<string, string>();
+
+export function remember(key: string, text: string, area: Area = 'localStorage'): void {
   try {
-    localStorage.setItem(key, text);
+    if (isEmbedded) unsaved.set(key, text);
+    else globalThis[area].setItem(key, text);
   } catch {
     // The page works without it.
   }
 }
 
-export function recall(key: string): string | undefined {
+export function recall(key: string, area: Area = 'localStorage'): string | undefined {
   try {
-    return localStorage.getItem(key) ?? undefined;
+    return isEmbedded ? unsaved.get(key) : (globalThis[area].getItem(key) ?? undefined);
   } catch {
     return undefined;
   }

@@ -4,6 +4,7 @@ import type { Backend } from '../backend/backend.js';
 import type { ClusterStorage, ClusterView } from '../backend/cluster.js';
 import { backend } from './connection.js';
 import { type Frame, History } from './history.js';
+import { isHidden } from './visibility.js';
 
 /** The region as it is now; undefined until it has told. */
 export const frame = signal<Frame | undefined>(undefined);
@@ -17,11 +18,6 @@ export const mayControl = signal(false);
 export const storage = signal<ClusterStorage | undefined>(undefined);
 /** Why nothing is heard of the region. */
 export const silence = signal<string | undefined>(undefined);
-
-const isHidden = signal(document.hidden);
-document.addEventListener('visibilitychange', () => {
-  isHidden.value = document.hidden;
-});
 
 /** Nobody reads numbers that change faster. */
 const READ_MS = 250;

@@ -1,9 +1,10 @@
 // The console's requests to DynamoDB, and what they consume.
 import { signal } from '@preact/signals';
-import { type Document, isRefusal } from '../backend/backend.js';
-import { backend, keysWanted, storedKeys } from './connection.js';
+import { type Document, isRefusal, SIGNATURE_ERRORS } from '../backend/backend.js';
+import { backend, failure, keysWanted, storedKeys } from './connection.js';
 import { sentenceOf, tell } from './notices.js';
 import { once } from './once.js';
+import { proxyFailure } from './proxy-connection.js';
 
 /** Capacity units that this page has consumed, by table. */
 export const consumed = signal<ReadonlyMap<string, number>>(new Map());
@@ -20,14 +21,6 @@ const METERED = new Set([
   'ExecuteStatement',
 ]);
 
-/** Refusals that other keys would end. */
-const UNSIGNED_REFUSALS = [
-  'MissingAuthenticationTokenException',
-  'IncompleteSignatureException',
-  'InvalidSignatureException',
-  'UnrecognizedClientException',
-];
-
 /**
  * Calls an operation. What takes several calls names the region, because another may be chosen meanwhile. While none is open yet, the call waits
  * for it.
@@ -40,7 +33,9 @@ export async function call(operation: string, input: Document, chosen = backend.
     if (region === backend.value) addUp([output['ConsumedCapacity'] ?? []].flat() as ConsumedCapacity[]);
     return output;
   } catch (error) {
-    if (region === backend.value && isRefusal(error, ...UNSIGNED_REFUSALS)) {
+    if (region !== backend.value) throw error;
+    if (region.kind === 'proxy') failure.value ??= proxyFailure(error);
+    else if (region.kind === 'endpoint' && isRefusal(error, ...SIGNATURE_ERRORS)) {
       // After its first line the service tells what it has computed, for those who write clients.
       const [reason = ''] = error.message.split('\n');
       keysWanted.value = storedKeys() === undefined ? '' : reason;

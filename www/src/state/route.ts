@@ -1,5 +1,6 @@
 // Where a person is in the console. It stands behind the `#` of the address, so that it can be sent to somebody else.
 import { signal } from '@preact/signals';
+import { isEmbedded } from './host.js';
 
 /** What a view has in its address, such as `{ q: 'year = 1999' }`. */
 export type Query = Readonly<Record<string, string | undefined>>;
@@ -10,13 +11,33 @@ export interface Route {
   readonly query: Query;
 }
 
+/** Stands in for the URL's fragment in an application's page, because an iframe's navigations would enter the page's history. */
+let embeddedHash = '';
+
 export const route = signal<Route>(read());
 addEventListener('hashchange', () => {
   route.value = read();
 });
 
+if (isEmbedded) {
+  addEventListener('click', (event) => {
+    const hash = (event.target as Element).closest('a[href^="#"]')?.getAttribute('href');
+    if (!hash || event.defaultPrevented) return;
+    event.preventDefault();
+    navigate(hash, 'push');
+  });
+}
+
+function navigate(hash: string, mode: 'push' | 'replace'): void {
+  if (isEmbedded) embeddedHash = hash;
+  else if (mode === 'push') location.hash = hash;
+  else history.replaceState(null, '', hash);
+  // The browser tells of the new address later: until then, what is typed would belong to the old one.
+  route.value = read();
+}
+
 function read(): Route {
-  const [path = '', query = ''] = location.hash.replace(/^#\/?/, '').split('?');
+  const [path = '', query = ''] = (isEmbedded ? embeddedHash : location.hash).replace(/^#\/?/, '').split('?');
   return { path: path.split('/').map(decoded), query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
@@ -38,9 +59,12 @@ export function address(path: readonly string[], query: Query = {}): string {
 
 /** Goes to another view. The way back leads to this one. */
 export function go(path: readonly string[], query: Query = {}): void {
-  location.hash = address(path, query);
-  // The browser tells of the new address later: until then, what is typed would belong to the old one.
-  route.value = read();
+  navigate(address(path, query), 'push');
+}
+
+/** Goes to another view, which replaces this one in the history. */
+export function redirect(path: readonly string[], query: Query = {}): void {
+  navigate(address(path, query), 'replace');
 }
 
 /** Returns what leads on from the view that is shown now. It leads nowhere if somebody has gone to another view meanwhile. */
@@ -56,7 +80,5 @@ export function onward(): typeof go {
 export function note(query: Query): void {
   // Somebody may have followed a link that the browser has not told of yet.
   const { path, query: before } = read();
-  const next = { path, query: { ...before, ...query } };
-  history.replaceState(null, '', address(next.path, next.query));
-  route.value = next;
+  redirect(path, { ...before, ...query });
 }

@@ -56,6 +56,20 @@ async function readAll(): Promise<void> {
   if (reading !== readings) await latest;
 }
 
+/** Like `readTables()`, but an unchanged description keeps its identity, so that the views that depend on it do not reload. */
+export async function readChangedTables(): Promise<void> {
+  const [region, before] = [backend.value, tables.value];
+  const found = await describeTables(region).catch(() => undefined);
+  const isEqual = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
+  if (found === undefined || region !== backend.value || before !== tables.value) return;
+  tablesProblem.value = undefined;
+  if (isEqual(found, before)) return;
+  tables.value = found.map((table) => {
+    const known = tableNamed(table.TableName);
+    return known !== undefined && isEqual(known, table) ? known : table;
+  });
+}
+
 /** Reads one table anew, such as the number of its items. */
 export async function readTable(name: string): Promise<void> {
   const region = backend.value;

@@ -1,18 +1,34 @@
 // What stands between a person and the region: another tab that has it, or keys that it asks for.
 import { useState } from 'preact/hooks';
 import { Field } from '../../parts/field.js';
-import { connect, keysWanted, signWith, storedKeys, unavailable } from '../../state/connection.js';
+import { connect, type Failure, failure, keysWanted, signWith, storedKeys, unavailable } from '../../state/connection.js';
 import './obstacle.css';
 
 /** True if the region cannot be shown yet. */
 export function hasObstacle(): boolean {
-  return unavailable.value !== undefined || keysWanted.value !== undefined;
+  return failure.value !== undefined || unavailable.value !== undefined || keysWanted.value !== undefined;
 }
 
 /** Says what stands in the way, and how to go on. */
 export function Obstacle() {
+  if (failure.value !== undefined) return <Failed {...failure.value} />;
   if (unavailable.value !== undefined) return <Unavailable reason={unavailable.value} />;
   return <KeysForm reason={keysWanted.value ?? ''} />;
+}
+
+function Failed({ title, cause, advice, retry }: Failure) {
+  return (
+    <section class="obstacle" role="alert">
+      <h1>{title}</h1>
+      {cause && <p class="problem">{cause}</p>}
+      {advice && <p>{advice}</p>}
+      {retry && (
+        <button type="button" class="main" onClick={() => void retry()}>
+          Retry
+        </button>
+      )}
+    </section>
+  );
 }
 
 function Unavailable({ reason }: { reason: string }) {

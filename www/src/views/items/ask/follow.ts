@@ -1,7 +1,10 @@
 // Keeps the grid current while applications write to the table.
 import { effect, signal, untracked } from '@preact/signals';
+import { backend } from '../../../state/connection.js';
+import { polls } from '../../../state/follow.js';
 import { recall, remember } from '../../../state/memory.js';
 import { frame } from '../../../state/region.js';
+import { tableNamed } from '../../../state/tables.js';
 import type { Answer } from './answer.js';
 
 const KEY = 'snowglobe.auto-refresh';
@@ -14,6 +17,8 @@ effect(() => remember(KEY, isAutoRefreshing.value ? 'on' : 'off'));
 
 /** A number that changes with every write to a table or its indexes; undefined until the region has reported. */
 export function versionOf(name: string): number | undefined {
+  // A polled database has no such number. Its size changes with most writes, and each poll refreshes the grid for the others.
+  if (backend.value?.kind === 'page' && !backend.value.features.cluster) return tableNamed(name)?.TableSizeBytes;
   const partitions = frame.value?.partitions.filter(({ table }) => table === name);
   return partitions?.reduce((sum, { replicas }) => sum + Math.max(0, ...replicas.map(({ committed }) => committed)), 0);
 }
@@ -25,8 +30,10 @@ export function versionOf(name: string): number | undefined {
 export function followWrites(answer: Answer, table: string, since: number | undefined): () => void {
   const isBusy = signal(false);
   let seen = since;
+  let seenPoll = polls.peek();
   const refresh = async (version: number) => {
     isBusy.value = true;
+    seenPoll = polls.peek();
     const started = performance.now();
     const outcome = await answer.refresh();
     if (outcome !== 'overtaken') {
@@ -39,9 +46,10 @@ export function followWrites(answer: Answer, table: string, since: number | unde
   return effect(() => {
     const version = versionOf(table);
     const state = answer.reading.state.value;
-    if (version === undefined || version === seen || isBusy.value || state === 'reading' || state === 'refused') return;
+    const isCurrent = polls.value === seenPoll && version === seen;
+    if (version === undefined || isCurrent || isBusy.value || state === 'reading' || state === 'refused') return;
     if (isAutoRefreshing.value && untracked(() => answer.canRefresh)) untracked(() => void refresh(version));
     else if (seen === undefined) seen = version;
-    else answer.isStale.value = true;
+    else if (version !== seen) answer.isStale.value = true;
   });
 }

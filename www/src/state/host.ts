@@ -1,0 +1,4 @@
+// Where the console runs.
+
+/** True in the panel of `snowglobe/console`, where the URL, the history and the storage belong to the application. */
+export const isEmbedded = import.meta.env.MODE === 'embedded';
