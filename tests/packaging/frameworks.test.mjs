@@ -102,6 +102,22 @@ inEachBrowser('reactive state', (browser) => {
   });
 
   for (const [name, source] of Object.entries(FRAMEWORKS)) {
+    browser.test(`${name}: a connection may be reactive`, async (t) => {
+      const tab = await browser.open((await serveSite(t, { '/framework.js': await bundle(source) })).address);
+      await tab.evaluate(open, 'lazy');
+      const seen = await tab.evaluate(async (table) => {
+        const { port1, port2 } = new MessageChannel();
+        state.db.serve(port1);
+        state.remote = (await import('/dist/connect.js')).connect(port2);
+        state.doc = state.remote.documentClient();
+        await state.remote.createTable(table);
+        state.result = await state.doc.scan({ TableName: 'App' });
+        await state.remote.close();
+        return [state.result.Count, state.result.$metadata.requestId.length];
+      }, APP);
+      assert.deepEqual(seen, [0, 52]);
+    });
+
     browser.test(`${name}: the package's objects and requests may be reactive`, async (t) => {
       const site = await serveSite(t, { '/framework.js': await bundle(source) });
       const owner = await browser.open(site.address);

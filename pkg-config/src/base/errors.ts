@@ -290,7 +290,7 @@ export class EngineFailedError extends Error {
   }
 }
 
-/** The wasm module could not be found, downloaded or compiled. The next attempt to open a database retries loading it. */
+/** The wasm module or a worker's script could not be found, downloaded or compiled. The next attempt to open a database retries loading it. */
 export class ModuleLoadError extends Error {
   override readonly name = 'ModuleLoadError';
   readonly code = 'ModuleLoadError';

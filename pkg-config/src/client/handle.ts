@@ -97,7 +97,7 @@ export class Handle<Database extends HandleTarget> {
   }
 
   clientConfig(): SdkClientConfig {
-    const { region = 'local-1', credentials } = this.identity();
+    const { region = 'local-1', credentials } = this.identity() ?? {};
     return sdkClientConfig({ region, credentials }, this.requestHandler());
   }
 

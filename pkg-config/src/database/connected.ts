@@ -37,9 +37,8 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
   const open = async (signal: AbortSignal): Promise<Opened<HandleTarget>> => {
     const target = typeof port === 'function' ? await port() : port;
     const worker = target === port ? undefined : (target as { terminate?(): unknown } | undefined);
-    const connection = await openConnection(target, { clock: 'real', seed: randomId() } as never, options).catch(
+    const connection = await openConnection(target, { clock: 'real', seed: randomId() }, options, signal).catch(
       async (error) => {
-        void signal;
         await worker?.terminate?.();
         throw error;
       },

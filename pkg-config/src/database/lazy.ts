@@ -143,10 +143,12 @@ export class LazyDatabase extends Handle<Snowglobe> {
   }
 
   serve(port: Port): () => void {
-    return this.channel.observe(
-      ({ db }) => db.serve(port),
-      () => void this.statics,
-    );
+    return this.channel.opened?.db.serve(port) ?? this.statics.serve(this.ready() as never, port);
+  }
+
+  override ready(): Promise<this> {
+    this.channel.onQueue?.();
+    return super.ready();
   }
 
   httpEndpoint(): object {

@@ -1,7 +1,7 @@
 // A backend that outlives its sessions. Requests are encoded into a buffer of its own, so that they can be queued, sent and retried. Live
 // queries, watchers and counters continue when the session changes. A subclass decides where work goes while there is no session.
 
-import { isVirtual, makeClock } from '../base/clock.js';
+import { type Clock, isVirtual, makeClock } from '../base/clock.js';
 import { hasEngine, isCore } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
@@ -52,6 +52,9 @@ export interface LiveQuery {
   close: (() => void) | undefined;
 }
 
+/** A backend that never has an engine schedules nothing. */
+const CLIENT_CLOCK = { now: () => Date.now(), callersNow: () => Date.now(), retain: () => () => {} } as Clock;
+
 export abstract class SwitchingBackend extends Backend {
   recordCount = 0;
   eventCount = 0;
@@ -69,9 +72,9 @@ export abstract class SwitchingBackend extends Backend {
 
   constructor({ clock, seed }: Pick<Settings, 'clock' | 'seed'>) {
     const buffer = new RequestBuffer();
-    super(buffer.window, makeClock(clock, 0), { seed, sequence: 0 });
+    super(buffer.window, hasEngine ? makeClock(clock, 0) : CLIENT_CLOCK, { seed, sequence: 0 });
     this.#buffer = buffer;
-    this.#isVirtual = isVirtual(clock);
+    this.#isVirtual = hasEngine && isVirtual(clock);
   }
 
   /** Runs a task on a session, or queues or sends it. */
@@ -96,7 +99,8 @@ export abstract class SwitchingBackend extends Backend {
 
   /** Continues on an engine in this thread. The caller reopens the live queries. */
   protected attach(engine: Engine, module: EngineModule, persistence: SessionPersistence): Session {
-    if (!hasEngine) throw new Error('unreachable');
+    // Keeps `Session` out of that bundle.
+    if (!hasEngine) throw new Error('snowglobe/connect has no engine');
     // A virtual clock has stood still here while the database ran elsewhere.
     if (this.#isVirtual) this.clock.advanceTo(engine.now());
     const session = new Session(engine, module, this.clock, this.ids, persistence);

@@ -1,5 +1,6 @@
 // `Snowglobe.connect()`: a database that is served through a port, by a worker or to one. There is no failover.
 import { deferred } from '../base/deferred.js';
+import { ModuleLoadError } from '../base/errors.js';
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import type { ProgressHandler } from '../options/options.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
@@ -94,7 +95,8 @@ export async function connect(
     }
   };
   const ignoreErrors = onWorkerError(port, (cause) => {
-    reject(new Error(`The worker failed before it served a database: ${cause.message}`, { cause }));
+    const message = `The worker failed before it served a database: ${cause.message}`;
+    reject(cause instanceof ModuleLoadError ? new ModuleLoadError(message, cause) : new Error(message, { cause }));
   });
   const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
   const timer = timeoutMs > TIMER_MS_MAX ? undefined : hostTimeout(() => fail(timedOut), timeoutMs);

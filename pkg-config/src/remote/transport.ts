@@ -1,4 +1,5 @@
 // Carries messages through a port: a BroadcastChannel, a MessagePort, a worker, or the global scope inside one.
+import { ModuleLoadError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 
 /** A MessagePort, a worker, the global scope inside a worker, or `parentPort` of Node. */
@@ -42,7 +43,7 @@ export function onWorkerError(port: Port, failed: (error: Error) => void): () =>
   const web = port as Partial<WebPort>;
   if (web.addEventListener !== undefined) {
     const listener = (event: { message?: string }): void => {
-      failed(new Error(event.message ?? 'its script could not be loaded'));
+      failed(event.message ? new Error(event.message) : new ModuleLoadError('its script could not be loaded'));
     };
     web.addEventListener('error', listener);
     return () => web.removeEventListener!('error', listener);

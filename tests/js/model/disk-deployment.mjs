@@ -52,7 +52,11 @@ export class DiskDeployment extends Deployment {
     const connection = this.disk.connect(instance.name);
     this.#connections.set(instance, connection);
     const all = { ...options, storage: this.adapterOf(connection) };
-    return this.world.has.regions ? Snowglobe.openRegions(regions, all) : Snowglobe.open({ ...all, region });
+    return this.world.has.regions ? Snowglobe.openRegions(regions, all) : this.openDatabase({ ...all, region }, instance);
+  }
+
+  openDatabase(options, _instance) {
+    return this.constructor.entry.Snowglobe.open(options);
   }
 
   /** Without `getRange`, concurrent requests mostly share the read of one part. */

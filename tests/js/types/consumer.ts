@@ -19,6 +19,7 @@ import {
   type StreamEvent,
   TransactionCanceledException,
 } from 'snowglobe';
+import { connect, type Port as WorkerPort } from 'snowglobe/connect';
 import {
   type RehearsalPlan,
   type RehearsalReport,
@@ -203,4 +204,17 @@ export async function shaken(from: Snowglobe): Promise<readonly ShakeEvent[]> {
     if (error instanceof ShakeError) return error.plan;
   }
   return [];
+}
+
+export async function handles(start: () => WorkerPort): Promise<Snowglobe> {
+  await using remote = await connect(start, { timeoutMs: 1_000 }).ready();
+  const notes = remote.documentClient<{ Note: { Item: { id: string }; Key: 'id' } }>();
+  await notes.get({ TableName: 'Note', Key: { id: 'a' } });
+  // @ts-expect-error: there is no such table.
+  await notes.get({ TableName: 'Nope', Key: { id: 'a' } });
+  // @ts-expect-error: it has no engine.
+  await remote.fork();
+  const db = Snowglobe.lazy({ name: 'notes' });
+  Snowglobe.serve(db, start());
+  return db;
 }

@@ -1,0 +1,43 @@
+// Handles of `Snowglobe.lazy()`. With `queues`, the workload starts while the database is still opening.
+
+import { DiskDeployment } from '../disk-deployment.mjs';
+
+export default class Lazy extends DiskDeployment {
+  static seeds = 12;
+  /** `db.cluster` is synchronous, and needs an open database. */
+  static capabilities = DiskDeployment.capabilities.filter((name) => name !== 'regions' && name !== 'cluster');
+  static features = { ...super.features, queues: 0.8 };
+  static scenarioCoverage = ['queued requests'];
+
+  #opening = new Map();
+
+  constructor(world) {
+    super(world, { hasLock: true });
+  }
+
+  openDatabase(options, instance) {
+    const db = this.constructor.entry.Snowglobe.lazy(options);
+    // The model takes an upgrade for complete when the opening has resolved.
+    if (!this.world.has.queues || this.world.has.upgrades) return db.ready();
+    const opening = db.ready().catch((error) => {
+      if (!instance.isAlive || instance.isClosing) return;
+      if (!instance.isDisturbed) this.world.report(`the opening failed with ${error.name}: ${error.message}`, error);
+      instance.needsReopening = true;
+    });
+    this.#opening.set(
+      instance,
+      opening.then(() => this.#opening.delete(instance)),
+    );
+    return db;
+  }
+
+  send(instance, call) {
+    if (this.#opening.has(instance)) this.world.count('queued requests');
+    return call();
+  }
+
+  async heal() {
+    await super.heal();
+    await Promise.all(this.#opening.values());
+  }
+}

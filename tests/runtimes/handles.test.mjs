@@ -1,0 +1,130 @@
+// `Snowglobe.lazy()` and `snowglobe/connect` in every browser, and in the global scope of a Cloudflare Worker.
+
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { inEachBrowser, PAGE } from '../support/browsers.mjs';
+import { attribute, key } from '../support/definitions.mjs';
+import { packageRoot } from '../support/package.mjs';
+import { packedProject } from '../support/packed.mjs';
+import { servePages } from '../support/page-server.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
+
+const template = {
+  TableName: 'Note',
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [attribute('id')],
+  KeySchema: [key('id')],
+};
+const CORE = "import { Snowglobe } from '/dist/core/entries/browser.js';";
+const OPTIONS = JSON.stringify({ template, version: 1, durability: 'relaxed' });
+const WASM = '/dist/core/snowglobe_core_bg.wasm';
+
+const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
+const PAGES = {
+  '/': PAGE,
+  '/worker.js': script(`${CORE} Snowglobe.serve(Snowglobe.open(${OPTIONS}), globalThis);`),
+  '/lazy.js': script(`${CORE} globalThis.create = () => Snowglobe.lazy(${OPTIONS});`),
+  '/connect.js': script(`import { connect } from '/dist/connect.js';
+    globalThis.create = () => connect(() => new Worker('/worker.js', { type: 'module' }));`),
+};
+
+/** Runs in a page. */
+async function load(module) {
+  await import(module);
+  globalThis.db = create();
+  globalThis.put = (id) =>
+    db
+      .documentClient()
+      .put({ TableName: 'Note', Item: { id } })
+      .then(
+        () => 'stored',
+        ({ name }) => name,
+      );
+  globalThis.count = () =>
+    new Promise((resolve, reject) => db.live({ TableName: 'Note' }, ({ Count }) => resolve(Count), reject));
+}
+
+inEachBrowser('handles', (browser) => {
+  async function open(t, module, pages = PAGES) {
+    const site = await servePages(packageRoot, pages);
+    t.after(() => site.stop());
+    const tab = await browser.open(site.address);
+    await tab.evaluate(load, module);
+    return tab;
+  }
+
+  for (const [module, file] of [
+    ['/lazy.js', WASM],
+    ['/connect.js', WASM],
+    ['/connect.js', '/worker.js'],
+  ]) {
+    browser.test(`${module} recovers from a failed download of ${file}`, async (t) => {
+      const pages = { ...PAGES, [file]: { body: 'Offline', headers: { 'cache-control': 'no-store' } } };
+      const tab = await open(t, module, pages);
+      assert.equal(await tab.evaluate(() => put('lost')), 'ModuleLoadError');
+      pages[file] = PAGES[file];
+      assert.deepEqual(await tab.evaluate(async () => [await put('kept'), await count()]), ['stored', 1]);
+    });
+  }
+
+  for (const module of ['/lazy.js', '/connect.js']) {
+    browser.test(`${module} loses no write to hot reloads that overlap`, async (t) => {
+      const tab = await open(t, module);
+      const stored = await tab.evaluate(async () => {
+        const closings = [];
+        for (const id of 'abcd') {
+          const written = put(id);
+          if (id === 'c') await written;
+          closings.push(db.close());
+          db = create();
+        }
+        await Promise.all(closings);
+        return count();
+      });
+      assert.equal(stored, 4);
+    });
+  }
+
+  browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', async (t) => {
+    const tab = await open(t, '/connect.js');
+    const result = await tab.evaluate(async () => {
+      const fetched = [];
+      globalThis.fetch = (address) => fetched.push(String(address));
+      await put('a');
+      const { Snowglobe } = await import('snowglobe');
+      db = await Snowglobe.connect(new Worker('/worker.js', { type: 'module' }));
+      await db.status();
+      return [await count(), fetched];
+    });
+    assert.deepEqual(result, [1, []]);
+  });
+});
+
+test('workerd: handles can be created in the global scope', async (t) => {
+  const { Miniflare } = await import('./miniflare.mjs');
+  const packed = await packedProject();
+  t.after(() => packed.remove());
+  const entry = join(packed.project, 'worker.mjs');
+  await writeFile(
+    entry,
+    `import { Snowglobe } from 'snowglobe/core';
+    import { connect } from 'snowglobe/connect';
+    const db = Snowglobe.lazy(${OPTIONS});
+    for (const handle of [db, Snowglobe.lazy({ storage: 'opfs' }), connect(() => new Worker('worker.js'))]) {
+      handle.documentClient();
+      handle.clientConfig();
+      handle.on('versionchange', () => {});
+    }
+    export default { fetch: async () => Response.json((await db.listTables()).TableNames) };`,
+  );
+  const miniflare = new Miniflare({
+    modules: await bundleWorker(entry, packed.project),
+    cf: false,
+    compatibilityDate: '2025-09-01',
+  });
+  t.after(() => miniflare.dispose());
+  const tables = async () => (await miniflare.dispatchFetch('http://worker/')).json();
+  assert.deepEqual([...(await Promise.all([tables(), tables()])), await tables()], [['Note'], ['Note'], ['Note']]);
+});
