@@ -1,4 +1,4 @@
-// node scripts/picture.mjs: makes the picture in the README. It is the console as it is built, just after a failover.
+// node scripts/picture.mjs: makes the README's pictures of the built console: a query's items, and the cluster just after a failover.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -19,6 +19,11 @@ try {
     await loadSample(endpoint);
     await spreadLeaders(endpoint);
     const page = await browser.newPage({ viewport: { width: 1440, height: 820 }, colorScheme: 'dark' });
+    const query = new URLSearchParams({ q: 'genre = Action imdbRating >= 7.5', sort: '-imdbRating' });
+    await page.goto(`${endpoint}/#/table/Movie/items?${query}`);
+    await page.getByRole('gridcell', { name: 'The Matrix', exact: true }).click();
+    await page.getByText('No changes').waitFor();
+    await page.screenshot({ path: inRoot('www', 'items.png'), animations: 'disabled' });
     await page.goto(`${endpoint}/#/region`);
     await page.getByRole('button', { name: 'Kill a leader' }).click();
     // The story writes into a table of its own, once somebody agrees.

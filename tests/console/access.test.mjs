@@ -1,43 +1,16 @@
 // Everybody can use the console: axe finds nothing on any address, in light and dark, on a desk and on a phone.
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { UpdateTableCommand } from '@aws-sdk/client-dynamodb';
+import { violationsIn } from './support/axe.mjs';
 import { documents, open } from './support/console.mjs';
-
-const axe = createRequire(import.meta.resolve('@axe-core/playwright')).resolve('axe-core/axe.min.js');
-
-/** What axe finds, by all its rules or by some. It runs in the page itself, once it was brought there: to join what it finds in frames takes much longer, and there are none. */
-const faultsIn = (page, exclude, rules) =>
-  page.evaluate(
-    async (given) => {
-      const runOnly = given.rules && { type: 'rule', values: given.rules };
-      const { violations } = await globalThis.axe.run(
-        { include: [document], exclude: given.exclude },
-        // What passes is not told of.
-        { resultTypes: ['violations'], ...(runOnly && { runOnly }) },
-      );
-      return violations.flatMap(({ id, nodes }) =>
-        nodes.map(({ html, failureSummary }) => `${id}: ${html.slice(0, 160)}\n${failureSummary}`),
-      );
-    },
-    { exclude, rules },
-  );
-
-/** Colours are all that differs between light and dark. */
-const COLOURS = ['color-contrast'];
-const VARIANTS = [
-  { colorScheme: 'light', width: 1440, height: 900 },
-  { colorScheme: 'dark', width: 1440, height: 900, rules: COLOURS },
-  { colorScheme: 'light', width: 390, height: 844 },
-  { colorScheme: 'dark', width: 390, height: 844, rules: COLOURS },
-];
 
 const film = encodeURIComponent(JSON.stringify({ year: { N: '1999' }, title: { S: 'The Matrix' } }));
 
 /** What is looked at: an address, what says that it is there, and what is opened first. */
 const VIEWS = {
   region: ['/region', (page) => page.getByRole('heading', { name: 'All replicas healthy' })],
+  health: ['/health', (page) => page.getByRole('heading', { name: 'Healthy' })],
   metrics: ['/metrics', (page) => page.getByRole('heading').first()],
   requests: ['/requests', (page) => page.getByText('Recording')],
   buckets: ['/buckets', (page) => page.getByRole('heading', { name: 'Buckets', level: 1 })],
@@ -78,15 +51,8 @@ test('axe finds no fault', async (t) => {
         await page.keyboard.press(keys);
       }
       await isThere(page).waitFor();
-      await page.addScriptTag({ path: axe });
-      const faults = [];
-      for (const { colorScheme, rules, ...size } of VARIANTS) {
-        await page.emulateMedia({ colorScheme });
-        await page.setViewportSize(size);
-        // It has most of the page's elements, and is looked at once.
-        const exclude = name === 'an item' ? ['[role="grid"]'] : [];
-        for (const fault of await faultsIn(page, exclude, rules)) faults.push(`${colorScheme} ${size.width} ${fault}`);
-      }
+      // The grid has most of the page's elements, and is checked once.
+      const faults = await violationsIn(page, name === 'an item' ? ['[role="grid"]'] : []);
       await page.close();
       assert.deepEqual(faults, []);
     });

@@ -173,7 +173,7 @@ test('a deleted table comes back with what a restore drops', async () => {
   await recover(TableName, 9);
   const page = await open(`/table/${TableName}/settings`);
   await press(page, 'Delete table…');
-  await page.getByRole('dialog').getByText('A backup is created first').waitFor();
+  await page.getByRole('dialog').getByLabel('Create a backup first').check();
   await page.getByRole('dialog').getByRole('textbox').fill(TableName);
   await page.keyboard.press('Enter');
   await told(page, 'Deleted Returning and its 1 item');
@@ -189,6 +189,10 @@ test('a deleted table comes back with what a restore drops', async () => {
   const { TimeToLiveDescription } = await documents.send(new DescribeTimeToLiveCommand({ TableName }));
   assert.deepEqual(TimeToLiveDescription, { AttributeName: 'expires', TimeToLiveStatus: 'ENABLED' });
   assert.equal((await recoveryOf(TableName)).RecoveryPeriodInDays, 9);
+  assert.ok(
+    (await backupsOf(TableName)).some(({ BackupName }) => BackupName === 'before-deletion'),
+    'Undo keeps the backup',
+  );
   await page.close();
 });
 

@@ -92,7 +92,7 @@ test('an import shows which items cannot be read before it is begun, and its err
   await page.close();
 });
 
-test('a bulk put tells what it replaces, and makes a backup before', async (t) => {
+test('a bulk put tells what it replaces, and creates a backup only if that is chosen', async (t) => {
   const line = (name, price) => JSON.stringify({ Item: { name: { S: name }, price: { N: price } } });
   const { from, documents } = await fruits(t, { 'a.json': `${line('fig', '9')}\n${line('apple', '4')}\n` });
   const page = await open('/buckets?do=put&table=Fruit&folder=in/', { from });
@@ -102,6 +102,9 @@ test('a bulk put tells what it replaces, and makes a backup before', async (t) =
   await job(page, 'Bulk put into Fruit').filter({ hasText: 'Completed' }).filter({ hasText: '2 items processed' }).waitFor();
   const { Items } = await documents.scan({ TableName: 'Fruit' });
   assert.deepEqual(Object.fromEntries(Items.map(({ name, price }) => [name, price])), { fig: 9, apple: 4, plum: 2, pear: 1 });
+  await page.getByLabel('Create a backup first').check();
+  await press(page, 'Bulk put into Fruit');
+  await job(page, 'Bulk put into Fruit').nth(1).waitFor();
   const { BackupSummaries } = await documents.send(new ListBackupsCommand({ TableName: 'Fruit' }));
   assert.deepEqual(
     BackupSummaries.map(({ BackupName }) => BackupName),

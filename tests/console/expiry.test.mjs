@@ -14,7 +14,7 @@ import { asks } from './support/late.mjs';
 const TableName = 'Session';
 const DAY = 24 * 60 * 60;
 
-test('TTL has a preview, and is turned on only after a confirmation and a backup', async () => {
+test('TTL has a preview, and is turned on only after a confirmation and the chosen backup', async () => {
   const now = Math.floor(Date.now() / 1_000);
   await documents.send(
     new CreateTableCommand({
@@ -84,20 +84,19 @@ test('TTL has a preview, and is turned on only after a confirmation and a backup
   await confirm('session');
   await dialog.getByText('The name does not match Session.').waitFor();
 
-  // Without a backup, it takes a second confirmation.
+  await dialog.getByLabel('Create a backup first').check();
   const json = { __type: '#LimitExceededException', message: 'Too many backups' };
   await page.route('**/', (route) =>
     asks('CreateBackup')(route.request()) ? route.fulfill({ status: 400, json }) : route.fallback(),
   );
   await confirm(TableName);
-  await dialog.getByRole('button', { name: 'Turn on TTL without a backup' }).waitFor();
-  await page.keyboard.press('Enter');
-  await dialog.getByText('The name does not match Session.').waitFor();
+  await dialog.getByText('Nothing was changed, because the backup failed.').waitFor();
   await press(page, 'Cancel');
   await page.unroute('**/');
   assert.equal((await setting()).TimeToLiveStatus, 'DISABLED');
 
   await press(page, 'Turn on…');
+  await dialog.getByLabel('Create a backup first').check();
   await confirm(TableName);
   await page.getByRole('heading', { name: 'Time to Live (TTL): on' }).waitFor();
   assert.deepEqual(await setting(), { AttributeName: 'expires', TimeToLiveStatus: 'ENABLED' });

@@ -334,7 +334,7 @@ test('a single-table design is grouped by the partition key of the table or the 
   assert.deepEqual([await sizes(), await column(page, 'total')], [[], ['5', '7']]);
 });
 
-test('emptying a table needs its name, creates a backup, and deletes the items beyond the query', async (t) => {
+test('emptying a table needs its name, creates the chosen backup, and deletes the items beyond the query', async (t) => {
   const TableName = 'Emptied';
   const page = await withTable(
     t,
@@ -349,6 +349,7 @@ test('emptying a table needs its name, creates a backup, and deletes the items b
   await name.press('Enter');
   await page.getByText('The name does not match.').waitFor();
   assert.equal(await remaining(), 1_030);
+  await page.getByLabel('Create a backup first').check();
   await name.fill(TableName);
   await name.press('Enter');
   await page.getByTestId('notice').filter({ hasText: 'Deleted 1,030 items from Emptied' }).waitFor();

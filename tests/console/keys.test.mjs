@@ -127,7 +127,7 @@ test('capacity, tags and protection are set, and a table is deleted by its name 
   await protection.click();
   await page.getByRole('button', { name: 'Delete table…', disabled: false }).click();
   const dialog = page.getByRole('dialog', { name: 'Delete Doomed?' });
-  await dialog.getByText('A backup is created first').waitFor();
+  await dialog.getByText('This cannot be undone.').waitFor();
   await shot(page, 'delete-table');
   await page.keyboard.press('Escape');
   await dialog.waitFor({ state: 'detached' });

@@ -27,13 +27,23 @@ test('C14: Tab goes through the page in the order in which it is seen', async ()
   const page = await open('/create');
   await page.getByRole('link', { name: /^Movie/ }).waitFor();
   const seen = [];
-  for (let n = 0; n < 12; n++) {
+  for (let n = 0; n < 14; n++) {
     await page.keyboard.press('Tab');
     seen.push(await page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.innerText.split('\n')[0]));
   }
   const { host } = new URL(server.endpoint);
   const top = ['Skip to content', 'Snowglobe', host, 'Search or run a command', 'Keyboard shortcuts', 'Theme: system'];
-  assert.deepEqual(seen, [...top, 'Region', 'Requests', 'Metrics', 'Buckets', 'Create table', 'Movie 3,201']);
+  assert.deepEqual(seen, [
+    ...top,
+    'Tables',
+    'Health',
+    'Region',
+    'Requests',
+    'Metrics',
+    'Buckets',
+    'Create table',
+    'Movie 3,201',
+  ]);
   await page.close();
 });
 

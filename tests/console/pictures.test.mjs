@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { QUIET } from '../../scripts/lib/chromium.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { compare, referenceOf } from './support/likeness.mjs';
+import { troubledStatus } from './support/status.mjs';
 import { liveHalfAnHour, liveTwoMinutes, openStillRegion } from './support/still.mjs';
 
 const references = fileURLToPath(new URL('pictures/', import.meta.url));
@@ -44,6 +45,8 @@ const film = encodeURIComponent(JSON.stringify({ year: { N: '1999' }, title: { S
 /** An address, and what says that all is there. */
 const VIEWS = {
   region: ['/region', (page) => page.getByText('Recovered: Order')],
+  tables: ['/tables', (page) => page.getByRole('rowheader', { name: 'Session' })],
+  health: ['/health', (page) => page.getByRole('heading', { name: 'Critical' })],
   metrics: ['/metrics?scope=Order&minutes=60', (page) => page.locator('.hottest li').first()],
   items: ['/table/Movie/items?q=genre = Drama imdbRating >= 8', (page) => page.getByText('72 items')],
   item: [`/table/Movie/items?item=${film}`, (page) => page.getByText('No changes')],
@@ -88,6 +91,7 @@ async function open(origin) {
   await page.addInitScript(() => {
     performance.now = () => 0;
   });
+  await page.route('**/_snowglobe/status', (route) => route.fulfill({ json: troubledStatus(24) }));
   await page.goto(`${origin}/#/region`);
   await page.locator('main h1').first().waitFor();
   await page.evaluate(() => document.fonts.ready);

@@ -211,7 +211,7 @@ test('a server that takes no faults says how to let it', async () => {
   try {
     const page = await open('/region?story=leader', { from: other });
     await page.getByText('snowglobe serve --control').first().waitFor();
-    assert.equal(await page.getByRole('slider', { name: 'Latency' }).isDisabled(), true);
+    assert.equal(await page.getByRole('slider', { name: 'Latency' }).count(), 0);
     await page.close();
   } finally {
     await other.stop();

@@ -3,19 +3,41 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { documents, open, server, shot } from './support/console.mjs';
+import { documents, open, press, server, shot } from './support/console.mjs';
 import { said } from './support/items.mjs';
+import { source } from './support/source.mjs';
 
 const pkg = fileURLToPath(new URL('../../pkg/', import.meta.url));
 const entries = (page) => page.locator('.request-log summary');
 const recording = (page) => page.getByRole('status').filter({ hasText: 'Recording' }).waitFor();
+const pause = (page) =>
+  Promise.all([page.waitForResponse((response) => response.request().method() === 'DELETE'), press(page, 'Pause')]);
 
-test("it shows the application's requests, but not the console's, and closes the log when it is left", async (t) => {
+test('placeholders are resolved once, and only where they are placeholders', async () => {
+  const { resolve } = await source('views/requests/resolve.ts');
+  const placeholders = {
+    '#a': 'a.b',
+    ':a': '{"S":":ab $&"}',
+    ':ab': '{"L":[{"N":"1"}]}',
+    ':cut': '{"S":"x…',
+    '?1': `{"S":"it's"}`,
+  };
+  assert.equal(
+    resolve('FilterExpression', '#a IN (:a, :ab, :cut, :none, :a…', placeholders),
+    '`a.b` IN (":ab $&", [1], {"S":"x…, :none, :a…',
+  );
+  assert.equal(resolve('Statement', `"?" IN ['?', ?, ?]`, placeholders), `"?" IN ['?', 'it''s', ?]`);
+});
+
+test("it shows the application's requests, but not the console's, records in every view, and marks gaps", async (t) => {
   const page = await open('/requests');
   t.after(() => page.close());
   await recording(page);
   const items = await open('/table/Movie/items');
   await said(items, /scanned/);
+  await items.getByRole('link', { name: 'Requests' }).click();
+  await recording(items);
+  await pause(items);
   await items.close();
 
   const [TableName, Key] = ['Movie', { year: 1999, title: 'The Matrix' }];
@@ -35,14 +57,38 @@ test("it shows the application's requests, but not the console's, and closes the
   await page.getByLabel('Errors only').check();
   await entries(page).click();
   await page.getByText('The conditional request failed').waitFor();
-  await shot(page, 'requests');
 
-  const closed = page.waitForResponse((response) => response.request().method() === 'DELETE');
   await page.getByRole('link', { name: 'year = 1999, title = The Matrix' }).click();
   await page.getByTestId('drawer').getByRole('heading', { name: '1999 · The Matrix' }).waitFor();
-  await closed;
+  await assert.rejects(
+    documents.update({
+      TableName,
+      Key,
+      UpdateExpression: 'SET #s = :s',
+      ConditionExpression: 'v = :v',
+      ExpressionAttributeNames: { '#s': 'status' },
+      ExpressionAttributeValues: { ':s': '<i>seen', ':v': 7 },
+    }),
+  );
+  await page.goBack();
+  await entries(page).filter({ hasText: 'UpdateItem' }).click();
+  await page.getByText('SET status = "<i>seen"').waitFor();
+  await page.getByText('v = 7').waitFor();
+
+  await pause(page);
   await documents.get({ TableName, Key });
-  assert.deepEqual((await (await fetch(`${server.endpoint}/_snowglobe/requests`)).json()).requests, []);
+  await press(page, 'Resume');
+  await page.getByText('Requests may be missing').waitFor();
+  assert.equal(await entries(page).count(), 4);
+  await shot(page, 'requests');
+
+  // Another reader keeps the log open, which overflows during the pause.
+  await fetch(`${server.endpoint}/_snowglobe/requests`);
+  await pause(page);
+  const Keys = Array.from({ length: 25 }, (_, year) => ({ year, title: 'x'.repeat(1_000) }));
+  for (let n = 0; n < 50; n += 1) await documents.batchGet({ RequestItems: { Movie: { Keys } } });
+  await press(page, 'Resume');
+  await page.getByText(/^\d+ requests dropped/).waitFor();
 });
 
 test("for the browser's region, it works in the owning tab and in a second one, also after a failover", async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateTableCommand, DescribeTableCommand } from '@aws-sdk/client-dynamodb';
-import { documents, open, shot } from './support/console.mjs';
+import { documents, open, press, shot } from './support/console.mjs';
 
 const TableName = 'Watched';
 const viewType = (page) => page.getByRole('combobox', { name: 'Stream view type' });
@@ -19,7 +19,8 @@ test('a stream is switched on, and shows each write with the item before and aft
   const page = await open(`/table/${TableName}/stream`);
   await page.getByText('The stream is off.').waitFor();
   await viewType(page).selectOption('NEW_AND_OLD_IMAGES');
-  await page.getByText('No writes since the stream was turned on.').waitFor();
+  await press(page, 'Save view type');
+  await page.getByText('No records in the last 24 hours.').waitFor();
   await documents.put({ TableName, Item: { id: 'a', votes: 1, note: 'kept' } });
   await documents.put({ TableName, Item: { id: 'a', votes: 2, note: 'kept' } });
   await documents.delete({ TableName, Key: { id: 'a' } });
@@ -40,6 +41,7 @@ test('a stream is switched on, and shows each write with the item before and aft
   await records.nth(3).waitFor();
 
   await viewType(page).selectOption('Off');
+  await press(page, 'Save view type');
   await page.getByText('The stream is off.').waitFor();
   const { Table } = await documents.send(new DescribeTableCommand({ TableName }));
   assert.equal(Table.StreamSpecification, undefined);
@@ -52,7 +54,7 @@ test('the region in this browser has streams too', async () => {
   await viewType(page).selectOption('NEW_IMAGE');
   await page.getByRole('button', { name: 'Create table' }).click();
   await page.getByRole('link', { name: 'Stream' }).click();
-  await page.getByText('No writes since the stream was turned on.').waitFor();
+  await page.getByText('No records in the last 24 hours.').waitFor();
   assert.equal(await viewType(page).inputValue(), 'NEW_IMAGE');
   await page.close();
 });

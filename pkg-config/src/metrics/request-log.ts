@@ -26,6 +26,11 @@ export interface LoggedRequest {
   tables: LoggedTable[];
   /** The PartiQL statement and the expressions, by parameter name. Each is truncated to 1 KB. */
   expressions: Record<string, string>;
+  /**
+   * What the placeholders stand for, if there are any: the attribute name for `#name`, and the value in DynamoDB JSON for `:value` and for a
+   * statement's parameters `?1`, `?2`, … At most 100 of each kind, each truncated to 1 KB.
+   */
+  placeholders?: Record<string, string>;
   error?: { name: string; message: string };
   /** Set if a batch returned unprocessed items or keys. */
   isPartial?: true;
@@ -45,6 +50,8 @@ export interface RequestLogPage {
   requests: LoggedRequest[];
   /** The number of requests that were evicted from the log before this call could return them. */
   dropped: number;
+  /** Set if recording has stopped since the previous call, so that an unknown number of requests is missing. */
+  isRestarted?: true;
 }
 
 /** An entry of src/request_log. */
@@ -59,6 +66,7 @@ interface Entry {
     isPolicyLost: boolean;
   }[];
   expressions: [string, string][];
+  placeholders: [string, string][];
   error: [name: string, message: string] | null;
   isPartial: boolean;
   usage: { readHalves: number; writeHalves: number; items: [scanned: number, returned: number] | null } | null;
@@ -96,6 +104,7 @@ export function readRequests(session: Session, cursor: string | undefined): Requ
     cursor: `${log.id}.${reader}.${sequence}`,
     requests: entries.map(requestOf),
     dropped: known === undefined ? 0 : Math.max(0, sequence - after - entries.length),
+    ...(position !== undefined && known === undefined && { isRestarted: true }),
   };
 }
 
@@ -128,7 +137,7 @@ function remove(session: Session, reader: string): void {
   if (session.isOpen) session.use((engine) => session.module.requestLog?.closeRequestLog(engine));
 }
 
-function requestOf({ at, operation, tables, expressions, error, isPartial, usage }: Entry): LoggedRequest {
+function requestOf({ at, operation, tables, expressions, placeholders = [], error, isPartial, usage }: Entry): LoggedRequest {
   return {
     at,
     operation,
@@ -142,6 +151,7 @@ function requestOf({ at, operation, tables, expressions, error, isPartial, usage
       ...(isPolicyLost && { isPolicyLost }),
     })),
     expressions: Object.fromEntries(expressions),
+    ...(placeholders.length > 0 && { placeholders: Object.fromEntries(placeholders) }),
     ...(error && { error: { name: error[0], message: error[1] } }),
     ...(isPartial && { isPartial }),
     readUnits: (usage?.readHalves ?? 0) / 2,

@@ -37,7 +37,7 @@ export async function answerRequests(
   }
 }
 
-/** An entry reveals keys, so the caller must be allowed to scan every table and index that it names. */
+/** An entry reveals keys and values, so the caller must be allowed to scan every table and index that it names. */
 async function permitted(
   requests: readonly LoggedRequest[],
   database: LoggedDatabase,
@@ -70,7 +70,8 @@ async function permitted(
     } else if ((await errorOf('ListTables', {})) === undefined) {
       // An invalid statement or transaction names no table, but its text and its error can quote the values of any.
       mayScanEveryTable ??= await mayScanAll((database.describe() as ClusterDescription).partitions);
-      const redacted = { ...request, expressions: {}, ...(error && { error: { ...error, message: '' } }) };
+      const { placeholders: _, ...rest } = request;
+      const redacted = { ...rest, expressions: {}, ...(error && { error: { ...error, message: '' } }) };
       visible.push(mayScanEveryTable ? request : redacted);
     }
   }

@@ -53,11 +53,8 @@ export function documentsOf({ endpoint }) {
   return DynamoDBDocument.from(new DynamoDB({ endpoint, region: 'local-1', credentials }));
 }
 
-/**
- * A page of the console that shows `path` (what stands behind `#`) of a region: the endpoint's, or the one in the browser. `preparation` is called with the page before it loads. `expected` are complaints of the browser that belong to
- * the test.
- */
-export async function open(path = '/region', { kind = 'endpoint', from = server, preparation, expected } = {}) {
+/** A blank page whose errors fail the tests, unless they match `expected`. */
+export async function newPage(expected) {
   const page = await browser.context.newPage();
   page.setDefaultTimeout(120_000);
   if (SLOWNESS > 1) {
@@ -70,6 +67,15 @@ export async function open(path = '/region', { kind = 'endpoint', from = server,
     const text = message.text();
     if (message.type() === 'error' && !/status of 400/.test(text) && !expected?.test(text)) complaints.push(text);
   });
+  return page;
+}
+
+/**
+ * A page of the console that shows `path` (what stands behind `#`) of a region: the endpoint's, or the one in the browser. `preparation` is called with the page before it loads. `expected` are complaints of the browser that belong to
+ * the test.
+ */
+export async function open(path = '/region', { kind = 'endpoint', from = server, preparation, expected } = {}) {
+  const page = await newPage(expected);
   await page.addInitScript((chosen) => {
     localStorage.setItem('snowglobe-console-backend', chosen);
     // A busy machine may look at them late.

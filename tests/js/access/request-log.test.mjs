@@ -19,8 +19,10 @@ test('entries need permission to scan their tables, also after a table is delete
   t.after(() => stop().then(() => db.close()));
   const as = (id, request) => send(url, { headers: { authorization: `Basic ${btoa(`${id}:secret`)}` }, ...request });
   const visible = async (id) =>
-    JSON.parse((await as(id, { path })).text).requests.map(({ operation, tables, expressions, error }) =>
-      [operation, ...tables.map(({ table }) => table), expressions.Statement, error?.name].filter(Boolean).join(' '),
+    JSON.parse((await as(id, { path })).text).requests.map(({ operation, tables, expressions, placeholders, error }) =>
+      [operation, ...tables.map(({ table }) => table), expressions.Statement, placeholders?.['?1'], error?.name]
+        .filter(Boolean)
+        .join(' '),
     );
   await db.createTable(fruit);
   const { TableArn } = (await db.createTable({ ...fruit, TableName: 'secret' })).TableDescription;
@@ -33,13 +35,13 @@ test('entries need permission to scan their tables, also after a table is delete
   const Key = { id: { S: 'fig' } };
   for (const TableName of ['fruit', 'secret']) await db.getItem({ TableName, Key });
   await db.batchGetItem({ RequestItems: { fruit: { Keys: [Key] }, secret: { Keys: [Key] } } });
-  await assert.rejects(db.executeStatement({ Statement: 'fig' }));
+  await assert.rejects(db.executeStatement({ Statement: 'fig', Parameters: [Key.id] }));
   const wrongKey = { accessKeyId: 'OWNER', secretAccessKey: 'wrong' };
   await send(url, await signed(url, operation('DynamoDB_20120810.ListTables', {}), 'dynamodb', wrongKey));
 
   const [open, invalid, unsigned] = [
     'GetItem fruit',
-    'ExecuteStatement fig ValidationException',
+    'ExecuteStatement fig {"S":"fig"} ValidationException',
     'ListTables InvalidSignatureException',
   ];
   assert.deepEqual(await visible('OWNER'), [open, 'GetItem secret', 'BatchGetItem fruit secret', invalid, unsigned]);

@@ -139,6 +139,26 @@ test("it has HTTP requests, including malformed ones, but not the console's", as
   );
 });
 
+test('it has a bounded copy of the names, values and parameters, also of invalid requests', async (t) => {
+  const { db, next } = await logged(t);
+  const placeholdersOf = async (request) => {
+    await request.catch(() => undefined);
+    return next().requests[0].placeholders;
+  };
+  const scan = (more) => placeholdersOf(db.scan({ TableName, ...more }));
+  assert.equal(await scan(), undefined);
+  const ExpressionAttributeValues = { ':b': Item('').tag, ':long': Item('').body, ':bad': { NULL: false } };
+  assert.deepEqual(await scan({ ExpressionAttributeNames: { '#s': 'status' }, ExpressionAttributeValues }), {
+    '#s': 'status',
+    ':b': '{"B":"AP8="}',
+    ':long': `{"S":"${'x'.repeat(1_018)}…`,
+    ':bad': '{"NULL":false}',
+  });
+  const Parameters = Array.from({ length: 150 }, (_, n) => ({ N: String(n) }));
+  const parameters = await placeholdersOf(db.executeStatement({ ...select('WHERE sk = ?'), Parameters }));
+  assert.deepEqual([parameters['?1'], Object.keys(parameters).length], ['{"N":"0"}', 100]);
+});
+
 test('it is bounded in requests and in bytes, and counts what it drops', async (t) => {
   const { db, next } = await logged(t);
   for (let sk = 0; sk < 1_200; sk += 1) await db.getItem({ TableName, Key: Key('a', sk) });
@@ -167,8 +187,8 @@ test('it records only while it has a reader', async (t) => {
   // The other reader times out.
   timers.mock.calls.findLast(({ arguments: [, ms] }) => ms === 90_000).arguments[0]();
   await db.listTables({});
-  const { requests, dropped } = other();
-  assert.deepEqual([requests, dropped], [[], 0]);
+  const { requests, dropped, isRestarted } = other();
+  assert.deepEqual([requests, dropped, isRestarted, first.isRestarted], [[], 0, true, undefined]);
   await db.listTables({});
   assert.equal(other().requests.length, 1, 'a stale cursor opens it again');
   assert.throws(() => db.metrics.requests('x'), { name: 'TypeError', message: /^cursor is 'x'/ });

@@ -43,8 +43,16 @@ export function untilOf(ms: number): string {
   return DISTANCES.format(Math.trunc(seconds / length), unit);
 }
 
+/** A duration in its largest unit, up to days: `250 ms`, `1.5 hours`. */
+export function durationOf(ms: number): string {
+  const unit = UNITS.slice(2).find(([, seconds]) => ms >= seconds * 1_000);
+  return unit === undefined ? `${count(ms)} ms` : amount(ms / 1_000 / unit[1], unit[0]);
+}
+
 /** So many bytes, in a unit that fits. */
 export function sizeOf(bytes: number): string {
   if (bytes < 1_000) return amount(bytes, 'byte');
+  if (bytes >= 1e12) return `${(bytes / 1e12).toFixed(1)} TB`;
+  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`;
   return bytes < 1_000_000 ? `${Math.round(bytes / 1_000)} KB` : `${(bytes / 1_000_000).toFixed(1)} MB`;
 }

@@ -1,24 +1,23 @@
-import { Icon, type IconName } from '../parts/icon.js';
-import { address, route } from '../state/route.js';
-import { tables } from '../state/tables.js';
+import { Icon } from '../parts/icon.js';
+import { address } from '../state/route.js';
+import { currentView } from '../state/views.js';
+import { navigationLinks } from './navigation.js';
 import { isPaletteOpen } from './palette.js';
 import './dock.css';
 
 /** The places of a phone, within reach of a thumb. */
 export function Dock() {
-  const [view] = route.value.path;
-  const [first, ...others] = tables.value ?? [];
+  const current = currentView.value === 'table' ? 'tables' : currentView.value;
+  // The dock has room for six entries. Search finds the buckets.
+  const links = navigationLinks().filter(({ view }) => view !== 'buckets');
   return (
     <nav class="dock" aria-label="Main">
-      <DockLink path={['region']} icon="house" words="Region" isCurrent={view === 'region' || view === ''} />
-      <DockLink
-        path={first === undefined || others.length > 0 ? ['tables'] : ['table', first.TableName, 'items']}
-        icon="table"
-        words="Tables"
-        isCurrent={view === 'table' || view === 'tables'}
-      />
-      <DockLink path={['requests']} icon="list" words="Requests" isCurrent={view === 'requests'} />
-      <DockLink path={['metrics']} icon="chart" words="Metrics" isCurrent={view === 'metrics'} />
+      {links.map(({ view, icon, label }) => (
+        <a key={view} class="button bare" href={address([view])} aria-current={view === current ? 'page' : undefined}>
+          <Icon name={icon} />
+          {label}
+        </a>
+      ))}
       <button
         type="button"
         class="bare"
@@ -30,21 +29,5 @@ export function Dock() {
         Search
       </button>
     </nav>
-  );
-}
-
-interface DockLinkProps {
-  readonly path: readonly string[];
-  readonly icon: IconName;
-  readonly words: string;
-  readonly isCurrent: boolean;
-}
-
-function DockLink({ path, icon, words, isCurrent }: DockLinkProps) {
-  return (
-    <a class="button bare" href={address(path)} aria-current={isCurrent ? 'page' : undefined}>
-      <Icon name={icon} />
-      {words}
-    </a>
   );
 }

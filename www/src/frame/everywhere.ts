@@ -6,13 +6,16 @@ import { areLasting } from '../state/notices.js';
 import { once } from '../state/once.js';
 import { go, onward, route } from '../state/route.js';
 import { tables } from '../state/tables.js';
+import { supports } from '../state/target.js';
 import { THEMES, theme } from '../state/theme.js';
-import { PAGE_KEYWORDS, PAGES, type PageId } from '../views/table/pages.js';
+import { VIEW_NEEDS, type ViewId } from '../state/views.js';
+import { keywordsOf, supportedPages } from '../views/table/pages.js';
 import { isHelpOpen } from './help.js';
 import { currentFirst } from './palette-items.js';
 
 /** The group of the commands that lead to another view. */
 export const PLACES = 'Go to';
+const opens = (view: ViewId) => ({ needs: VIEW_NEEDS[view], run: () => go([view]) });
 export const EVERYWHERE: readonly Command[] = [
   {
     group: PLACES,
@@ -28,7 +31,7 @@ export const EVERYWHERE: readonly Command[] = [
       'Timeline',
     ],
     keys: 'g r',
-    run: () => go(['region']),
+    ...opens('region'),
   },
   {
     group: PLACES,
@@ -43,35 +46,42 @@ export const EVERYWHERE: readonly Command[] = [
       'Contributor Insights',
     ],
     keys: 'g m',
-    run: () => go(['metrics']),
+    ...opens('metrics'),
   },
   {
     group: PLACES,
     name: 'Request log',
     keywords: ['Requests', 'Errors', 'Scanned count', 'Debug'],
     keys: 'g l',
-    run: () => go(['requests']),
+    ...opens('requests'),
   },
   {
     group: PLACES,
     name: 'Buckets: export and import',
     keywords: ['Export to S3', 'Import from S3', 'Bulk put'],
     keys: 'g b',
-    run: () => go(['buckets']),
+    ...opens('buckets'),
   },
   { group: PLACES, name: 'Items', keys: 'g i', run: () => void goToItems() },
   {
     group: PLACES,
     name: 'Get started',
     keywords: ['Load sample data', 'Connect an application', 'Endpoint', 'AWS SDK', 'AWS CLI', 'boto3'],
-    run: () => go(['welcome']),
+    ...opens('welcome'),
   },
-  { group: PLACES, name: 'Tables', keywords: ['List tables'], run: () => go(['tables']) },
+  { group: PLACES, name: 'Tables', keywords: ['List tables'], keys: 'g t', ...opens('tables') },
+  {
+    group: PLACES,
+    name: 'Health',
+    keywords: ['Status', 'Problems', 'Shards', 'Free space', 'Lag', 'Archive'],
+    keys: 'g h',
+    ...opens('health'),
+  },
   {
     group: 'Table',
     name: 'Create table',
     keywords: ['New table', 'CreateTable', 'GSI', 'LSI', 'TTL'],
-    run: () => go(['create']),
+    ...opens('create'),
   },
   ...THEMES.map((name) => ({
     group: 'Theme',
@@ -105,16 +115,16 @@ async function goToItems(): Promise<void> {
   // A key may come before the tables are known.
   const [first] = tables.value ?? (await once(() => tables.value));
   const name = (view === 'table' ? shown : undefined) ?? first?.TableName;
-  goOn(name === undefined ? ['create'] : ['table', name, 'items']);
+  goOn(name === undefined ? [supports('writes') ? 'create' : 'tables'] : ['table', name, 'items']);
 }
 
 /** The pages of every table. */
 export function tableCommands(): readonly Command[] {
   return currentFirst().flatMap(({ TableName }) =>
-    Object.entries(PAGES).map(([id, words]) => ({
+    supportedPages().map(([id, words]) => ({
       group: 'Table',
       name: `${TableName}: ${words}`,
-      keywords: PAGE_KEYWORDS[id as PageId],
+      keywords: keywordsOf(id),
       run: () => go(['table', TableName, id]),
     })),
   );
@@ -122,6 +132,7 @@ export function tableCommands(): readonly Command[] {
 
 /** The names of the tables that have backups. */
 export async function backedUp(): Promise<ReadonlySet<string>> {
+  if (!supports('backups') || !supports('writes')) return new Set();
   return new Set((await listBackups()).map(({ TableName }) => TableName));
 }
 

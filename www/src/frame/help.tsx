@@ -3,27 +3,28 @@ import { Dialog } from '../parts/dialog.js';
 import { Keys } from '../parts/keyboard.js';
 import { commands } from '../state/commands.js';
 import { tableNamed } from '../state/tables.js';
+import { type Capability, supports } from '../state/target.js';
 import './help.css';
 
 export const isHelpOpen = signal(false);
 
 /** Keys that belong to what has the focus, and are no commands of their own. */
-const FOCUSED: Readonly<Record<string, readonly (readonly [keys: string, does: string])[]>> = {
-  Global: [['mod+z', 'Undo the last change']],
+const FOCUSED: Readonly<Record<string, readonly (readonly [keys: string, does: string, needs?: Capability])[]>> = {
+  Global: [['mod+z', 'Undo the last change', 'writes']],
   Items: [
     ['↑ ↓ ← →', 'Move between cells'],
     ['Enter', 'Open the item'],
     ['Space', 'Select the item'],
     ['Shift Space', 'Extend the selection'],
-    ['Delete', 'Delete the selected or focused items'],
+    ['Delete', 'Delete the selected or focused items', 'writes'],
     ['mod+c', 'Copy the cell'],
-    ['mod+s', 'Save the open item'],
+    ['mod+s', 'Save the open item', 'writes'],
     ['Escape', 'Return to the grid'],
   ],
   Region: [
-    ['↑ ↓ ← →', 'Move between replicas'],
-    ['k', 'Kill the replica'],
-    ['r', 'Restart the replica'],
+    ['↑ ↓ ← →', 'Move between replicas', 'cluster'],
+    ['k', 'Kill the replica', 'faults'],
+    ['r', 'Restart the replica', 'faults'],
   ],
 };
 
@@ -34,7 +35,10 @@ export function Help() {
   for (const { group, name, keys } of commands.value) {
     if (keys !== undefined) groups.get(placeOf(group))?.push([keys, name]);
   }
-  for (const [group, rows] of Object.entries(FOCUSED)) groups.get(group)?.push(...rows);
+  for (const [group, rows] of Object.entries(FOCUSED)) {
+    for (const [keys, name, needs] of rows) if (supports(needs)) groups.get(group)?.push([keys, name]);
+    if (groups.get(group)?.length === 0) groups.delete(group);
+  }
   return (
     <Dialog title="Keyboard shortcuts" isWide onClose={close}>
       <div class="sheet shortcuts">

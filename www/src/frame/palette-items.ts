@@ -6,6 +6,7 @@ import { keyOf, type TableDescription } from '../data/table.js';
 import type { Command } from '../state/commands.js';
 import { go, route } from '../state/route.js';
 import { tables } from '../state/tables.js';
+import { isMetered } from '../state/target.js';
 import { scanKeys } from '../state/unmetered.js';
 
 /** Larger tables are searched on their Items page. */
@@ -24,8 +25,10 @@ const cache = new WeakMap<TableDescription, Keys>();
 
 /** Reads the keys of the tables, the current one first, and reports all that are known after each table. */
 export async function readKeys(signal: AbortSignal, report: (found: Keys) => void): Promise<void> {
+  const searched = currentFirst().slice(0, TABLES_MAX);
+  if (isMetered()) return report({ openers: [], larger: searched.map(({ TableName }) => TableName) });
   let all: Keys = { openers: [], larger: [] };
-  for (const table of currentFirst().slice(0, TABLES_MAX)) {
+  for (const table of searched) {
     // The Items page shows why a table cannot be read.
     const keys = cache.get(table) ?? (await keysOf(table, signal).catch(() => undefined));
     if (signal.aborted) return;

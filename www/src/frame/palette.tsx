@@ -3,8 +3,10 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Dialog } from '../parts/dialog.js';
 import { isCommand, Keys, keyOf } from '../parts/keyboard.js';
 import { type Command, commands, useCommands } from '../state/commands.js';
+import { backend } from '../state/connection.js';
 import { go } from '../state/route.js';
 import { tables } from '../state/tables.js';
+import { isMetered } from '../state/target.js';
 import { backedUp, EVERYWHERE, goneTables, PLACES, tableCommands } from './everywhere.js';
 import { Help } from './help.js';
 import { type Keys as ItemKeys, readKeys } from './palette-items.js';
@@ -78,7 +80,7 @@ function Finder() {
         aria-expanded="true"
         aria-controls="found"
         aria-activedescendant={found.length === 0 ? undefined : `found-${at}`}
-        placeholder="Search commands, tables and item keys"
+        placeholder={isMetered() ? 'Search commands and tables' : 'Search commands, tables and item keys'}
         value={text}
         onKeyDown={press}
         onInput={(event) => {
@@ -131,7 +133,7 @@ function useGone(): readonly Command[] {
   const [names, setNames] = useState<ReadonlySet<string>>(new Set());
   useEffect(() => {
     backedUp().then(setNames, () => undefined);
-  }, []);
+  }, [backend.value]);
   return useMemo(() => goneTables(names), [names, tables.value]);
 }
 

@@ -12,7 +12,7 @@ import './top.css';
 export function Top() {
   return (
     <header class="top">
-      <a class="brand" href={address(['region'])} aria-label="Snowglobe">
+      <a class="brand" href={address([])} aria-label="Snowglobe">
         <Globe size={28} />
         <span>snowglobe</span>
       </a>

@@ -17,6 +17,7 @@ const PATHS = {
   pause: 'M5.5 3.5v9M10.5 3.5v9',
   play: 'M5 3.2v9.6L12.6 8z',
   plus: 'M8 3v10M3 8h10',
+  pulse: 'M1.5 8.5h3L6.5 3l3 10 2-4.5h3',
   search: 'M7 2.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9M10.4 10.4 14 14',
   table: 'M2.5 3.5h11v9h-11zM2.5 6.5h11M6 6.5v6',
   warning: 'M8 2.5 14 13H2zM8 6.5v3M8 11.2v.1',

@@ -1,8 +1,7 @@
 // Backups, and tables that are made of them or of the past.
-import type { Backend, Document } from '../backend/backend.js';
 import { backend } from './connection.js';
 import { call, change } from './requests.js';
-import { readTables, tables } from './tables.js';
+import { readTables, tables, waitWhile } from './tables.js';
 
 export interface Backup {
   readonly BackupArn: string;
@@ -18,7 +17,6 @@ export interface Backup {
 /** What a table is made of: a backup, or a table as it was at a second. */
 export type Source = { readonly BackupArn: string } | { readonly SourceTableName: string; readonly RestoreDateTime: number };
 
-const PAUSE_MS = 100;
 const LONGEST_NAME = 255;
 
 /** The backups of a table, or of all tables, the newest first. Those of tables that are gone are among them. */
@@ -42,12 +40,8 @@ export async function listBackups(TableName?: string, region = backend.value): P
 export async function restore(TargetTableName: string, source: Source, region = backend.value): Promise<void> {
   const operation = 'BackupArn' in source ? 'RestoreTableFromBackup' : 'RestoreTableToPointInTime';
   await change(operation, { TargetTableName, ...source }, region);
-  while ((await statusOf(TargetTableName, region)) === 'CREATING') await new Promise((done) => setTimeout(done, PAUSE_MS));
+  await waitWhile('CREATING', TargetTableName, region);
   if (region === backend.value) await readTables();
-}
-
-async function statusOf(TableName: string, region: Backend | undefined): Promise<unknown> {
-  return ((await call('DescribeTable', { TableName }, region))['Table'] as Document)['TableStatus'];
 }
 
 /** A name that no table has: the table's own once it is gone, or else one that says what the new table is. */
@@ -65,9 +59,4 @@ export function nameFor(table: string, what = 'restored'): string {
 export async function createBackup(TableName: string, BackupName: string, region = backend.value): Promise<string> {
   const { BackupDetails } = await change('CreateBackup', { TableName, BackupName }, region);
   return (BackupDetails as Backup).BackupArn;
-}
-
-/** Deletes a backup that turned out to be unnecessary. A failure is harmless, and is ignored. */
-export async function discardBackup(BackupArn: string, region = backend.value): Promise<void> {
-  await change('DeleteBackup', { BackupArn }, region).catch(() => undefined);
 }

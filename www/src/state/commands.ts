@@ -1,6 +1,7 @@
 // What a person can do by name or by a key, from wherever they are. Each view adds its own while it is shown.
-import { signal } from '@preact/signals';
+import { computed, signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
+import { type Capability, supports } from './target.js';
 
 export interface Command {
   /** What it belongs to, such as `Region`. */
@@ -10,16 +11,19 @@ export interface Command {
   readonly keywords?: readonly string[] | undefined;
   /** The shortcut: a key, `g` and a key, or `mod+` and a key. */
   readonly keys?: string;
+  /** It is offered only if the database supports this. */
+  readonly needs?: Capability | undefined;
   readonly run: () => void;
 }
 
-export const commands = signal<readonly Command[]>([]);
+const offered = signal<readonly Command[]>([]);
+export const commands = computed(() => offered.value.filter(({ needs }) => supports(needs)));
 
 /** Offers commands until the returned function is called. */
 export function offer(added: readonly Command[]): () => void {
-  commands.value = [...commands.peek(), ...added];
+  offered.value = [...offered.peek(), ...added];
   return () => {
-    commands.value = commands.peek().filter((command) => !added.includes(command));
+    offered.value = offered.peek().filter((command) => !added.includes(command));
   };
 }
 

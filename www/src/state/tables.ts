@@ -5,11 +5,15 @@ import type { TableDescription } from '../data/table.js';
 import { backend } from './connection.js';
 import { sentenceOf } from './notices.js';
 import { call, consumed } from './requests.js';
+import { isMetered } from './target.js';
 
 /** Undefined until they are read. */
 export const tables = signal<readonly TableDescription[] | undefined>(undefined);
 /** Why they could not be read. */
 export const tablesProblem = signal<string | undefined>(undefined);
+
+/** The tables that are listed, but that the credentials may not describe. */
+export const deniedTables = signal<readonly string[]>([]);
 
 let readings = 0;
 /** The last reading. */
@@ -24,6 +28,7 @@ effect(() => {
   untracked(() => {
     tables.value = undefined;
     tablesProblem.value = undefined;
+    deniedTables.value = [];
     consumed.value = new Map();
     if (region !== undefined) void readTables();
   });
@@ -44,9 +49,10 @@ async function readAll(): Promise<void> {
   const reading = readings;
   const isLate = () => region !== backend.value || reading !== readings;
   try {
-    const found = await describeTables(region);
+    const { found, denied } = await describeTables(region);
     if (!isLate()) {
       tables.value = found.map((table) => newer(table, tableNamed(table.TableName)));
+      deniedTables.value = denied;
       tablesProblem.value = undefined;
     }
   } catch (error) {
@@ -59,7 +65,7 @@ async function readAll(): Promise<void> {
 /** Like `readTables()`, but an unchanged description keeps its identity, so that the views that depend on it do not reload. */
 export async function readChangedTables(): Promise<void> {
   const [region, before] = [backend.value, tables.value];
-  const found = await describeTables(region).catch(() => undefined);
+  const found = (await describeTables(region).catch(() => undefined))?.found;
   const isEqual = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
   if (found === undefined || region !== backend.value || before !== tables.value) return;
   tablesProblem.value = undefined;
@@ -83,11 +89,18 @@ function newer(one: TableDescription, other: TableDescription | undefined): Tabl
   return other !== undefined && (turns.get(other) ?? 0) > (turns.get(one) ?? 0) ? other : one;
 }
 
+/** Resolves once a table has left a transitional status. */
+export async function waitWhile(status: 'CREATING' | 'UPDATING', name: string, region = backend.value): Promise<void> {
+  while ((await describeTable(name, region))?.TableStatus === status) {
+    await new Promise((done) => setTimeout(done, isMetered(region) ? 3_000 : 100));
+  }
+}
+
 export function tableNamed(name: string | undefined): TableDescription | undefined {
   return tables.value?.find(({ TableName }) => TableName === name);
 }
 
-async function describeTables(region: Backend | undefined): Promise<readonly TableDescription[]> {
+async function describeTables(region: Backend | undefined) {
   const names: string[] = [];
   let start: unknown;
   do {
@@ -95,8 +108,16 @@ async function describeTables(region: Backend | undefined): Promise<readonly Tab
     names.push(...(page['TableNames'] as string[]));
     start = page['LastEvaluatedTableName'];
   } while (start !== undefined);
-  const descriptions = await Promise.all(names.map((name) => describeTable(name, region)));
-  return descriptions.filter((description) => description !== undefined);
+  const denied = new Set<string>();
+  const describe = (name: string) =>
+    describeTable(name, region).catch((error: unknown) => {
+      // IAM policies often cover only some tables of an account.
+      if (region?.kind !== 'proxy' || !isRefusal(error, 'AccessDeniedException')) throw error;
+      denied.add(name);
+      return undefined;
+    });
+  const descriptions = await Promise.all(names.map(describe));
+  return { found: descriptions.filter((description) => description !== undefined), denied: [...denied].sort() };
 }
 
 /** A table's description; undefined if it was deleted since it was listed. */

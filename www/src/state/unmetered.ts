@@ -1,9 +1,11 @@
 // Scans that the console makes for itself: searches, previews and samples. They must not count as the application's load, so they are read as
-// live queries, which consume no capacity and are never throttled.
+// live queries, which consume no capacity and are never throttled. On a metered endpoint, they are ordinary scans.
 import type { Backend, Document, Item } from '../backend/backend.js';
 import { keyNamesOf, keyOf, type TableDescription } from '../data/table.js';
 import { backend } from './connection.js';
 import { once } from './once.js';
+import { call } from './requests.js';
+import { isMetered } from './target.js';
 
 const PAGE_BYTES = 1_000_000;
 const PAGE_ITEMS_MAX = 2_000;
@@ -22,6 +24,10 @@ export async function scanPage(
   chosen: Backend | undefined = backend.value,
 ): Promise<UnmeteredPage> {
   const region = chosen ?? (await once(() => backend.value));
+  if (isMetered(region)) {
+    const page = await call('Scan', { TableName: table.TableName, Limit: limit, ...parameters }, region);
+    return { items: page['Items'] as Item[], lastKey: page['LastEvaluatedKey'] as Item | undefined };
+  }
   // A live query has no 1 MB limit, so the average item size sets the page size.
   const fitting = table.TableSizeBytes > 0 ? Math.ceil((PAGE_BYTES * table.ItemCount) / table.TableSizeBytes) : limit;
   const Limit = Math.max(1, Math.min(limit, fitting));

@@ -1,23 +1,27 @@
+import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../data/table.js';
+import { BackupChoice } from '../../parts/backup-choice.js';
+import { createBackup } from '../../state/backups.js';
 import { change } from '../../state/requests.js';
-import { address } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import { type FormProps, Submit, TableField, useJob, useTableChoice } from './form-parts.js';
 import { Preview } from './preview.js';
 import type { Format } from './sample.js';
 import { SourceFields, useSource } from './source.js';
 
+const BACKUP_NAME = 'before-bulk-put';
 const READ: readonly Format[] = ['DYNAMODB_JSON', 'ION'];
 
-/** Puts what a bucket holds into a table that is there. A backup of the table is made before. */
+/** Puts what a bucket holds into a table that is there. */
 export function PutForm({ buckets, onBegun }: FormProps) {
   const [name, choose] = useTableChoice();
+  const [hasBackup, setHasBackup] = useState(false);
   const looked = useSource(buckets);
   const { source, sample, format, compression, objects } = looked;
   const table = tableNamed(name);
   const isReadable = READ.includes(format);
   const job = useJob(async () => {
-    await change('CreateBackup', { TableName: name, BackupName: 'before-bulk-put' });
+    if (hasBackup) await createBackup(name, BACKUP_NAME);
     await change('StartBulkPutItems', {
       TableName: name,
       InputS3Configuration: {
@@ -36,10 +40,10 @@ export function PutForm({ buckets, onBegun }: FormProps) {
         <TableField table={name} onChoose={choose} />
         <SourceFields buckets={buckets} looked={looked} formats={isReadable ? READ : [...READ, format]} />
         {isReadable ? (
-          <small>
-            Items with the same key are overwritten. A backup of {name} is created first:{' '}
-            <a href={address(['table', name, 'backups'])}>before-bulk-put</a>.
-          </small>
+          <>
+            <small>Items with the same key are overwritten.</small>
+            <BackupChoice name={BACKUP_NAME} isChosen={hasBackup} onChange={setHasBackup} />
+          </>
         ) : (
           <small class="problem">CSV can only be imported into a new table.</small>
         )}

@@ -4,10 +4,11 @@ import { linesOf, namedBy } from '../../data/lines.js';
 import { parseObject } from '../../data/plain-json.js';
 import { newRequest, type TableRequest } from '../../data/table-request.js';
 import { Field } from '../../parts/field.js';
+import { backend } from '../../state/connection.js';
 import { sentenceOf, tell } from '../../state/notices.js';
 import { change } from '../../state/requests.js';
 import { onward, route } from '../../state/route.js';
-import { readTables } from '../../state/tables.js';
+import { readTables, waitWhile } from '../../state/tables.js';
 import { KeyMap } from '../table/keys/key-map.js';
 import { Form } from './form.js';
 import { type Part, partOf } from './problems.js';
@@ -88,17 +89,20 @@ function written(request: TableRequest): string {
 /** Sends the request, and goes to the new table. Answers why it was refused, if it was. */
 async function makeTable(text: string, expiry: string): Promise<string | undefined> {
   const goOn = onward();
+  const region = backend.value;
   let TableName: string;
   try {
     const request = parseObject(text);
     TableName = String(request['TableName']);
-    await change('CreateTable', request);
+    await change('CreateTable', request, region);
+    // DynamoDB rejects reads and the TTL setting until then.
+    await waitWhile('CREATING', TableName, region);
   } catch (error) {
     return sentenceOf(error);
   }
   if (expiry !== '') {
     const TimeToLiveSpecification = { Enabled: true, AttributeName: expiry };
-    await change('UpdateTimeToLive', { TableName, TimeToLiveSpecification }).catch((error: unknown) =>
+    await change('UpdateTimeToLive', { TableName, TimeToLiveSpecification }, region).catch((error: unknown) =>
       tell({ kind: 'problem', text: `The table was created, but TTL could not be turned on: ${sentenceOf(error)}` }),
     );
   }

@@ -10,6 +10,7 @@ import {
 import { Field } from '../../parts/field.js';
 import { Problem } from '../../parts/problem.js';
 import { Segments } from '../../parts/segments.js';
+import { supports } from '../../state/target.js';
 import { KeyField } from '../table/keys/key-field.js';
 import type { Problems } from './create.js';
 import { Indexes } from './indexes.js';
@@ -63,32 +64,36 @@ export function Form({ request, expiry, problems, isMaking, onChange, onExpiry, 
       />
       <Indexes request={request} problem={problems.indexes} onChange={onChange} />
       <Billing request={request} problem={problems.billing} onChange={onChange} />
-      <Field label="Stream view type" hint="What DynamoDB Streams records for each write">
-        <select
-          value={String((stream as { readonly StreamViewType?: string } | undefined)?.StreamViewType ?? '')}
-          onChange={({ currentTarget: { value } }) =>
-            onChange(
-              value === ''
-                ? withoutStream
-                : { ...request, StreamSpecification: { StreamEnabled: true, StreamViewType: value } },
-            )
-          }
+      {supports('streams') && (
+        <Field label="Stream view type" hint="What DynamoDB Streams records for each write">
+          <select
+            value={String((stream as { readonly StreamViewType?: string } | undefined)?.StreamViewType ?? '')}
+            onChange={({ currentTarget: { value } }) =>
+              onChange(
+                value === ''
+                  ? withoutStream
+                  : { ...request, StreamSpecification: { StreamEnabled: true, StreamViewType: value } },
+              )
+            }
+          >
+            <option value="">No stream</option>
+            {Object.entries(STREAM_VIEWS).map(([id, content]) => (
+              <option key={id} value={id}>
+                {id}: {content}
+              </option>
+            ))}
+          </select>
+        </Field>
+      )}
+      {supports('ttl') && (
+        <Field
+          label="Time to Live (TTL) attribute"
+          hint="Optional. A Number with the expiration time in Unix epoch seconds"
+          problem={problems.expiry}
         >
-          <option value="">No stream</option>
-          {Object.entries(STREAM_VIEWS).map(([id, content]) => (
-            <option key={id} value={id}>
-              {id}: {content}
-            </option>
-          ))}
-        </select>
-      </Field>
-      <Field
-        label="Time to Live (TTL) attribute"
-        hint="Optional. A Number with the expiration time in Unix epoch seconds"
-        problem={problems.expiry}
-      >
-        <input value={expiry} spellcheck={false} onInput={(event) => onExpiry(event.currentTarget.value)} />
-      </Field>
+          <input value={expiry} spellcheck={false} onInput={(event) => onExpiry(event.currentTarget.value)} />
+        </Field>
+      )}
       <button type="submit" class="main" disabled={isMaking}>
         Create table
       </button>

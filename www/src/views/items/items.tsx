@@ -7,6 +7,7 @@ import { useCommands } from '../../state/commands.js';
 import { tell, undone } from '../../state/notices.js';
 import { go, note, route } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
+import { supports } from '../../state/target.js';
 import { Asking } from './ask/asking.js';
 import { AskLine } from './ask/line.js';
 import { Outcome, Planned } from './ask/outcome.js';
@@ -92,7 +93,7 @@ export function Items({ table }: { table: TableDescription }) {
       {
         group: 'Items',
         name: 'Query or scan items',
-        keywords: ['PartiQL', 'filter', 'search', 'GetItem', 'SELECT'],
+        keywords: ['filter', 'search', 'GetItem', ...(supports('partiql') ? ['PartiQL', 'SELECT'] : [])],
         keys: '/',
         run: enter,
       },

@@ -12,6 +12,7 @@ import { Popover } from '../../parts/popover.js';
 import { useCommands } from '../../state/commands.js';
 import { copy } from '../../state/copy.js';
 import { note } from '../../state/route.js';
+import { supports } from '../../state/target.js';
 import type { Answer } from './ask/answer.js';
 import { isAutoRefreshing } from './ask/follow.js';
 import type { Attributes } from './attributes.js';
@@ -46,9 +47,9 @@ export function Tools(props: ToolsProps) {
   const empty = () => void openWindow(async () => (await import('./transfer/empty-window.js')).EmptyWindow, { table });
   useCommands(
     () => [
-      { group: 'Items', name: 'Create item', keywords: ['new item', 'PutItem'], keys: 'n', run: add },
+      { group: 'Items', name: 'Create item', keywords: ['new item', 'PutItem'], keys: 'n', needs: 'writes', run: add },
       { group: 'Items', name: 'Show request as code', keys: 'c', run: showCode },
-      { group: 'Items', name: `Import items into ${table.TableName}`, run: () => importItems(table) },
+      { group: 'Items', name: `Import items into ${table.TableName}`, needs: 'writes', run: () => importItems(table) },
       { group: 'Items', name: 'Export results', run: () => exportItems(table, () => answer.all()) },
       {
         group: 'Items',
@@ -56,7 +57,13 @@ export function Tools(props: ToolsProps) {
         keywords: ['item collection', 'single-table design'],
         run: toggleGrouping,
       },
-      { group: 'Items', name: `Empty table ${table.TableName}`, keywords: ['delete all items', 'truncate'], run: empty },
+      {
+        group: 'Items',
+        name: `Empty table ${table.TableName}`,
+        keywords: ['delete all items', 'truncate'],
+        needs: 'writes',
+        run: empty,
+      },
     ],
     [table, answer, isGrouped],
   );
@@ -70,9 +77,11 @@ export function Tools(props: ToolsProps) {
             {() => <AsCode table={table} request={requestInCode(answer, attributes.names)} />}
           </Popover>
           <ColumnChoice choices={columns} wishes={wishes} />
-          <button type="button" class="small" onClick={() => importItems(table)}>
-            Import
-          </button>
+          {supports('writes') && (
+            <button type="button" class="small" onClick={() => importItems(table)}>
+              Import
+            </button>
+          )}
           <button type="button" class="small" onClick={() => exportItems(table, () => answer.all())}>
             Export
           </button>
@@ -83,26 +92,32 @@ export function Tools(props: ToolsProps) {
                   <input type="checkbox" checked={isGrouped} onChange={toggleGrouping} />
                   Group by partition key
                 </label>
-                <label class="row">
-                  <input type="checkbox" checked={isAutoRefreshing.value} onChange={toggleRefresh} />
-                  Auto refresh
-                </label>
-                <button
-                  type="button"
-                  class="danger"
-                  onClick={() => {
-                    close();
-                    empty();
-                  }}
-                >
-                  Empty table…
-                </button>
+                {supports('unmeteredReads') && (
+                  <label class="row">
+                    <input type="checkbox" checked={isAutoRefreshing.value} onChange={toggleRefresh} />
+                    Auto refresh
+                  </label>
+                )}
+                {supports('writes') && (
+                  <button
+                    type="button"
+                    class="danger"
+                    onClick={() => {
+                      close();
+                      empty();
+                    }}
+                  >
+                    Empty table…
+                  </button>
+                )}
               </>
             )}
           </Popover>
-          <button type="button" class="small main" onClick={add}>
-            Create item <Keys of="n" />
-          </button>
+          {supports('writes') && (
+            <button type="button" class="small main" onClick={add}>
+              Create item <Keys of="n" />
+            </button>
+          )}
         </>
       )}
     </div>
@@ -114,9 +129,11 @@ function WithChosen({ table, chosen, choice }: { table: TableDescription; chosen
   return (
     <>
       <b title={names}>{amount(chosen.length, 'item')} selected</b>
-      <button type="button" class="small danger" title={`Delete ${names}`} onClick={() => void deleteItems(table, chosen)}>
-        Delete
-      </button>
+      {supports('writes') && (
+        <button type="button" class="small danger" title={`Delete ${names}`} onClick={() => void deleteItems(table, chosen)}>
+          Delete
+        </button>
+      )}
       <button type="button" class="small" onClick={() => exportItems(table, chosen)}>
         Export
       </button>

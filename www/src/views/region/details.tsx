@@ -7,6 +7,7 @@ import { Keys } from '../../parts/keyboard.js';
 import { act, turn } from '../../state/control.js';
 import { shown } from '../../state/player.js';
 import { address } from '../../state/route.js';
+import { supports } from '../../state/target.js';
 import type { Pressed } from './keys.js';
 import { roleOf } from './lane.js';
 import './details.css';
@@ -96,9 +97,11 @@ function PartitionFacts({ title, partition, onDone }: FactsProps) {
         }}
       />
       <div class="row">
-        <button type="button" onClick={split}>
-          Split
-        </button>
+        {supports('faults') && (
+          <button type="button" onClick={split}>
+            Split
+          </button>
+        )}
         <a class="button" href={address(['table', table, 'items'], { via: index })}>
           Items
         </a>
@@ -132,12 +135,14 @@ function ReplicaFacts({ title, partition, id, onDone }: FactsProps & { readonly 
           'Replica ID': String(id),
         }}
       />
-      <div class="row">
-        <button type="button" class={isOff ? undefined : 'danger'} onClick={press}>
-          {isOff ? 'Restart' : 'Kill'}
-          <Keys of={isOff ? 'r' : 'k'} />
-        </button>
-      </div>
+      {supports('faults') && (
+        <div class="row">
+          <button type="button" class={isOff ? undefined : 'danger'} onClick={press}>
+            {isOff ? 'Restart' : 'Kill'}
+            <Keys of={isOff ? 'r' : 'k'} />
+          </button>
+        </div>
+      )}
     </>
   );
 }

@@ -1,5 +1,6 @@
 import { shown } from '../../state/player.js';
 import { silence } from '../../state/region.js';
+import { supports } from '../../state/target.js';
 import { Acts } from './acts.js';
 import { Happened } from './happened.js';
 import { Scene } from './scene.js';
@@ -14,7 +15,7 @@ export function Region() {
     <div class="region">
       <header>
         <State />
-        <Acts />
+        {supports('faults') && <Acts />}
       </header>
       <Scene />
       <aside aria-label="Controls and events">

@@ -54,21 +54,26 @@ function Zone({ zone, number, partitions }: ZoneProps) {
   const isDark = replicas.length > 0 && replicas.every((replica) => replica === undefined || replica.role === 'down');
   const state = isDark ? 'down' : amount(leaders, 'leader');
   const deed = isDark ? 'Restart the zone' : 'Simulate an outage';
-  return (
-    <button
-      type="button"
-      class="zone"
-      style={{ '--column': number + 2 }}
-      data-dark={isDark}
-      aria-label={`Zone ${zone}, ${state}. ${deed}`}
-      title={deed}
-      onClick={() => void power(zone, isDark)}
-    >
+  const look = { class: 'zone', style: { '--column': number + 2 }, 'data-dark': isDark };
+  const content = (
+    <>
       <House number={number} lights={lightsOf(partitions, zone)} />
       <span>
         Zone <b>{zone}</b>
       </span>
       <small>{state}</small>
+    </>
+  );
+  if (!mayControl.value) return <div {...look}>{content}</div>;
+  return (
+    <button
+      type="button"
+      {...look}
+      aria-label={`Zone ${zone}, ${state}. ${deed}`}
+      title={deed}
+      onClick={() => void power(zone, isDark)}
+    >
+      {content}
     </button>
   );
 }
@@ -90,9 +95,11 @@ function Wire({ link, isOff, zones }: WireProps) {
           <path d="M0 20C8 4 20 1 50 1s42 3 50 19" />
         </svg>
       )}
-      <button type="button" aria-label={name} aria-pressed={isOff} title={name} onClick={() => void cut(link, isOff)}>
-        <Icon name="cut" />
-      </button>
+      {mayControl.value && (
+        <button type="button" aria-label={name} aria-pressed={isOff} title={name} onClick={() => void cut(link, isOff)}>
+          <Icon name="cut" />
+        </button>
+      )}
     </span>
   );
 }

@@ -1,10 +1,10 @@
 // Plays stories, and shakes the globe. One at a time: the next one ends what the last one has done.
 import { signal } from '@preact/signals';
 import type { ClusterNetwork } from '../../backend/cluster.js';
-import { act, HOW_TO_CONTROL, healAll, setNetwork } from '../../state/control.js';
+import { act, healAll, setNetwork } from '../../state/control.js';
 import { GENTLE, type Load, load, NO_LOAD, setLoad } from '../../state/load.js';
 import { moment, show } from '../../state/player.js';
-import { frame, mayControl, silence, until } from '../../state/region.js';
+import { frame, mayControl, until } from '../../state/region.js';
 import { go, note, route } from '../../state/route.js';
 import { isSnowy, makeSnowfall, SNOWFALL } from '../../state/snowfall.js';
 import { explain } from './caption.js';
@@ -39,7 +39,7 @@ export function meetStory(id: string, seed: number): void {
 
 export async function playStory(id: string, seed = newSeed()): Promise<void> {
   const story = STORIES[id];
-  if (story === undefined || !(await isReady(id, seed))) return;
+  if (story === undefined || !isReady(id, seed)) return;
   if (!isSnowy.value) {
     const agree = async () => {
       explain({ title: story.name, words: `Creating the table ${SNOWFALL}…` });
@@ -65,7 +65,7 @@ export async function playStory(id: string, seed = newSeed()): Promise<void> {
 
 /** Ten seconds of faults that follow from a seed, as a test can have them. */
 export async function shake(seed = newSeed()): Promise<void> {
-  if (!(await isReady(SHAKE, seed))) return;
+  if (!isReady(SHAKE, seed)) return;
   const isOver = await begin(SHAKE);
   const code = `await db.cluster.shake({ seed: ${seed} })`;
   explain({ title: `Injecting faults, seed ${seed}.`, words: `${SHAKE_SUMMARY} In a test:`, code });
@@ -90,14 +90,12 @@ export async function calm(): Promise<void> {
 }
 
 /** Stories control the region, which works in the present only. They are seen in the region, at an address of their own. */
-async function isReady(id: string, seed: number): Promise<boolean> {
+function isReady(id: string, seed: number): boolean {
   met = id;
   const address = { story: id, seed: String(seed) };
   if (route.value.path[0] === 'region') note({ ...address, t: undefined });
   else go(['region'], address);
   show();
-  await until(() => frame.value !== undefined || silence.value !== undefined, PATIENCE_MS);
-  if (!mayControl.value) explain({ title: STORIES[id]?.name ?? SHAKE_TITLE, words: HOW_TO_CONTROL });
   return mayControl.value;
 }
 

@@ -14,41 +14,46 @@ const MOST_BY_SECOND = 60;
 /** The controls of load, latency and loss. They are disabled while the past is shown. */
 export function Weather() {
   const isPast = moment.value !== undefined;
-  const isHeld = isPast || !mayControl.value;
   const { latencyMs: [least, most] = [0, 0], loss = 0 } = (isPast ? undefined : wanted.value) ?? shown.value?.network ?? {};
   const latency = (least + most) / 2;
   return (
     <section class="weather" aria-label="Load and network">
       <header>
         <h2>Load and network</h2>
-        <button
-          type="button"
-          class="link"
-          disabled={isHeld}
-          title="Heals all faults and stops the load"
-          onClick={() => void calm()}
-        >
-          Reset
-        </button>
+        {mayControl.value && (
+          <button
+            type="button"
+            class="link"
+            disabled={isPast}
+            title="Heals all faults and stops the load"
+            onClick={() => void calm()}
+          >
+            Reset
+          </button>
+        )}
       </header>
       {isSnowy.value ? <Snowing isOff={isPast} /> : <NoSnow isOff={isPast || shown.value === undefined} />}
-      <Slider
-        label="Latency"
-        value={latency}
-        max={500}
-        step={10}
-        words={`${Math.round(latency)} ms`}
-        isDisabled={isHeld}
-        onChange={(ms) => void setNetwork({ latencyMs: [Math.round(ms * 0.7), Math.round(ms * 1.3)] })}
-      />
-      <Slider
-        label="Message loss"
-        value={loss * 100}
-        max={30}
-        words={`${Math.round(loss * 100)} %`}
-        isDisabled={isHeld}
-        onChange={(percent) => void setNetwork({ loss: percent / 100 })}
-      />
+      {mayControl.value && (
+        <>
+          <Slider
+            label="Latency"
+            value={latency}
+            max={500}
+            step={10}
+            words={`${Math.round(latency)} ms`}
+            isDisabled={isPast}
+            onChange={(ms) => void setNetwork({ latencyMs: [Math.round(ms * 0.7), Math.round(ms * 1.3)] })}
+          />
+          <Slider
+            label="Message loss"
+            value={loss * 100}
+            max={30}
+            words={`${Math.round(loss * 100)} %`}
+            isDisabled={isPast}
+            onChange={(percent) => void setNetwork({ loss: percent / 100 })}
+          />
+        </>
+      )}
       {!mayControl.value && shown.value !== undefined && <p class="quiet">{HOW_TO_CONTROL}</p>}
     </section>
   );

@@ -1,9 +1,8 @@
 // The request log: the application's recent requests, newest first.
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { amount, count } from '../../data/words.js';
 import { backend } from '../../state/connection.js';
-import { clear, dropped, entries, isPaused, isRecording, problem, record } from './log.js';
+import { clear, entries, isPaused, isRecording, problem } from '../../state/request-log.js';
 import { RequestRow } from './row.js';
 import './requests.css';
 
@@ -14,13 +13,14 @@ export function RequestLog() {
   const filter = useSignal('');
   const isErrorsOnly = useSignal(false);
   const limit = useSignal(PAGE);
-  useEffect(record, []);
   const words = filter.value.toLowerCase().split(/\s+/);
   const all = entries.value;
   const matching = all.filter(
     ({ request, text }) =>
-      (!isErrorsOnly.value || request.error !== undefined || request.isPartial) && words.every((word) => text.includes(word)),
+      request === undefined ||
+      ((!isErrorsOnly.value || request.error !== undefined || request.isPartial) && words.every((word) => text.includes(word))),
   );
+  const [total = 0, found = 0] = [all, matching].map((list) => list.filter(({ request }) => request !== undefined).length);
   return (
     <div class="page request-log">
       <header class="row">
@@ -45,7 +45,7 @@ export function RequestLog() {
         <input
           type="search"
           aria-label="Filter requests"
-          placeholder="Operation, table, key or error"
+          placeholder="Operation, table, key, value or error"
           spellcheck={false}
           value={filter.value}
           onInput={(event) => {
@@ -63,9 +63,8 @@ export function RequestLog() {
           Errors only
         </label>
         <small class="end">
-          {matching.length < all.length && `${count(matching.length)} of `}
-          {amount(all.length, 'request')}
-          {dropped.value > 0 && `, ${count(dropped.value)} dropped`}
+          {found < total && `${count(found)} of `}
+          {amount(total, 'request')}
         </small>
       </div>
       {problem.value !== undefined && (
@@ -82,11 +81,17 @@ export function RequestLog() {
               <span key={name}>{name}</span>
             ))}
           </div>
-          {matching.length === 0 && <p class="quiet">No requests match.</p>}
+          {found === 0 && total > 0 && <p class="quiet">No requests match.</p>}
           <ol>
-            {matching.slice(0, limit.value).map(({ id, request }) => (
-              <RequestRow key={id} request={request} />
-            ))}
+            {matching.slice(0, limit.value).map(({ id, request, text }) =>
+              request === undefined ? (
+                <li key={id} class="gap">
+                  {text}
+                </li>
+              ) : (
+                <RequestRow key={id} request={request} />
+              ),
+            )}
           </ol>
           {matching.length > limit.value && (
             <button
@@ -110,7 +115,10 @@ function Empty() {
   return (
     <section class="card">
       <h2>No requests yet</h2>
-      <p>Your application’s requests are recorded while this page is open. The console’s own requests are not shown.</p>
+      <p>
+        Your application’s requests are recorded while the console is open, in any view. The console’s own requests are not
+        shown.
+      </p>
       {region?.kind === 'endpoint' && (
         <p class="quiet">
           Endpoint: <code>{location.origin}</code>

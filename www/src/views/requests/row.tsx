@@ -8,6 +8,7 @@ import { amount, count, dateAndTime, timeOfDay } from '../../data/words.js';
 import { address } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import { idOf, isWhole } from '../items/grid/id.js';
+import { resolve } from './resolve.js';
 
 /** A read is flagged if it returns less than this share of at least so many items. */
 const WASTEFUL = { share: 0.1, scanned: 100 };
@@ -64,7 +65,7 @@ function keySummary(tables: readonly LoggedTable[]): string {
   return key.join(' · ') + (more > 0 ? ` and ${count(more)} more` : '');
 }
 
-function Details({ request: { at, tables, expressions, error } }: Props) {
+function Details({ request: { at, tables, expressions, placeholders = {}, error } }: Props) {
   return (
     <dl>
       <dt>Time</dt>
@@ -78,9 +79,7 @@ function Details({ request: { at, tables, expressions, error } }: Props) {
       {Object.entries(expressions).map(([name, text]) => (
         <Fragment key={name}>
           <dt>{name}</dt>
-          <dd>
-            <code>{visible(text)}</code>
-          </dd>
+          <Expression sent={text} resolved={resolve(name, text, placeholders)} />
         </Fragment>
       ))}
       {tables
@@ -97,6 +96,19 @@ function Details({ request: { at, tables, expressions, error } }: Props) {
           </Fragment>
         ))}
     </dl>
+  );
+}
+
+function Expression({ sent, resolved }: { sent: string; resolved: string }) {
+  return (
+    <dd>
+      <code>{visible(resolved)}</code>
+      {resolved !== sent && (
+        <p class="quiet">
+          Sent as <code>{visible(sent)}</code>
+        </p>
+      )}
+    </dd>
   );
 }
 

@@ -1,5 +1,7 @@
+import { type Capability, supports } from '../../state/target.js';
+
 /** The pages of a table, by what the address calls them. */
-export const PAGES = {
+const PAGES = {
   items: 'Items',
   keys: 'Keys and indexes',
   stream: 'Stream',
@@ -10,8 +12,19 @@ export const PAGES = {
 } as const;
 export type PageId = keyof typeof PAGES;
 
+export const PAGE_NEEDS: Readonly<Partial<Record<PageId, Capability>>> = {
+  stream: 'streams',
+  expiry: 'ttl',
+  backups: 'backups',
+  capacity: 'metrics',
+};
+
+export function supportedPages(): readonly (readonly [id: PageId, name: string])[] {
+  return (Object.entries(PAGES) as [PageId, string][]).filter(([id]) => supports(PAGE_NEEDS[id]));
+}
+
 /** The terms that find each page in the command palette, besides its name. */
-export const PAGE_KEYWORDS: Readonly<Partial<Record<PageId, readonly string[]>>> = {
+const PAGE_KEYWORDS: Readonly<Partial<Record<PageId, readonly string[]>>> = {
   items: [
     'Query',
     'Scan',
@@ -29,6 +42,7 @@ export const PAGE_KEYWORDS: Readonly<Partial<Record<PageId, readonly string[]>>>
   ],
   keys: [
     'Create global secondary index (GSI)',
+    'Global secondary index (GSI)',
     'Local secondary index (LSI)',
     'Vector index',
     'Delete index',
@@ -56,3 +70,18 @@ export const PAGE_KEYWORDS: Readonly<Partial<Record<PageId, readonly string[]>>>
     'WCU',
   ],
 };
+
+const KEYWORD_NEEDS: readonly (readonly [RegExp, Capability])[] = [
+  [/^(Create|Put|Update|Delete|Restore)/, 'writes'],
+  [/^(PartiQL|SQL)/, 'partiql'],
+  [/^Vector/, 'vectorIndexes'],
+  [/^Compare/, 'pastReads'],
+  [/^Tags/, 'tags'],
+];
+
+/** The keywords of what the page offers on the connected database. */
+export function keywordsOf(id: PageId): readonly string[] | undefined {
+  return PAGE_KEYWORDS[id]?.filter((keyword) =>
+    KEYWORD_NEEDS.every(([pattern, needs]) => supports(needs) || !pattern.test(keyword)),
+  );
+}

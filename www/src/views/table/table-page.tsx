@@ -2,13 +2,15 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { TableDescription } from '../../data/table.js';
 import { late } from '../../parts/late.js';
+import { Unsupported } from '../../parts/unsupported.js';
 import { address } from '../../state/route.js';
 import { tableNamed, tables, tablesProblem } from '../../state/tables.js';
+import { supports } from '../../state/target.js';
 import { Items } from '../items/items.js';
 import { Backups } from './backups/backups.js';
 import { BackupList, useBackups } from './backups/kept.js';
 import { TableKeys } from './keys/keys.js';
-import { PAGES, type PageId } from './pages.js';
+import { PAGE_NEEDS, type PageId, supportedPages } from './pages.js';
 import { Settings } from './settings/settings.js';
 import './table-page.css';
 
@@ -31,20 +33,21 @@ export function TablePage({ name, page }: { name: string; page: string }) {
     pages.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
   }, [page, isThere]);
   if (table === undefined) return <Missing name={name} />;
-  const Content = Object.hasOwn(CONTENTS, page) ? CONTENTS[page as PageId] : Items;
+  const shown = Object.hasOwn(CONTENTS, page) ? (page as PageId) : 'items';
+  const Content = CONTENTS[shown];
   return (
     <div class="table-page">
       <header>
         <h1>{name}</h1>
         <nav ref={pages} aria-label={`Pages of ${name}`}>
-          {Object.entries(PAGES).map(([id, words]) => (
-            <a key={id} href={address(['table', name, id])} aria-current={id === page ? 'page' : undefined}>
+          {supportedPages().map(([id, words]) => (
+            <a key={id} href={address(['table', name, id])} aria-current={id === shown ? 'page' : undefined}>
               {words}
             </a>
           ))}
         </nav>
       </header>
-      <Content key={name} table={table} />
+      {supports(PAGE_NEEDS[shown]) ? <Content key={name} table={table} /> : <Unsupported needs={PAGE_NEEDS[shown]} />}
     </div>
   );
 }
@@ -59,7 +62,8 @@ function Missing({ name }: { name: string }) {
     <section class="empty">
       <h1>There is no table {name} in this region</h1>
       <p>
-        It may have been deleted, or belong to another region. <a href={address(['create'], { name })}>Create it</a>
+        It may have been deleted, or belong to another region.{' '}
+        {supports('writes') && <a href={address(['create'], { name })}>Create it</a>}
       </p>
       {backups !== undefined && backups.length > 0 && (
         <div class="card">

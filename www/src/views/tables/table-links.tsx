@@ -6,7 +6,7 @@ import { tables } from '../../state/tables.js';
 import './table-links.css';
 
 /** A list of more tables has a field to search it. */
-const SEEN_AT_ONCE = 12;
+export const SEEN_AT_ONCE = 12;
 
 /** The tables with the number of their items, and a field to find one of many. */
 export function TableLinks() {

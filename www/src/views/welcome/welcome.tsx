@@ -8,6 +8,7 @@ import { sentenceOf, tell } from '../../state/notices.js';
 import { address, onward } from '../../state/route.js';
 import { loadSample } from '../../state/sample.js';
 import { tableNamed, tables } from '../../state/tables.js';
+import { supports } from '../../state/target.js';
 import { DEFAULT_ENDPOINT, type Target } from '../items/code/target.js';
 import { LANGUAGES, type Language, programFor } from './programs.js';
 import './welcome.css';
@@ -50,8 +51,8 @@ function Sample() {
     const goOn = onward();
     setIsLoading(true);
     try {
-      await loadSample();
-      goOn(['region']);
+      const name = await loadSample();
+      goOn(supports('faults') ? ['region'] : ['table', name, 'items']);
     } catch (error) {
       tell({ kind: 'problem', text: `The sample data could not be loaded: ${sentenceOf(error)}` });
     }

@@ -6,6 +6,7 @@ import { compareValues } from '../../../data/order.js';
 import { type TableDescription, valueIn } from '../../../data/table.js';
 import type { Change } from '../../../state/changes.js';
 import { backend } from '../../../state/connection.js';
+import { isMetered } from '../../../state/target.js';
 import type { Attributes } from '../attributes.js';
 import { idOf } from '../grid/id.js';
 import { fits } from './fits.js';
@@ -15,6 +16,7 @@ import { Reading } from './reading.js';
 import { readRange, refreshLimit } from './refresh.js';
 import { requestOf } from './request.js';
 import { kindOfStatement } from './statement.js';
+import { unsupportedReason } from './statement-support.js';
 import { read } from './terms.js';
 
 /** What stands in the address. */
@@ -30,6 +32,8 @@ export interface Asked {
 
 /** Rows that are read before anybody scrolls. */
 const SCREEN = 60;
+/** On a metered endpoint, a filter or a sort reads so many pages of up to 1 MB, and then waits for Continue. */
+const METERED_PAGES = 3;
 
 export class Answer {
   readonly asked: Asked;
@@ -79,12 +83,13 @@ export class Answer {
       this.isSortedHere = by !== '';
       this.operation = 'ExecuteStatement';
       this.request = { Statement: asked.line };
+      this.#advice = unsupportedReason(statement);
       if (statement === 'write' && !asked.isMeant)
-        this.#advice = 'This statement modifies the table. Press Enter in the query field to run it.';
+        this.#advice ??= 'This statement modifies the table. Press Enter in the query field to run it.';
     }
     this.isWrite = statement === 'write';
     this.#question = { operation: this.operation, request: this.request, isWrite: this.isWrite, pick: this.#pick };
-    this.reading = new Reading(pagesOf(this.#question, this.#region));
+    this.reading = new Reading(pagesOf(this.#question, this.#region), isMetered(this.#region) ? METERED_PAGES : undefined);
   }
 
   /** Everything that was asked for, also what nobody has scrolled to. What changes something is not asked twice. */

@@ -3,7 +3,8 @@ import { effect, signal, untracked } from '@preact/signals';
 import { isRefusal } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
 import { changes, rewritten } from '../../../state/changes.js';
-import { readTables, tableNamed } from '../../../state/tables.js';
+import { readTable, readTables, tableNamed } from '../../../state/tables.js';
+import { isMetered } from '../../../state/target.js';
 import { scanPage } from '../../../state/unmetered.js';
 import { Attributes } from '../attributes.js';
 import { Answer, type Asked } from './answer.js';
@@ -64,9 +65,14 @@ export class Asking {
         if (made.length > 0) this.shown.peek()?.take(made);
       }),
       effect(() => {
-        const table = rewritten.value?.table === this.#name ? tableNamed(this.#name) : undefined;
+        const table = rewritten.value?.table === this.#name ? untracked(() => tableNamed(this.#name)) : undefined;
         const last = this.latest.peek();
         if (table !== undefined && last !== undefined) untracked(() => this.ask(table, { ...last.asked, isMeant: false }));
+      }),
+      // A remote endpoint does not report its writes, so the item count is read again after the console's own.
+      effect(() => {
+        const hasWritten = [...changes.value, rewritten.value].some((change) => change?.table === this.#name);
+        if (hasWritten && isMetered()) untracked(() => void readTable(this.#name));
       }),
       // A table that is gone is told of by the page around, and one that a statement has changed has another number of items.
       effect(() => {

@@ -5,6 +5,7 @@ import { useEffect, useId, useRef } from 'preact/hooks';
 import { indexesOf, type TableDescription } from '../../../data/table.js';
 import { Icon } from '../../../parts/icon.js';
 import { Keys } from '../../../parts/keyboard.js';
+import { supports } from '../../../state/target.js';
 import type { Attributes } from '../attributes.js';
 import { type Hint, hintsFor } from './hints.js';
 import { Paint } from './paint.js';
@@ -108,7 +109,7 @@ export function AskLine({ table, attributes, text, line, plan, via, onEnter, onA
           aria-expanded={isShown}
           aria-controls={`${id}hints`}
           aria-activedescendant={active.value === -1 ? undefined : `${id}${active.value}`}
-          placeholder={`${partition?.AttributeName} = …, search text, or PartiQL`}
+          placeholder={`${partition?.AttributeName} = …${supports('partiql') ? ', search text, or PartiQL' : ' or search text'}`}
           onFocus={onEnter}
           onInput={written}
           onKeyDown={typed}

@@ -7,6 +7,7 @@ import type { Answer } from './answer.js';
 import { conditionsIn } from './clauses.js';
 import type { Plan } from './plan.js';
 import { hyphenatedIn } from './statement.js';
+import { unsupportedReason } from './statement-support.js';
 import type { Line } from './terms.js';
 import './outcome.css';
 
@@ -26,6 +27,8 @@ interface PlannedProps {
 
 /** What pressing Enter would do with a line that is not asked yet. */
 export function Planned({ text, line, plan, statement }: PlannedProps) {
+  const unsupported = statement && unsupportedReason(statement);
+  if (unsupported !== undefined) return <p class="outcome problem">{unsupported}</p>;
   // What stands at the end is still being typed.
   const misspelling = line.misspellings.find(({ to }) => to < text.trimEnd().length);
   if (statement === undefined && misspelling !== undefined) return <p class="outcome problem">{misspelling.advice}</p>;
@@ -95,7 +98,7 @@ function Operation({ name }: { name: string }) {
 }
 
 /** How far the reading is. Screen readers say it, too. */
-function Progress({ answer: { plan, reading, isWrite } }: { answer: Answer }) {
+function Progress({ answer: { plan, reading, isWrite, isSortedHere } }: { answer: Answer }) {
   const state = reading.state.value;
   const read = reading.read.value;
   const unit = isWrite ? 'WCU' : 'RCU';
@@ -111,6 +114,7 @@ function Progress({ answer: { plan, reading, isWrite } }: { answer: Answer }) {
           Stop
         </button>
       )}
+      {state === 'stopped' && isSortedHere && <span>Only these items are sorted</span>}
       {state === 'stopped' && (
         <button type="button" class="link" onClick={() => reading.goOn()}>
           Continue

@@ -15,8 +15,11 @@ export class Reading {
   readonly isAnswered = signal(false);
   #pages: AsyncGenerator<Page, undefined>;
   #wanted = 0;
+  readonly #pagesMax: number;
 
-  constructor(pages: AsyncGenerator<Page, undefined>) {
+  /** It stops by itself after `pagesMax` pages in a row. */
+  constructor(pages: AsyncGenerator<Page, undefined>, pagesMax = Number.POSITIVE_INFINITY) {
+    this.#pagesMax = pagesMax;
     this.#pages = pages;
   }
 
@@ -25,7 +28,10 @@ export class Reading {
     this.#wanted = Math.max(this.#wanted, rows);
     if (this.state.peek() !== 'paused') return;
     this.state.value = 'reading';
-    while (this.state.peek() === 'reading' && this.rows.peek().length < this.#wanted) await this.#next();
+    for (let pages = 0; this.state.peek() === 'reading' && this.rows.peek().length < this.#wanted; pages += 1) {
+      if (pages < this.#pagesMax) await this.#next();
+      else this.stop();
+    }
     if (this.state.peek() === 'reading') this.state.value = 'paused';
   }
 

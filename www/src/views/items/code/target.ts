@@ -14,10 +14,10 @@ export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 
 /** The endpoint of this page. A region in the browser has none. */
 export function targetOf({ TableArn }: TableDescription): Target {
-  const isServed = backend.value?.kind === 'endpoint';
+  const { kind, endpoint } = backend.value ?? {};
   return {
-    endpoint: isServed ? location.origin : DEFAULT_ENDPOINT,
-    region: TableArn.split(':')[3] ?? '',
-    isSigned: isServed && storedKeys() !== undefined,
+    endpoint: endpoint?.url ?? DEFAULT_ENDPOINT,
+    region: endpoint?.region ?? TableArn.split(':')[3] ?? '',
+    isSigned: kind === 'proxy' || (kind === 'endpoint' && storedKeys() !== undefined),
   };
 }

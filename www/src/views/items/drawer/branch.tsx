@@ -8,6 +8,7 @@ import { branchesOf, converted, memberType, typeOfValue } from '../../../data/tr
 import { amount } from '../../../data/words.js';
 import { Icon } from '../../../parts/icon.js';
 import { isCommand, keyOf } from '../../../parts/keyboard.js';
+import { supports } from '../../../state/target.js';
 import { misnamedWords } from './editing.js';
 import { Branches, markOf, type Trunk } from './tree.js';
 import { ValueField } from './value-field.js';
@@ -52,7 +53,8 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
     (type === 'M' || type === 'L') && path.length <= OPEN_DEPTH && branchesOf(value).length <= OPEN_MAX,
   );
   const isKey = path.length === 1 && trunk.keys.includes(name);
-  const isFixed = isKey || memberType(within) !== undefined;
+  const isLocked = isKey || !supports('writes');
+  const isFixed = isLocked || memberType(within) !== undefined;
   const words = labelOf(path);
   const mark = trunk.marks.get(markOf(path));
   const misnamed = trunk.misnamed.get(markOf(path));
@@ -94,7 +96,7 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
           <ValueField label={words} value={value} onInput={(next) => trunk.set(path, next)} />
         )}
         {misnamed !== undefined && <small class="problem">{misnamedWords(misnamed)}</small>}
-        {!isKey && (
+        {!isLocked && (
           <button type="button" class="bare remove" aria-label={`Remove ${words}`} onClick={() => trunk.set(path, undefined)}>
             <Icon name="close" />
           </button>
@@ -108,7 +110,7 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
 function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isKey: boolean }) {
   const name = path.at(-1) ?? '';
   const misnamed = trunk.misnamed.get(markOf(path));
-  if (isKey || within !== 'M' || name.length > NAME_MAX)
+  if (isKey || !supports('writes') || within !== 'M' || name.length > NAME_MAX)
     return (
       <span class="name">
         {isKey && <Icon name="key" />}

@@ -8,6 +8,7 @@ import { Segments } from '../../../parts/segments.js';
 import { type Command, useCommands } from '../../../state/commands.js';
 import { undo } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 import { idOf } from '../grid/id.js';
 import type { Editing } from './editing.js';
 import { Foot } from './foot.js';
@@ -38,7 +39,7 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
   const editing = opened?.editing;
   useFocusBack();
   // All of these run before the next key: later ones would move the focus away from whoever types.
-  useCommands(() => (editing === undefined ? [] : commandsOf(table, editing)), [editing]);
+  useCommands(() => (editing === undefined || !supports('writes') ? [] : commandsOf(table, editing)), [editing]);
   useLayoutEffect(() => {
     if (address === 'new') box.current?.querySelector<HTMLElement>('.tree textarea, .tree input')?.focus();
   }, [opened]);
@@ -66,7 +67,7 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
         <>
           <Segments label="View" choices={FORMS} chosen={form} onChoose={setForm} />
           {form === 'tree' ? <Tree editing={editing} /> : <TextView key={form} editing={editing} form={form} />}
-          <Foot editing={editing} onSave={() => void saveAndShow(table, editing)} />
+          {supports('writes') && <Foot editing={editing} onSave={() => void saveAndShow(table, editing)} />}
         </>
       )}
     </aside>

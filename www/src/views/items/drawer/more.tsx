@@ -6,13 +6,14 @@ import { Popover } from '../../../parts/popover.js';
 import { copy } from '../../../state/copy.js';
 import { tell } from '../../../state/notices.js';
 import { note } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 import { draftName, draftOf } from './drafts.js';
 import { Editing } from './editing.js';
 import { templateOf } from './opened.js';
 import { removeOpened } from './save.js';
 
 export function More({ editing }: { editing: Editing }) {
-  const isNew = editing.read.value === undefined;
+  const canChange = editing.read.value !== undefined && supports('writes');
   return (
     <Popover button={<Icon name="more" />} label="More" buttonClass="bare" title="More">
       {(close) => {
@@ -29,9 +30,9 @@ export function More({ editing }: { editing: Editing }) {
           </button>
         );
         return [
-          !isNew && entry('Duplicate', () => duplicate(editing)),
+          canChange && entry('Duplicate', () => duplicate(editing)),
           entry('Copy as JSON', () => copyItem(editing)),
-          !isNew && entry('Delete', () => removeOpened(editing), 'danger'),
+          canChange && entry('Delete', () => removeOpened(editing), 'danger'),
         ];
       }}
     </Popover>

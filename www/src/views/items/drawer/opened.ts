@@ -45,6 +45,7 @@ export function useOpened(table: TableDescription, address: string): Opened | un
 
 async function openedAt(table: TableDescription, address: string, region: Backend | undefined): Promise<Omit<Opened, 'known'>> {
   if (address === 'new') {
+    if (region?.isReadOnly) return { address, problem: 'The connection is read-only.' };
     const name = draftName(table, undefined, region);
     return { address, editing: draftOf(name) ?? new Editing(name, region, table, undefined, templateOf(table)) };
   }

@@ -31,6 +31,7 @@ export interface TextEditorOptions {
   readonly parent: HTMLElement;
   readonly label: string;
   readonly text: string;
+  readonly isReadOnly: boolean;
   readonly onInput: (text: string) => void;
 }
 
@@ -38,7 +39,7 @@ export class TextEditor {
   readonly #view: EditorView;
   #isQuiet = false;
 
-  constructor({ parent, label, text, onInput }: TextEditorOptions) {
+  constructor({ parent, label, text, isReadOnly, onInput }: TextEditorOptions) {
     const extensions = [
       lineNumbers(),
       foldGutter(),
@@ -51,6 +52,7 @@ export class TextEditor {
       highlightActiveLine(),
       json(),
       syntaxHighlighting(COLOURS),
+      EditorState.readOnly.of(isReadOnly),
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': label }),
       keymap.of([...defaultKeymap, ...historyKeymap, ...foldKeymap]),

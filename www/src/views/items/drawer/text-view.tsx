@@ -6,6 +6,7 @@ import { JsonSyntaxError } from '../../../backend/json.js';
 import { isSameItem } from '../../../data/changes.js';
 import { itemFrom, type TextForm, textOf } from '../../../data/item-text.js';
 import { sentenceOf } from '../../../state/notices.js';
+import { supports } from '../../../state/target.js';
 import type { Editing } from './editing.js';
 import type { TextEditor } from './text-editor.js';
 import './text-view.css';
@@ -62,7 +63,13 @@ function attach(Editor: typeof TextEditor, parent: HTMLElement, editing: Editing
     editing.cannotRead({ form, text, problem, line });
   };
   const label = form === 'plain' ? 'Item as JSON' : 'Item as DynamoDB JSON';
-  const editor = new Editor({ parent, label, text: unread?.text ?? textOf(editing.item.peek(), form), onInput: typed });
+  const editor = new Editor({
+    parent,
+    label,
+    text: unread?.text ?? textOf(editing.item.peek(), form),
+    isReadOnly: !supports('writes'),
+    onInput: typed,
+  });
   if (unread !== undefined) read(unread.text);
   const dispose = effect(() => {
     const item = editing.item.value;

@@ -3,6 +3,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AttributeValue, Item } from '../../../backend/backend.js';
 import { keyNamesOf } from '../../../data/table.js';
 import { branchAt, branchesOf, memberType, renamed, typeOfValue, withBranch } from '../../../data/tree.js';
+import { supports } from '../../../state/target.js';
 import { Branch } from './branch.js';
 import type { Editing } from './editing.js';
 import './tree.css';
@@ -107,10 +108,12 @@ export function Branches({ trunk, path, value }: { trunk: Trunk; path: readonly 
           {branches.length - shown} more
         </button>
       )}
-      <button ref={end} type="button" class="link grow" style={{ '--depth': path.length }} onClick={add}>
-        Add {one}
-        {path.length > 0 && <span class="unseen"> to {path.join('.')}</span>}
-      </button>
+      {supports('writes') && (
+        <button ref={end} type="button" class="link grow" style={{ '--depth': path.length }} onClick={add}>
+          Add {one}
+          {path.length > 0 && <span class="unseen"> to {path.join('.')}</span>}
+        </button>
+      )}
     </>
   );
 }

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { AttributeValue } from '../../../backend/backend.js';
 import { faultOf } from '../../../data/faults.js';
 import { visible } from '../../../data/plain-json.js';
+import { supports } from '../../../state/target.js';
 
 interface ValueFieldProps {
   readonly label: string;
@@ -18,6 +19,7 @@ export function ValueField({ label, value, onInput }: ValueFieldProps) {
       <label class="value truth">
         <input
           type="checkbox"
+          disabled={!supports('writes')}
           aria-label={label}
           checked={content === true}
           onChange={(event) => onInput({ BOOL: event.currentTarget.checked })}
@@ -34,6 +36,7 @@ export function ValueField({ label, value, onInput }: ValueFieldProps) {
       inputMode={type === 'N' ? 'decimal' : 'text'}
       placeholder={type === 'B' ? 'Base64' : ''}
       spellcheck={false}
+      readOnly={!supports('writes')}
       value={content as string}
       onInput={(event) => onInput({ [type]: event.currentTarget.value })}
     />
@@ -73,6 +76,7 @@ function TextField({ label, text, onInput }: { label: string; text: string; onIn
       data-long={isLong}
       rows={isLong ? ROWS : Math.min(ROWS, shown.split('\n', ROWS).length)}
       spellcheck={false}
+      readOnly={!supports('writes')}
       value={shown}
       onInput={(event) => read(event.currentTarget.value)}
       onKeyDown={press}

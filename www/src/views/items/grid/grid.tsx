@@ -8,6 +8,7 @@ import type { KeyElement, TableDescription } from '../../../data/table.js';
 import { isCommand, keyOf } from '../../../parts/keyboard.js';
 import { copy } from '../../../state/copy.js';
 import { tell } from '../../../state/notices.js';
+import { supports } from '../../../state/target.js';
 import type { Answer } from '../ask/answer.js';
 import { draftName, drafts } from '../drawer/drafts.js';
 import type { Choice } from './choice.js';
@@ -122,7 +123,7 @@ export function Grid({ table, answer, columns, grouping, choice, open, onOpen, o
     else if (event.key === 'Enter') openAt(row.value);
     else if (event.key === ' ' && event.shiftKey) choice.extend(rows, row.value);
     else if (event.key === ' ') choice.toggle(rows, row.value);
-    else if (event.key === 'Delete' && item !== undefined) {
+    else if (event.key === 'Delete' && item !== undefined && supports('writes')) {
       const chosen = choice.among(rows);
       if (chosen.length === 0) onDelete([item]);
       else if (choice.has(item)) onDelete(chosen);

@@ -1,8 +1,9 @@
-// Deletes all items of a table, after a confirmation and a backup. The table keeps its settings, its indexes and its stream.
+// Deletes all items of a table, after a confirmation. The table keeps its settings, its indexes and its stream.
 import { useRef, useState } from 'preact/hooks';
 import type { Backend, Item } from '../../../backend/backend.js';
 import { keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
+import { BackupChoice } from '../../../parts/backup-choice.js';
 import { Dialog } from '../../../parts/dialog.js';
 import { Field } from '../../../parts/field.js';
 import { rewritten } from '../../../state/changes.js';
@@ -10,6 +11,7 @@ import { backend } from '../../../state/connection.js';
 import { forEach } from '../../../state/each.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { change, keep } from '../../../state/requests.js';
+import { isMetered } from '../../../state/target.js';
 import { callWithRetry, writeBatch } from './retry.js';
 
 const BACKUP_NAME = 'before-empty-table';
@@ -20,7 +22,7 @@ export function EmptyWindow({ table, onClose }: { table: TableDescription; onClo
   const { TableName, ItemCount } = table;
   const [region] = useState(backend.value);
   const [name, setName] = useState('');
-  const [hasBackup, setHasBackup] = useState(true);
+  const [hasBackup, setHasBackup] = useState(false);
   const [problem, setProblem] = useState<string>();
   /** Undefined until the deletion starts. */
   const [deleted, setDeleted] = useState<number>();
@@ -65,14 +67,10 @@ export function EmptyWindow({ table, onClose }: { table: TableDescription; onClo
     <Dialog title={`Empty ${TableName}?`} onClose={close}>
       <form class="sheet" onSubmit={(event) => void submit(event)}>
         <p>
-          This deletes every item ({count(ItemCount)} now), regardless of the current query. The table and its settings remain.
-          The deletes consume write capacity and create stream records.
+          This deletes every item{!isMetered() && ` (${count(ItemCount)} now)`}, regardless of the current query. The table and
+          its settings remain. The deletes consume write capacity and create stream records.
         </p>
-        <label class="row">
-          <input type="checkbox" checked={hasBackup} disabled={isRunning} onChange={() => setHasBackup(!hasBackup)} />
-          Create a backup first
-        </label>
-        {hasBackup ? <small>The Backups page can restore it as a new table.</small> : <b>This cannot be undone.</b>}
+        <BackupChoice name={BACKUP_NAME} isChosen={hasBackup} isDisabled={isRunning} onChange={setHasBackup} />
         <Field label={`Enter ${TableName} to confirm`} problem={problem}>
           <input
             autofocus

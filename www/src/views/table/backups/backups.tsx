@@ -4,6 +4,7 @@ import { Field } from '../../../parts/field.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { change } from '../../../state/requests.js';
 import { address } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 import { BackupList, useBackups } from './kept.js';
 import { Recovery } from './recovery.js';
 import './backups.css';
@@ -17,15 +18,17 @@ export function Backups({ table }: { table: TableDescription }) {
       <Recovery table={table} />
       <section class="card">
         <h2>On-demand backups</h2>
-        <NewBackup table={TableName} onDone={read} />
+        {supports('writes') && <NewBackup table={TableName} onDone={read} />}
         {problem !== undefined && <p class="problem">{problem}</p>}
         {backups?.length === 0 && (
           <p class="quiet">No backups. A backup is available immediately, and is kept when the table is deleted.</p>
         )}
         {backups !== undefined && <BackupList backups={backups} onChange={read} />}
-        <p class="answer">
-          To use the data elsewhere, <a href={address(['buckets'], { table: TableName })}>export the table to a bucket</a>.
-        </p>
+        {supports('buckets') && (
+          <p class="answer">
+            To use the data elsewhere, <a href={address(['buckets'], { table: TableName })}>export the table to a bucket</a>.
+          </p>
+        )}
       </section>
     </div>
   );

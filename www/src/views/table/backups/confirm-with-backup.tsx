@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { BackupChoice } from '../../../parts/backup-choice.js';
 import { Dialog } from '../../../parts/dialog.js';
 import { Field } from '../../../parts/field.js';
 import { sentenceOf } from '../../../state/notices.js';
@@ -11,28 +12,26 @@ interface ConfirmWithBackupProps<Backup> {
   readonly action: string;
   /** What the action deletes. */
   readonly children: ComponentChildren;
-  readonly backUp: () => Promise<Backup>;
-  /** `backup` is undefined if it failed and the user has confirmed again. */
+  readonly backupName: string;
+  readonly backUp: (name: string) => Promise<Backup>;
+  /** `backup` is undefined unless the user has chosen one. */
   readonly onConfirm: (backup: Backup | undefined) => Promise<void>;
   readonly onClose: () => void;
 }
 
-/** Confirms an action that deletes a table's data: the user types the table name, and a backup is created first. */
+/** Confirms an action that deletes a table's data: the user types the table name, and may choose a backup. */
 export function ConfirmWithBackup<Backup>(props: ConfirmWithBackupProps<Backup>) {
-  const { table, title, action, children, backUp, onConfirm, onClose } = props;
+  const { table, title, action, children, backupName, backUp, onConfirm, onClose } = props;
   const [typed, setTyped] = useState('');
   const [problem, setProblem] = useState<string>();
-  const [hasBackupFailed, setBackupFailed] = useState(false);
+  const [hasBackup, setHasBackup] = useState(false);
   const [isBusy, setBusy] = useState(false);
   const run = async () => {
     let backup: Backup | undefined;
     try {
-      if (!hasBackupFailed) backup = await backUp();
+      if (hasBackup) backup = await backUp(backupName);
     } catch (error) {
-      setProblem(`The backup failed. ${sentenceOf(error)}`);
-      setBackupFailed(true);
-      // A repeated Enter must not proceed without a backup.
-      setTyped('');
+      setProblem(`Nothing was changed, because the backup failed. ${sentenceOf(error)}`);
       return;
     }
     await onConfirm(backup).then(onClose, (error: unknown) => setProblem(sentenceOf(error)));
@@ -48,9 +47,8 @@ export function ConfirmWithBackup<Backup>(props: ConfirmWithBackupProps<Backup>)
   return (
     <Dialog title={title} onClose={onClose}>
       <form class="sheet" onSubmit={(event) => void submit(event)}>
-        <p>
-          {children} {hasBackupFailed ? <b>This cannot be undone.</b> : 'A backup is created first.'}
-        </p>
+        <p>{children}</p>
+        <BackupChoice name={backupName} isChosen={hasBackup} isDisabled={isBusy} onChange={setHasBackup} />
         <Field label={`Type ${table} to confirm`} problem={problem}>
           <input
             autofocus
@@ -63,7 +61,7 @@ export function ConfirmWithBackup<Backup>(props: ConfirmWithBackupProps<Backup>)
         </Field>
         <div class="row">
           <button type="submit" class="danger" aria-disabled={isBusy}>
-            {hasBackupFailed ? `${action} without a backup` : action}
+            {action}
           </button>
           <button type="button" onClick={onClose}>
             Cancel

@@ -6,6 +6,7 @@ import { backend } from '../../../state/connection.js';
 import { useLatest } from '../../../state/latest.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { change } from '../../../state/requests.js';
+import { supports } from '../../../state/target.js';
 import { Confirm } from './confirm.js';
 import { RestoreForm } from './restore-form.js';
 
@@ -35,7 +36,7 @@ export function useBackups(table: string): Kept {
   };
   useEffect(() => {
     setBackups(undefined);
-    void read();
+    if (supports('backups')) void read();
   }, [table, place]);
   return { backups, problem, read };
 }
@@ -62,15 +63,17 @@ export function BackupList({ backups, onChange }: { backups: readonly Backup[]; 
                   ` · system backup, expires ${dateAndTime(backup.BackupExpiryDateTime * 1_000)}`}
               </small>
             </div>
-            <button
-              type="button"
-              class="small"
-              aria-label={`Restore ${backup.BackupName}…`}
-              onClick={() => setOpened({ backup, to: 'restore' })}
-            >
-              Restore…
-            </button>
-            {backup.BackupType === 'USER' && (
+            {supports('writes') && (
+              <button
+                type="button"
+                class="small"
+                aria-label={`Restore ${backup.BackupName}…`}
+                onClick={() => setOpened({ backup, to: 'restore' })}
+              >
+                Restore…
+              </button>
+            )}
+            {supports('writes') && backup.BackupType === 'USER' && (
               <button
                 type="button"
                 class="small danger"

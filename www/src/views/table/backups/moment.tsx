@@ -5,6 +5,7 @@ import { Field } from '../../../parts/field.js';
 import { Segments } from '../../../parts/segments.js';
 import { regionTime } from '../../../state/region.js';
 import { note, route } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 import { RestoreForm } from './restore-form.js';
 import { WhatChanged } from './since.js';
 import { Writes } from './writes.js';
@@ -33,9 +34,9 @@ export function Moment({ table: description, range }: { table: TableDescription;
   const { since } = route.value.query;
   const [chosen, setChosen] = useState(Number(since) || undefined);
   const [span, setSpan] = useState<keyof typeof SPANS>('lately');
-  const last = range.now;
+  const last = supports('pastReads') ? range.now : range.last;
   const at = chosen ?? range.last;
-  const isComparing = since !== undefined;
+  const isComparing = since !== undefined && supports('pastReads');
   // An effect of layout: a later one would leave the timer to change the address once more, after somebody has hidden what has changed.
   useLayoutEffect(() => {
     if (!isComparing) return;
@@ -68,7 +69,7 @@ export function Moment({ table: description, range }: { table: TableDescription;
       </p>
       {first < last && (
         <div class="moment">
-          <Writes table={table} range={{ first, last }} at={at} />
+          {supports('metrics') && <Writes table={table} range={{ first, last }} at={at} />}
           <div class="slider" style={{ '--part': `${100 * part}%` }}>
             <input
               type="range"
@@ -111,18 +112,20 @@ export function Moment({ table: description, range }: { table: TableDescription;
           restorable={at > range.last ? (at + WAIT) * 1_000 : undefined}
         />
       </div>
-      <button
-        type="button"
-        class="compare"
-        aria-expanded={isComparing}
-        onClick={() => {
-          // What is compared stays the same moment while time goes on.
-          setChosen(at);
-          note({ since: isComparing ? undefined : String(at) });
-        }}
-      >
-        {isComparing ? 'Hide the comparison' : 'Compare with the current table'}
-      </button>
+      {supports('pastReads') && (
+        <button
+          type="button"
+          class="compare"
+          aria-expanded={isComparing}
+          onClick={() => {
+            // What is compared stays the same moment while time goes on.
+            setChosen(at);
+            note({ since: isComparing ? undefined : String(at) });
+          }}
+        >
+          {isComparing ? 'Hide the comparison' : 'Compare with the current table'}
+        </button>
+      )}
       {isComparing && <WhatChanged table={description} second={at} />}
     </>
   );

@@ -1,12 +1,13 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Document } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
-import { amount } from '../../../data/words.js';
+import { amount, dateAndTime } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
 import { backend } from '../../../state/connection.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { regionTime } from '../../../state/region.js';
 import { call, change } from '../../../state/requests.js';
+import { isMetered, supports } from '../../../state/target.js';
 import { Confirm } from './confirm.js';
 import { type Known, Moment } from './moment.js';
 
@@ -51,6 +52,7 @@ export function Recovery({ table: description }: { table: TableDescription }) {
       }
     };
     void read();
+    if (isMetered()) return;
     const timer = setInterval(() => !document.hidden && void read(), EVERY_MS);
     return () => clearInterval(timer);
   }, [table, place]);
@@ -71,40 +73,46 @@ export function Recovery({ table: description }: { table: TableDescription }) {
       <h2>Point-in-time recovery (PITR): {isOn ? `on, ${amount(setting.days, 'day')}` : setting ? 'off' : '…'}</h2>
       {setting?.range === undefined ? (
         <p class="answer">With PITR, you can restore the table to any second of the recovery period.</p>
-      ) : (
+      ) : supports('writes') ? (
         <Moment table={description} range={setting.range} />
+      ) : (
+        <p class="answer">
+          Restorable from {dateAndTime(setting.range.first * 1_000)} to {dateAndTime(setting.range.last * 1_000)}.
+        </p>
       )}
       {trouble !== undefined && <p class="problem">{trouble}</p>}
-      <form
-        class="period"
-        onSubmit={(event) => {
-          event.preventDefault();
-          set(true).catch((error: unknown) => setProblem(sentenceOf(error)));
-        }}
-      >
-        <Field label="Recovery period (days)" problem={problem}>
-          <input
-            type="number"
-            value={days}
-            aria-invalid={problem !== undefined}
-            onInput={(event) => setWritten(event.currentTarget.valueAsNumber || 0)}
-          />
-        </Field>
-        {isOn ? (
-          <>
-            <button type="submit" disabled={days === setting.days}>
-              Save period
+      {supports('writes') && (
+        <form
+          class="period"
+          onSubmit={(event) => {
+            event.preventDefault();
+            set(true).catch((error: unknown) => setProblem(sentenceOf(error)));
+          }}
+        >
+          <Field label="Recovery period (days)" problem={problem}>
+            <input
+              type="number"
+              value={days}
+              aria-invalid={problem !== undefined}
+              onInput={(event) => setWritten(event.currentTarget.valueAsNumber || 0)}
+            />
+          </Field>
+          {isOn ? (
+            <>
+              <button type="submit" disabled={days === setting.days}>
+                Save period
+              </button>
+              <button type="button" class="danger" onClick={() => setIsLeaving(true)}>
+                Turn off…
+              </button>
+            </>
+          ) : (
+            <button type="submit" class="main" disabled={setting === undefined}>
+              Turn on
             </button>
-            <button type="button" class="danger" onClick={() => setIsLeaving(true)}>
-              Turn off…
-            </button>
-          </>
-        ) : (
-          <button type="submit" class="main" disabled={setting === undefined}>
-            Turn on
-          </button>
-        )}
-      </form>
+          )}
+        </form>
+      )}
       {isLeaving && (
         <Confirm title="Turn off PITR?" words="Turn off" onConfirm={() => set(false)} onClose={() => setIsLeaving(false)}>
           The table's recovery history is deleted. On-demand backups are kept.

@@ -5,6 +5,7 @@ import { nameFor, restore, type Source } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { onward } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 
 interface RestoreFormProps {
   readonly table: string;
@@ -59,7 +60,7 @@ export function RestoreForm({ table, source, words, restorable, onDone }: Restor
       <small>
         {restorable === undefined
           ? 'Items and indexes are restored. Stream, TTL, tags, resource policy, deletion protection and PITR settings are not.'
-          : `The table can be restored to this time after ${timeOfDay(restorable)}. Single items can be restored now.`}
+          : `The table can be restored to this time after ${timeOfDay(restorable)}.${supports('pastReads') ? ' Single items can be restored now.' : ''}`}
       </small>
     </form>
   );

@@ -4,15 +4,16 @@ import { keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
 import { Field } from '../../../parts/field.js';
 import { Problem } from '../../../parts/problem.js';
-import { createBackup, discardBackup } from '../../../state/backups.js';
+import { createBackup } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { useLatest } from '../../../state/latest.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { call, change } from '../../../state/requests.js';
+import { isMetered, supports } from '../../../state/target.js';
 import { ConfirmWithBackup } from '../backups/confirm-with-backup.js';
 import { useSample } from '../sample.js';
 import { Fates } from './fates.js';
-import { type Survey, useSurvey } from './survey.js';
+import { ITEMS_MAX, type Survey, useSurvey } from './survey.js';
 import './expiry.css';
 
 const BACKUP_NAME = 'before-ttl';
@@ -42,18 +43,14 @@ export function Expiry({ table }: { table: TableDescription }) {
   const update = (Enabled: boolean) =>
     change('UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled, AttributeName: attribute } }, region);
   const turnOn = async (backupArn: string | undefined) => {
-    try {
-      await update(true);
-    } catch (error) {
-      if (backupArn !== undefined) await discardBackup(backupArn, region);
-      throw error;
-    }
+    await update(true);
     await read();
     const backup = backupArn === undefined ? '' : `. The backup ${BACKUP_NAME} has all previous items`;
     tell({ kind: 'done', text: `Turned on TTL for ${TableName}${backup}` });
   };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
+    if (!supports('writes')) return;
     setProblem(undefined);
     if (isOn) update(false).then(read, showError);
     else setConfirming(true);
@@ -80,18 +77,21 @@ export function Expiry({ table }: { table: TableDescription }) {
         </datalist>
         <p class="answer">DynamoDB deletes expired items within a few days, Snowglobe within five seconds.</p>
         <Problem words={problem} />
-        <button type="submit" class={isOn ? undefined : 'main'} disabled={current === undefined}>
-          {isOn ? 'Turn off' : 'Turn on…'}
-        </button>
+        {supports('writes') && (
+          <button type="submit" class={isOn ? undefined : 'main'} disabled={current === undefined}>
+            {isOn ? 'Turn off' : 'Turn on…'}
+          </button>
+        )}
       </form>
       {attribute !== '' && (
         <section class="card">
           <header class="row">
             <h2>{isOn ? 'Items by expiration time' : 'Preview'}</h2>
             <button type="button" class="small end" onClick={preview.refresh}>
-              Refresh
+              {isMetered() ? 'Scan' : 'Refresh'}
             </button>
           </header>
+          {isMetered() && <small>Scans up to {count(ITEMS_MAX)} items, which consumes read capacity.</small>}
           {preview.problem !== undefined && <p class="problem">{preview.problem}</p>}
           {preview.survey !== undefined && <Fates table={table} survey={preview.survey} attribute={attribute} isOn={isOn} />}
         </section>
@@ -101,12 +101,13 @@ export function Expiry({ table }: { table: TableDescription }) {
           table={TableName}
           title={`Turn on TTL for ${TableName}?`}
           action="Turn on TTL"
-          backUp={() => createBackup(TableName, BACKUP_NAME, region)}
+          backupName={BACKUP_NAME}
+          backUp={(name) => createBackup(TableName, name, region)}
           onConfirm={turnOn}
           onClose={() => setConfirming(false)}
         >
-          Items whose <b>{visible(attribute)}</b> is in the past are deleted within seconds. <Expired survey={preview.survey} />{' '}
-          TTL cannot be changed again for an hour.
+          Items whose <b>{visible(attribute)}</b> is in the past will be deleted. <Expired survey={preview.survey} /> TTL cannot
+          be changed again for an hour.
         </ConfirmWithBackup>
       )}
     </div>

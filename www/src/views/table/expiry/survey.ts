@@ -1,10 +1,11 @@
 // What a time to live in one attribute means for the items of a table.
 import { useComputed } from '@preact/signals';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { AttributeValue, Item } from '../../../backend/backend.js';
 import { keyOf, type TableDescription, valueIn } from '../../../data/table.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { frame, regionTime, silence } from '../../../state/region.js';
+import { isMetered, supports } from '../../../state/target.js';
 import { scanKeys } from '../../../state/unmetered.js';
 
 /** Why an item expires, or does not. */
@@ -25,7 +26,7 @@ export interface Survey {
 }
 
 const SHOWN = 12;
-const ITEMS_MAX = 50_000;
+export const ITEMS_MAX = 50_000;
 /** As seconds, this is after the year 5000: somebody has counted milliseconds. */
 const MILLISECONDS_FROM = 1e11;
 /** DynamoDB leaves alone what expired longer ago, in seconds. */
@@ -34,14 +35,16 @@ const TOO_OLD = 5 * 365 * 24 * 60 * 60;
 /** The attribute name changes with each keystroke. */
 const DEBOUNCE_MS = 250;
 
-/** Scans a table for the effect of a TTL attribute, unless that is empty. */
+/** Scans a table for the effect of a TTL attribute, unless that is empty. A metered endpoint is scanned only by `refresh()`. */
 export function useSurvey(table: TableDescription, attribute: string) {
   const [result, setResult] = useState<{ readonly attribute: string; readonly survey?: Survey; readonly problem?: string }>();
   const [refreshes, setRefreshes] = useState(0);
+  const isRequested = useRef(false);
   // Expiration depends on the region's clock, which arrives with its first view.
-  const hasClock = useComputed(() => frame.value !== undefined || silence.value !== undefined).value;
+  const hasClock = useComputed(() => !supports('cluster') || frame.value !== undefined || silence.value !== undefined).value;
   useEffect(() => {
-    if (!hasClock || attribute === '') return;
+    if (!hasClock || attribute === '' || (isMetered() && !isRequested.current)) return;
+    isRequested.current = false;
     const controller = new AbortController();
     const { signal } = controller;
     const timer = setTimeout(() => {
@@ -55,7 +58,11 @@ export function useSurvey(table: TableDescription, attribute: string) {
     };
   }, [table.TableName, attribute, refreshes, hasClock]);
   const { survey, problem } = result?.attribute === attribute ? result : {};
-  return { survey, problem, refresh: () => setRefreshes(refreshes + 1) };
+  const refresh = () => {
+    isRequested.current = true;
+    setRefreshes(refreshes + 1);
+  };
+  return { survey, problem, refresh };
 }
 
 /** Reports the totals after each page. */

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { visible } from '../../../data/plain-json.js';
 import {
   type IndexDescription,
@@ -10,6 +11,8 @@ import { KEY_TYPES } from '../../../data/table-request.js';
 import { count, sizeOf } from '../../../data/words.js';
 import { Icon } from '../../../parts/icon.js';
 import { address } from '../../../state/route.js';
+import { isMetered, supports } from '../../../state/target.js';
+import { Confirm } from '../backups/confirm.js';
 import { deleteIndex, deleteVectorIndex } from './changes.js';
 import './index-list.css';
 
@@ -54,22 +57,42 @@ export function IndexList({ table }: { table: TableDescription }) {
                   Items<span class="unseen"> of {name}</span>
                 </a>
               )}
-              {isReadable && remove !== undefined && (
-                <button
-                  type="button"
-                  class="bare"
-                  title="Delete index"
-                  aria-label={`Delete the index ${name}`}
-                  onClick={() => void remove(table, name)}
-                >
-                  <Icon name="close" />
-                </button>
+              {isReadable && remove !== undefined && supports('writes') && (
+                <DeleteIndex name={name} onDelete={() => remove(table, name)} />
               )}
             </td>
           </tr>
         ))}
       </tbody>
     </table>
+  );
+}
+
+/** On a remote endpoint, an application may depend on the index, and Undo means a billed backfill. */
+function DeleteIndex({ name, onDelete }: { name: string; onDelete: () => Promise<void> }) {
+  const [isConfirming, setConfirming] = useState(false);
+  return (
+    <>
+      <button
+        type="button"
+        class="bare"
+        title="Delete index"
+        aria-label={`Delete the index ${name}`}
+        onClick={() => (isMetered() ? setConfirming(true) : void onDelete())}
+      >
+        <Icon name="close" />
+      </button>
+      {isConfirming && (
+        <Confirm
+          title={`Delete the index ${name}?`}
+          words="Delete index"
+          onConfirm={onDelete}
+          onClose={() => setConfirming(false)}
+        >
+          Its queries fail until a new index has been created and backfilled.
+        </Confirm>
+      )}
+    </>
   );
 }
 

@@ -3,6 +3,7 @@ import { linesOf } from '../../../data/lines.js';
 import { visible } from '../../../data/plain-json.js';
 import type { TableDescription } from '../../../data/table.js';
 import { readTable } from '../../../state/tables.js';
+import { isMetered, supports } from '../../../state/target.js';
 import { useSample } from '../sample.js';
 import { IndexList } from './index-list.js';
 import { KeyMap } from './key-map.js';
@@ -35,7 +36,7 @@ export function TableKeys({ table }: { table: TableDescription }) {
       </section>
       <div class="pair">
         <WhichRead table={table} names={names} onWish={setWish} />
-        <NewIndex key={`${wish?.partition} ${wish?.sort}`} table={table} sample={sample} wish={wish} />
+        {supports('writes') && <NewIndex key={`${wish?.partition} ${wish?.sort}`} table={table} sample={sample} wish={wish} />}
       </div>
     </div>
   );
@@ -46,7 +47,7 @@ function useProgress(table: TableDescription): void {
   const indexes = [...(table.GlobalSecondaryIndexes ?? []), ...(table.VectorIndexes ?? [])];
   const isMoving = table.TableStatus !== 'ACTIVE' || indexes.some(({ IndexStatus = 'ACTIVE' }) => IndexStatus !== 'ACTIVE');
   useEffect(() => {
-    if (!isMoving) return;
+    if (!isMoving || isMetered()) return;
     const timer = setInterval(() => void readTable(table.TableName), LOOK_MS);
     return () => clearInterval(timer);
   }, [isMoving, table.TableName]);

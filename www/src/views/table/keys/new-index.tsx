@@ -3,6 +3,7 @@ import { definedType, type TableDescription } from '../../../data/table.js';
 import type { IndexDraft, KeyType } from '../../../data/table-request.js';
 import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
+import { supports } from '../../../state/target.js';
 import type { Sample } from '../sample.js';
 import { addIndex, addVectorIndex, type VectorDraft } from './changes.js';
 import { IndexFields } from './index-fields.js';
@@ -44,9 +45,11 @@ export function NewIndex({ table, sample, wish }: NewIndexProps) {
     <form class="card new-index" onSubmit={(event) => void add(event)}>
       <header class="row">
         <h2>{kind === 'keys' ? 'Create global secondary index (GSI)' : 'Create vector index'}</h2>
-        <span class="end">
-          <Segments label="Index type" choices={KINDS} chosen={kind} onChoose={choose} />
-        </span>
+        {supports('vectorIndexes') && (
+          <span class="end">
+            <Segments label="Index type" choices={KINDS} chosen={kind} onChoose={choose} />
+          </span>
+        )}
       </header>
       <div class="parts">
         {kind === 'keys' ? (

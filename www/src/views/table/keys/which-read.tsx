@@ -3,6 +3,7 @@ import { type Line, linesOf } from '../../../data/lines.js';
 import type { TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
 import { address } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 
 /** What a person looks for items by, and wants them sorted by. */
 export interface Wish {
@@ -42,7 +43,8 @@ export function WhichRead({ table, names, onWish }: WhichReadProps) {
               Scan
             </span>{' '}
             {sort === '' ? `No index has the partition key ${partition}` : 'No index has this key schema'}: all{' '}
-            {amount(table.ItemCount, 'item')} would be read. The GSI in the form would allow a Query.
+            {amount(table.ItemCount, 'item')} would be read. {supports('writes') ? 'The GSI in the form' : 'A GSI'} would allow
+            a Query.
           </>
         ) : (
           <>

@@ -6,27 +6,25 @@ import { tell } from '../../../state/notices.js';
 import { change } from '../../../state/requests.js';
 import { onward } from '../../../state/route.js';
 import { readTables } from '../../../state/tables.js';
+import { isMetered } from '../../../state/target.js';
 import { ConfirmWithBackup } from '../backups/confirm-with-backup.js';
 import { prepareReturn, type Return } from './return.js';
 
-/** Deletes a table after a confirmation. Undo restores it from the backup that is created first. */
+/** Deletes a table after a confirmation. Undo restores it if the user has chosen a backup. */
 export function DeleteTable({ table, isProtected }: { table: TableDescription; isProtected: boolean }) {
   const { TableName, ItemCount } = table;
   const [isConfirming, setConfirming] = useState(false);
   const region = backend.value;
+  // DynamoDB's item count can be six hours old.
+  const items = isMetered() ? 'all its items' : `its ${amount(ItemCount, 'item')}`;
   const remove = async (backup: Return | undefined) => {
     const goOn = onward();
-    try {
-      await change('DeleteTable', { TableName }, region);
-    } catch (error) {
-      await backup?.forget();
-      throw error;
-    }
-    goOn(['region']);
+    await change('DeleteTable', { TableName }, region);
+    goOn(['tables']);
     await readTables();
     tell({
       kind: 'done',
-      text: `Deleted ${TableName} and its ${amount(ItemCount, 'item')}`,
+      text: `Deleted ${TableName} and ${items}`,
       ...(backup && { undo: backup.bringBack }),
     });
   };
@@ -40,11 +38,12 @@ export function DeleteTable({ table, isProtected }: { table: TableDescription; i
           table={TableName}
           title={`Delete ${TableName}?`}
           action="Delete table"
-          backUp={() => prepareReturn(table, region)}
+          backupName="before-deletion"
+          backUp={(name) => prepareReturn(table, name, region)}
           onConfirm={remove}
           onClose={() => setConfirming(false)}
         >
-          This deletes the table and its {amount(ItemCount, 'item')}.
+          This deletes the table and {items}.
         </ConfirmWithBackup>
       )}
     </>

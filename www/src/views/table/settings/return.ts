@@ -1,7 +1,7 @@
 // What brings a deleted table back: a backup, and the settings that a restore drops.
 import { type Backend, type Document, ServiceError } from '../../../backend/backend.js';
 import type { TableDescription } from '../../../data/table.js';
-import { createBackup, discardBackup, restore } from '../../../state/backups.js';
+import { createBackup, restore } from '../../../state/backups.js';
 import { backend } from '../../../state/connection.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { call, change } from '../../../state/requests.js';
@@ -16,15 +16,12 @@ type Step = readonly [operation: string, input: Document];
 export interface Return {
   /** Restores the table under its name, with its settings. */
   readonly bringBack: () => Promise<void>;
-  /** Deletes the backup, which nobody needs any more. */
-  readonly forget: () => Promise<void>;
 }
 
-export async function prepareReturn(table: TableDescription, region: Backend | undefined): Promise<Return> {
+export async function prepareReturn(table: TableDescription, backupName: string, region: Backend | undefined): Promise<Return> {
   const { TableName } = table;
   const steps = await stepsFor(table, region);
-  const BackupArn = await createBackup(TableName, 'before-deletion', region);
-  const forget = () => discardBackup(BackupArn, region);
+  const BackupArn = await createBackup(TableName, backupName, region);
   const bringBack = async () => {
     const goOn = onward();
     await restore(TableName, { BackupArn }, region);
@@ -32,7 +29,6 @@ export async function prepareReturn(table: TableDescription, region: Backend | u
     for (const [operation, input] of steps) {
       await change(operation, input, region).catch((error: unknown) => refused.push(`${operation}: ${sentenceOf(error)}`));
     }
-    await forget();
     if (region === backend.value) {
       await readTable(TableName);
       goOn(['table', TableName, 'items']);
@@ -40,7 +36,7 @@ export async function prepareReturn(table: TableDescription, region: Backend | u
     if (refused.length === 0) tell({ kind: 'done', text: `Restored ${TableName}` });
     else tell({ kind: 'problem', text: `Restored ${TableName}, but not all of its settings. ${refused.join(' ')}` });
   };
-  return { bringBack, forget };
+  return { bringBack };
 }
 
 async function stepsFor(table: TableDescription, region: Backend | undefined): Promise<readonly Step[]> {

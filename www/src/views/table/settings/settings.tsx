@@ -6,6 +6,7 @@ import { Problem } from '../../../parts/problem.js';
 import { Segments } from '../../../parts/segments.js';
 import { tell } from '../../../state/notices.js';
 import { address } from '../../../state/route.js';
+import { supports } from '../../../state/target.js';
 import { update } from '../keys/changes.js';
 import { About } from './about.js';
 import { DeleteTable } from './delete-table.js';
@@ -18,9 +19,11 @@ export function Settings({ table }: { table: TableDescription }) {
     <div class="cards">
       <About table={table} />
       <div class="pair">
-        <Capacity key={JSON.stringify([table.BillingModeSummary?.BillingMode, table.ProvisionedThroughput])} table={table} />
-        <Tags arn={table.TableArn} />
-        <Protection table={table} />
+        {supports('writes') && (
+          <Capacity key={JSON.stringify([table.BillingModeSummary?.BillingMode, table.ProvisionedThroughput])} table={table} />
+        )}
+        {supports('tags') && <Tags arn={table.TableArn} />}
+        {supports('writes') && <Protection table={table} />}
       </div>
     </div>
   );
@@ -64,10 +67,12 @@ function Capacity({ table }: { table: TableDescription }) {
           </Field>
         </div>
       )}
-      <small>
-        To compare costs or set up auto scaling, use the{' '}
-        <a href={address(['table', table.TableName, 'capacity'])}>capacity simulation</a>.
-      </small>
+      {supports('metrics') && (
+        <small>
+          To compare costs or set up auto scaling, use the{' '}
+          <a href={address(['table', table.TableName, 'capacity'])}>capacity simulation</a>.
+        </small>
+      )}
       <Problem words={problem} />
       <button type="submit" disabled={mode === now && mode === 'PAY_PER_REQUEST'}>
         Save capacity

@@ -6,6 +6,7 @@ import { Problem } from '../../../parts/problem.js';
 import { useLatest } from '../../../state/latest.js';
 import { sentenceOf } from '../../../state/notices.js';
 import { change } from '../../../state/requests.js';
+import { supports } from '../../../state/target.js';
 import { type Tag, tagsOf } from './table-tags.js';
 
 const NO_TAG: Tag = { Key: '', Value: '' };
@@ -47,23 +48,27 @@ export function Tags({ arn }: { arn: string }) {
           {tags.map(({ Key, Value }) => (
             <li key={Key} class="tag">
               {visible(Key)}: {visible(Value)}
-              <button type="button" class="link" aria-label={`Remove the tag ${Key}`} onClick={() => void remove(Key)}>
-                <Icon name="close" />
-              </button>
+              {supports('writes') && (
+                <button type="button" class="link" aria-label={`Remove the tag ${Key}`} onClick={() => void remove(Key)}>
+                  <Icon name="close" />
+                </button>
+              )}
             </li>
           ))}
         </ul>
       )}
-      <div class="parts few">
-        <Field label="Key">
-          <input value={added.Key} onInput={(event) => setAdded({ ...added, Key: event.currentTarget.value })} />
-        </Field>
-        <Field label="Value">
-          <input value={added.Value} onInput={(event) => setAdded({ ...added, Value: event.currentTarget.value })} />
-        </Field>
-      </div>
+      {supports('writes') && (
+        <div class="parts few">
+          <Field label="Key">
+            <input value={added.Key} onInput={(event) => setAdded({ ...added, Key: event.currentTarget.value })} />
+          </Field>
+          <Field label="Value">
+            <input value={added.Value} onInput={(event) => setAdded({ ...added, Value: event.currentTarget.value })} />
+          </Field>
+        </div>
+      )}
       <Problem words={problem} />
-      <button type="submit">Add tag</button>
+      {supports('writes') && <button type="submit">Add tag</button>}
     </form>
   );
 }

@@ -1,15 +1,14 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { TableDescription } from '../../../data/table.js';
 import { STREAM_VIEWS } from '../../../data/table-request.js';
-import { amount } from '../../../data/words.js';
 import { Code } from '../../../parts/code.js';
 import { tell } from '../../../state/notices.js';
+import { waitWhile } from '../../../state/tables.js';
+import { isMetered, supports } from '../../../state/target.js';
 import { update } from '../keys/changes.js';
-import { Record } from './record.js';
-import { followStream, type StreamRecord } from './records.js';
+import { RecordList } from './record-list.js';
 import './stream.css';
 
-const KEPT = 200;
 type View = keyof typeof STREAM_VIEWS | '';
 
 /** The changes of a table, as they come. */
@@ -21,35 +20,50 @@ export function Stream({ table }: { table: TableDescription }) {
       {view === '' || LatestStreamArn === undefined ? (
         <section class="card">
           <h2>Records</h2>
-          <p class="quiet">The stream is off. Select a view type to record every write with DynamoDB Streams.</p>
+          <p class="quiet">
+            The stream is off. {supports('writes') && 'Select a view type to record every write with DynamoDB Streams.'}
+          </p>
         </section>
       ) : (
-        <Records key={LatestStreamArn} table={table} arn={LatestStreamArn} />
+        <RecordList key={LatestStreamArn} table={table} arn={LatestStreamArn} />
       )}
       <div>
         <section class="card">
           <h2>Stream view type</h2>
-          <select
-            aria-label="Stream view type"
-            value={view}
-            onChange={(event) => void turn(table, view, event.currentTarget.value as View)}
-          >
-            <option value="">Off</option>
-            {Object.keys(STREAM_VIEWS).map((type) => (
-              <option key={type}>{type}</option>
-            ))}
-          </select>
+          {supports('writes') ? <ViewTypeForm key={view} table={table} view={view} /> : <p>{view || 'Off'}</p>}
           <small>
             {view !== '' && `Each record has ${STREAM_VIEWS[view]}. `}Records are kept for 24 hours. Changing the view type
             starts a new stream.
           </small>
         </section>
-        <section class="card">
-          <h2>Subscribe</h2>
-          <Code label="Subscribe to the stream" text={programFor(table.TableName)} />
-        </section>
+        {!isMetered() && (
+          <section class="card">
+            <h2>Subscribe</h2>
+            <Code label="Subscribe to the stream" text={programFor(table.TableName)} />
+          </section>
+        )}
       </div>
     </div>
+  );
+}
+
+/** It needs Save, because an arrow key is enough to change a select, and that would end the stream. */
+function ViewTypeForm({ table, view }: { table: TableDescription; view: View }) {
+  const [next, setNext] = useState(view);
+  return (
+    <>
+      <select aria-label="Stream view type" value={next} onChange={(event) => setNext(event.currentTarget.value as View)}>
+        <option value="">Off</option>
+        {Object.keys(STREAM_VIEWS).map((type) => (
+          <option key={type}>{type}</option>
+        ))}
+      </select>
+      {next !== view && (
+        <button type="button" class="main" onClick={() => void turn(table, view, next)}>
+          Save view type
+        </button>
+      )}
+    </>
   );
 }
 
@@ -57,8 +71,11 @@ export function Stream({ table }: { table: TableDescription }) {
 async function turn(table: TableDescription, view: View, next: View): Promise<void> {
   let problem: string | undefined;
   if (view !== '') problem = await update(table, { StreamSpecification: { StreamEnabled: false } });
-  if (next !== '' && problem === undefined)
+  if (next !== '' && problem === undefined) {
+    // If this fails, the update reports why.
+    await waitWhile('UPDATING', table.TableName).catch(() => undefined);
     problem = await update(table, { StreamSpecification: { StreamEnabled: true, StreamViewType: next } });
+  }
   if (problem !== undefined) tell({ kind: 'problem', text: problem });
 }
 
@@ -68,48 +85,4 @@ function programFor(name: string): string {
     for (const record of Records)
       console.log(record.eventName)
   })`;
-}
-
-function Records({ table, arn }: { table: TableDescription; arn: string }) {
-  const [records, setRecords] = useState<readonly StreamRecord[]>([]);
-  const [problem, setProblem] = useState<string>();
-  /** The records that somebody looks at: they stay where they are. */
-  const [held, setHeld] = useState<readonly StreamRecord[]>();
-  useEffect(() => {
-    const reading = new AbortController();
-    const onRecords = (found: readonly StreamRecord[]) => setRecords((before) => newest([...found, ...before]));
-    void followStream(arn, reading.signal, { onRecords, onTrouble: setProblem });
-    return () => reading.abort();
-  }, [arn]);
-
-  const shown = held ?? records;
-  const place = records.findIndex(({ eventID }) => eventID === shown[0]?.eventID);
-  const waiting = place === -1 ? records.length : place;
-  const hold = () => setHeld((before) => before ?? (records.length === 0 ? undefined : records));
-  const release = () => setHeld(undefined);
-  return (
-    <section class="card" aria-label="Records">
-      <header class="row">
-        <h2>Records</h2>
-        <small class="end" role="status">
-          {waiting > 0 ? `Paused while you read: ${amount(waiting, 'new record')}` : 'Newest first'}
-        </small>
-      </header>
-      {problem !== undefined && <p class="problem">{problem}</p>}
-      {records.length === 0 && <p class="quiet">No writes since the stream was turned on.</p>}
-      <ol class="records" onPointerEnter={hold} onPointerLeave={release} onFocusCapture={hold} onBlurCapture={release}>
-        {shown.map((record) => (
-          <Record key={record.eventID} table={table} record={record} />
-        ))}
-      </ol>
-    </section>
-  );
-}
-
-/** The newest records first. Shards are read one beside the other, so that time decides. */
-function newest(records: readonly StreamRecord[]): readonly StreamRecord[] {
-  const byTime = ({ dynamodb: a }: StreamRecord, { dynamodb: b }: StreamRecord) =>
-    b.ApproximateCreationDateTime - a.ApproximateCreationDateTime ||
-    (BigInt(b.SequenceNumber) > BigInt(a.SequenceNumber) ? 1 : -1);
-  return [...records].sort(byTime).slice(0, KEPT);
 }

@@ -1,0 +1,42 @@
+// Accessibility checks in both sizes and both colour schemes.
+import { createRequire } from 'node:module';
+
+const axe = createRequire(import.meta.resolve('@axe-core/playwright')).resolve('axe-core/axe.min.js');
+
+/** What axe finds, by all its rules or by some. It runs in the page itself, once it was brought there: to join what it finds in frames takes much longer, and there are none. */
+const faultsIn = (page, exclude, rules) =>
+  page.evaluate(
+    async (given) => {
+      const runOnly = given.rules && { type: 'rule', values: given.rules };
+      const { violations } = await globalThis.axe.run(
+        { include: [document], exclude: given.exclude },
+        // What passes is not told of.
+        { resultTypes: ['violations'], ...(runOnly && { runOnly }) },
+      );
+      return violations.flatMap(({ id, nodes }) =>
+        nodes.map(({ html, failureSummary }) => `${id}: ${html.slice(0, 160)}\n${failureSummary}`),
+      );
+    },
+    { exclude, rules },
+  );
+
+/** Colours are all that differs between light and dark. */
+const COLOURS = ['color-contrast'];
+const VARIANTS = [
+  { colorScheme: 'light', width: 1440, height: 900 },
+  { colorScheme: 'dark', width: 1440, height: 900, rules: COLOURS },
+  { colorScheme: 'light', width: 390, height: 844 },
+  { colorScheme: 'dark', width: 390, height: 844, rules: COLOURS },
+];
+
+/** The violations on a page. `exclude` lists selectors. */
+export async function violationsIn(page, exclude = []) {
+  await page.addScriptTag({ path: axe });
+  const faults = [];
+  for (const { colorScheme, rules, ...size } of VARIANTS) {
+    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+    await page.setViewportSize(size);
+    for (const fault of await faultsIn(page, exclude, rules)) faults.push(`${colorScheme} ${size.width} ${fault}`);
+  }
+  return faults;
+}

@@ -1,0 +1,29 @@
+// What the connected database supports. The console offers nothing else.
+import type { Features } from '../backend/features.js';
+import { backend } from './connection.js';
+import { mayControl } from './region.js';
+
+/** `samples` is sample data and the set-up guide, which do not belong in an application's database. */
+export type Capability = keyof Features | 'writes' | 'faults' | 'samples';
+
+/** No capability is supported until the console has connected. `undefined` requires nothing. */
+export function supports(capability: Capability | undefined): boolean {
+  if (capability === undefined) return true;
+  const target = backend.value;
+  if (target === undefined) return false;
+  switch (capability) {
+    case 'writes':
+      return !target.isReadOnly;
+    case 'faults':
+      return mayControl.value;
+    case 'samples':
+      return target.kind === 'browser' || target.kind === 'endpoint';
+    default:
+      return target.features[capability];
+  }
+}
+
+/** True if requests may be billed, so that scans and polling need the user's consent. */
+export function isMetered(target = backend.value): boolean {
+  return target?.features.unmeteredReads === false;
+}
