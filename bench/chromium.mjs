@@ -40,11 +40,14 @@ function serve() {
   return new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(server)));
 }
 
-/**
- * What `run(plan)` of a module in this folder returns in a page, or undefined where there is no Chromium. The browser has a profile on the
- * disk: without one, IndexedDB would keep everything in memory.
- */
-export async function runInChromium(module, plan) {
+/** What `run(plan)` of a module in this folder returns in a page, or undefined where there is no Chromium. */
+export function runInChromium(module, plan) {
+  const run = async (given) => (await import(given.module)).run(given.plan);
+  return withChromiumPage((page) => page.evaluate(run, { module: `/bench/${module}`, plan }));
+}
+
+/** Calls `use` with an empty page. The browser has a profile on the disk: without one, IndexedDB would keep everything in memory. */
+export async function withChromiumPage(use) {
   const executablePath = chromiumPath();
   if (!existsSync(executablePath)) {
     console.log(`left out: Chromium: ${executablePath} is not there`);
@@ -57,13 +60,7 @@ export async function runInChromium(module, plan) {
   try {
     const page = await browser.newPage();
     await page.goto(`http://127.0.0.1:${server.address().port}/`);
-    return await page.evaluate(
-      async (given) => {
-        const { run } = await import(given.module);
-        return run(given.plan);
-      },
-      { module: `/bench/${module}`, plan },
-    );
+    return await use(page);
   } finally {
     await browser.close();
     server.close();

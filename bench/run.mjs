@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
-// capacity,10gb,large-object,shared,live,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
+// capacity,10gb,large-object,shared,live,long-tasks,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -22,6 +22,7 @@ import { openHttpSubjects } from './http.mjs';
 import { measureIdleTables } from './idle-tables.mjs';
 import { measureCapacity, measureLarge } from './large.mjs';
 import { measureLive } from './live.mjs';
+import { measureLongTasks } from './long-tasks.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
@@ -62,7 +63,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -117,6 +118,7 @@ if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
 if (sections.has('live')) await measureLive({ rounds });
+if (sections.has('long-tasks')) await measureLongTasks({ storages: options.subjects?.split(',') });
 if (sections.has('memory')) await memory();
 if (sections.has('vectors')) await searches();
 if (sections.has('tables')) await wholeTables();
