@@ -50,7 +50,8 @@ async function firstResult(doc, query, expected) {
   expectCount((await promise.finally(stop)).Items.length, expected);
 }
 
-const scanInParallel = (doc) => Promise.all(range(30, (Segment) => doc.scan({ TableName, Segment: Segment % 3, TotalSegments: 3 })));
+const scanInParallel = (doc) =>
+  Promise.all(range(30, (Segment) => doc.scan({ TableName, Segment: Segment % 3, TotalSegments: 3 })));
 
 async function inBursts(request) {
   for (let from = 0; from < COUNT; from += BURST) await Promise.all(range(BURST, (at) => request(from + at)));

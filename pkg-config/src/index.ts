@@ -42,7 +42,16 @@ export {
 export { type Callback, DynamoRequest, type WithResponse } from './client/request.js';
 export { RequestResponse } from './client/response.js';
 export type { SdkClientConfig } from './client/sdk-config.js';
-export type { ItemOf, KeyOf, TableTypes, TypedDocumentClient, TypedGetInput, TypedQueryInput } from './client/typed-client.js';
+export type {
+  IndexOf,
+  ItemOf,
+  KeyOf,
+  TableTypes,
+  TypedDocumentClient,
+  TypedGetInput,
+  TypedQueryInput,
+} from './client/typed-client.js';
+export { defineTemplate, type TablesOf, type TableTemplate } from './client/typed-template.js';
 export type { ShakeClusterOptions } from './cluster/chaos.js';
 export { Cluster, type CutOptions } from './cluster/cluster.js';
 export type { ClusterEvent, ClusterEventHandler, ClusterEventName } from './cluster/events.js';

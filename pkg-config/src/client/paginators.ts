@@ -10,6 +10,7 @@ import type {
   ScanOutput,
   WithMetadata,
 } from '../types/document.js';
+import type { IndexOf, ItemOf, Named, TypedBatchGetInput, TypedBatchGetOutput } from './typed-client.js';
 
 /** The settings of a paginator. */
 // biome-ignore lint/suspicious/noExplicitAny: a configuration that is written apart from its call fits all of them.
@@ -49,6 +50,11 @@ async function* paginate<Input extends object, Output>(
   }
 }
 
+/** `Tables` is inferred from a typed client, and stays unknown for any other. */
+type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : Checked;
+type ClientOf<Tables, Methods> = IfTyped<Tables, { readonly '~tables': Tables }, Methods>;
+type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<Tables, Named<Input, Name, IndexOf<Tables, Name>>, Input>;
+
 interface Queries {
   query<Item>(input: QueryInput): PromiseLike<QueryOutput<Item>>;
 }
@@ -60,7 +66,11 @@ interface ListsTables {
 }
 
 /** Returns the pages of a query. */
-export function paginateQuery<Item = Attributes>(
+export function paginateQuery<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
+  config: PaginationConfiguration<ClientOf<Tables, Queries>, QueryInput>,
+  input: PageInput<QueryInput, Tables, Name>,
+): AsyncGenerator<QueryOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
+export function paginateQuery<Item>(
   config: PaginationConfiguration<Queries, QueryInput>,
   input: QueryInput,
 ): AsyncGenerator<QueryOutput<Item>, undefined> {
@@ -69,7 +79,11 @@ export function paginateQuery<Item = Attributes>(
 }
 
 /** Returns the pages of a scan. */
-export function paginateScan<Item = Attributes>(
+export function paginateScan<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
+  config: PaginationConfiguration<ClientOf<Tables, Scans>, ScanInput>,
+  input: PageInput<ScanInput, Tables, Name>,
+): AsyncGenerator<ScanOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
+export function paginateScan<Item>(
   config: PaginationConfiguration<Scans, ScanInput>,
   input: ScanInput,
 ): AsyncGenerator<ScanOutput<Item>, undefined> {
@@ -82,7 +96,11 @@ interface BatchGets {
 }
 
 /** Yields the response to a BatchGetItem, then the responses to retries of its unprocessed keys. */
-export async function* paginatedBatchGet<Item = Attributes>(
+export function paginatedBatchGet<Item = Attributes, Tables = unknown>(
+  config: { client: ClientOf<Tables, BatchGets> },
+  input: IfTyped<Tables, TypedBatchGetInput<Tables>, BatchGetInput>,
+): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Tables>, BatchGetOutput<Item>>, undefined>;
+export async function* paginatedBatchGet<Item>(
   config: { client: BatchGets },
   input: BatchGetInput,
 ): AsyncGenerator<BatchGetOutput<Item>, undefined> {

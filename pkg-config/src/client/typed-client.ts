@@ -21,8 +21,14 @@ export type KeyOf<Tables, Name extends keyof Tables> = Tables[Name] extends { It
     : never
   : never;
 
+// Through the property, a function that is generic in `Tables` can pass any name. A bare conditional type would accept none.
+/** The names of a table's secondary indexes. It is any string unless the tables are those of `TablesOf`. */
+export type IndexOf<Tables, Name extends keyof Tables> = (Tables[Name] extends { '~index': infer Index extends string }
+  ? { name: Index }
+  : { name: string })['name'];
+
 type Narrowed<Input, Fields> = Omit<Input, keyof Fields> & Fields;
-type Named<Input, Name> = Narrowed<Input, { TableName: Name }>;
+export type Named<Input, Name, Index> = Narrowed<Input, { TableName: Name; IndexName?: Index | undefined }>;
 type WithKey<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Key: KeyOf<Tables, Name> }>;
 type WithItem<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Item: ItemOf<Tables, Name> }>;
 type WithAnyKey<Input, Tables> = { [Name in keyof Tables]: WithKey<NonNullable<Input>, Tables, Name> }[keyof Tables];
@@ -30,8 +36,8 @@ type WithAnyItem<Input, Tables> = { [Name in keyof Tables]: WithItem<NonNullable
 
 /** A GetItem request whose table and key are checked. */
 export type TypedGetInput<Tables, Name extends keyof Tables> = WithKey<types.GetInput, Tables, Name>;
-/** A Query or Scan request whose table is checked. */
-export type TypedQueryInput<Name> = Named<types.QueryInput, Name> | Named<types.ScanInput, Name>;
+/** A Query or Scan request whose table and index are checked. */
+export type TypedQueryInput<Name, Index = string> = Named<types.QueryInput, Name, Index> | Named<types.ScanInput, Name, Index>;
 
 type Action = NonNullable<types.TransactWriteInput['TransactItems']>[number];
 type Read = NonNullable<types.TransactGetInput['TransactItems']>[number];
@@ -51,7 +57,8 @@ type Writes<Tables> = {
 };
 type Reads<Tables> = { [Name in keyof Tables]?: Narrowed<BatchKeys, { Keys: KeyOf<Tables, Name>[] }> };
 type BatchWriteOutput<Tables> = Narrowed<types.BatchWriteOutput, { UnprocessedItems?: Writes<Tables> }>;
-type BatchGetOutput<Tables> = Narrowed<
+export type TypedBatchGetInput<Tables> = Narrowed<types.BatchGetInput, { RequestItems: Reads<Tables> }>;
+export type TypedBatchGetOutput<Tables> = Narrowed<
   types.BatchGetOutput,
   { Responses?: { [Name in keyof Tables]?: ItemOf<Tables, Name>[] }; UnprocessedKeys?: Reads<Tables> }
 >;
@@ -62,7 +69,7 @@ type KeyMethod<Input, Tables> = <Name extends keyof Tables>(
   ...rest: Rest<types.UpdateOutput<ItemOf<Tables, Name>>>
 ) => DynamoRequest<types.UpdateOutput<ItemOf<Tables, Name>>>;
 type PageMethod<Input, Tables> = <Name extends keyof Tables>(
-  input: Named<Input, Name>,
+  input: Named<Input, Name, IndexOf<Tables, Name>>,
   ...rest: Rest<types.QueryOutput<ItemOf<Tables, Name>>>
 ) => DynamoRequest<types.QueryOutput<ItemOf<Tables, Name>>>;
 
@@ -79,7 +86,7 @@ interface TypedMethods<Tables> {
   delete: KeyMethod<types.DeleteInput, Tables>;
   query: PageMethod<types.QueryInput, Tables>;
   scan: PageMethod<types.ScanInput, Tables>;
-  batchGet: Method<Narrowed<types.BatchGetInput, { RequestItems: Reads<Tables> }>, BatchGetOutput<Tables>>;
+  batchGet: Method<TypedBatchGetInput<Tables>, TypedBatchGetOutput<Tables>>;
   batchWrite: Method<Narrowed<types.BatchWriteInput, { RequestItems: Writes<Tables> }>, BatchWriteOutput<Tables>>;
   transactGet: Method<TransactGetInput<Tables>, types.TransactGetOutput<ItemOf<Tables, keyof Tables>>>;
   transactWrite: Method<TransactWriteInput<Tables>, types.TransactWriteOutput>;
@@ -89,7 +96,7 @@ interface TypedMethods<Tables> {
     failed?: LiveErrorHandler,
   ): () => void;
   live<Name extends keyof Tables>(
-    query: TypedQueryInput<Name>,
+    query: TypedQueryInput<Name, IndexOf<Tables, Name>>,
     handler: LiveHandler<LiveItems<ItemOf<Tables, Name>>>,
     failed?: LiveErrorHandler,
   ): () => void;

@@ -19,6 +19,7 @@ import { defineOperations, type Operations } from '../client/operations.js';
 import { isReadinessCheck, readinessResponse } from '../client/readiness.js';
 import { type SdkClientConfig, sdkClientConfig } from '../client/sdk-config.js';
 import { withStatusRoute } from '../client/status-route.js';
+import type { TableTypes, TypedDocumentClient } from '../client/typed-client.js';
 import type { DatabaseStatus } from '../database/status/types.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
@@ -79,7 +80,12 @@ export class ObjectConnection {
   ): DocumentClient & Class;
   /** Returns a document client, which takes and returns plain JavaScript values. */
   documentClient(options?: DocumentClientOptions): DocumentClient;
-  documentClient(options?: DocumentClientOptions): DocumentClient {
+  /** Returns a document client that checks table names, items and keys: `documentClient<TablesOf<typeof template>>()`. */
+  documentClient<Tables extends TableTypes<Tables>>(options?: DocumentClientOptions): TypedDocumentClient<Tables>;
+  // Repeated for `ReturnType`, which takes the last overload.
+  /** Returns a document client, which takes and returns plain JavaScript values. */
+  documentClient(options?: DocumentClientOptions): DocumentClient;
+  documentClient(options?: DocumentClientOptions): object {
     return new DocumentClient(this.#channel, { region: async () => REGION, requestHandler: this.requestHandler() }, options);
   }
 

@@ -4,6 +4,7 @@ export {
   type ConnectionOptions,
   connect,
   type DatabaseStatus,
+  defineTemplate,
   type ObjectConnection,
   type ObjectNamespace,
   type RequestEvent,
@@ -11,4 +12,5 @@ export {
   type Shard,
   type ShardStatus,
   type StatusProblem,
+  type TablesOf,
 } from '../cloudflare/cloudflare.js';

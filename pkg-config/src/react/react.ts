@@ -4,6 +4,7 @@ import type {
   Attributes,
   DocumentClient,
   GetInput,
+  IndexOf,
   ItemOf,
   QueryInput,
   ScanInput,
@@ -50,7 +51,7 @@ export interface LoadingState {
 /** With a typed client, the table determines the type of the items. */
 export function useQuery<Tables, Name extends keyof Tables>(
   client: TypedDocumentClient<Tables> | undefined,
-  query: TypedQueryInput<Name> | undefined,
+  query: TypedQueryInput<Name, IndexOf<Tables, Name>> | undefined,
   options?: LiveOptions,
 ): QueryState<ItemOf<Tables, Name>> & LoadingState;
 /**

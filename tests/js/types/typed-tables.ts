@@ -1,5 +1,15 @@
 // Checked by `tsc` alone, never run: typed tables, bound parameters, the hooks and the life cycle.
-import { type DocumentClient, type GetInput, paginateScan, Snowglobe } from 'snowglobe';
+import {
+  type BatchGetOutput,
+  type DocumentClient,
+  type GetInput,
+  paginatedBatchGet,
+  paginateScan,
+  type ScanOutput,
+  Snowglobe,
+  type TypedDocumentClient,
+  type TypedQueryInput,
+} from 'snowglobe';
 import { type QueryState, useItem, useQuery } from 'snowglobe/react';
 
 interface Note {
@@ -87,3 +97,24 @@ useItem(plain, { TableName: 'Note', Key }).Item?.['text'];
 // biome-ignore lint/suspicious/noExplicitAny: a client of unknown type has untyped items
 useItem(plain as any, { TableName: 'Note', Key }).Item?.['text'];
 ({ Items: [], Count: 0, error: undefined }) satisfies QueryState<Note>;
+
+// Only `TablesOf` restricts index names.
+doc.query({ TableName: 'Note', IndexName: String(1) });
+for await (const { Items } of paginateScan({ client: doc }, { TableName: 'Note' })) Items satisfies Note[] | undefined;
+paginateScan({ client: plain }, { TableName: undefined }) satisfies AsyncGenerator<ScanOutput<Note>>;
+paginateScan<Note>({ client: plain }, { TableName: 'Note' }) satisfies AsyncGenerator<ScanOutput<Note>>;
+// biome-ignore lint/suspicious/noExplicitAny: a client of unknown type has untyped items
+for await (const { Items } of paginateScan({ client: plain as any }, { TableName: 'Note' })) Items?.[0]?.['title'];
+[{ client: plain }, { TableName: 'Note' }] satisfies Parameters<typeof paginateScan>;
+paginatedBatchGet({ client: plain }, { RequestItems: {} }) satisfies AsyncGenerator<BatchGetOutput<Note>>;
+export function generic<Any, Name extends keyof Any>(
+  client: TypedDocumentClient<Any>,
+  TableName: Name,
+  query: TypedQueryInput<Name>,
+) {
+  client.query({ TableName, IndexName: 'any' });
+  client.live(query, () => {});
+  useQuery(client, query);
+}
+const inline = await Snowglobe.open({ template: { TableName: 'Note', KeySchema: [{ KeyType: 'hash' }] } as const });
+inline.documentClient().scan({ TableName: 'Later', IndexName: 'any' });
