@@ -24,23 +24,26 @@ import { lazyModule } from './lazy-modules.js';
 import { isNameOpen, Location, outdate } from './locations.js';
 import { migrate, readTemplate } from './migration.js';
 import type { DatabaseHandle } from './open.js';
+import { OpeningProgress } from './opening-progress.js';
 
 /**
  * Opens a database, and migrates it before other tabs can use it. If another tab or process takes over meanwhile, it starts again, once:
  * two upgrades that block their threads would displace each other forever.
  */
-export function openMigrated(settings: Settings, open: () => Promise<DatabaseHandle>, isRestore: boolean) {
+export function openMigrated(settings: Settings, open: (settings: Settings) => Promise<DatabaseHandle>, isRestore: boolean) {
   const { version } = settings;
   return Location.use(settings, hasSchema(settings), async (location) => {
     const tables = await readTemplate(settings);
     if (isCore) rejectMissingFeatures(tables);
     if (version !== undefined && !isRestore && !settings.readOnly) await location?.closeOutdated(version);
+    const progress = settings.onProgress && tables.length > 0 ? new OpeningProgress(settings.onProgress) : undefined;
     for (let mayRetry = !isRestore; ; mayRetry = false) {
-      const handle = await open();
+      const handle = await open(progress === undefined ? settings : { ...settings, onProgress: progress.onLoad });
       closeWhenCleared(settings, handle);
       try {
         if (!isCore && !isPageBuild) resumeRestores(settings, handle);
-        if (hasSchema(settings)) await migrate(handle, settings, tables);
+        if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
+        progress?.complete();
       } catch (error) {
         const { opened, db, versionChange } = handle;
         const { backend, isUpgradeInterrupted } = opened;

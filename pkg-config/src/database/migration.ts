@@ -20,6 +20,7 @@ import { savedTables } from '../template/saved.js';
 import { upgradeTables } from '../template/upgrade.js';
 import { lazyModule } from './lazy-modules.js';
 import type { DatabaseHandle } from './open.js';
+import type { OpeningProgress } from './opening-progress.js';
 
 /** The first wait for a backfill. Each one is a millisecond longer. */
 const POLL_MS = 10;
@@ -43,6 +44,7 @@ export async function migrate(
   { db, opened: { backend, shared, events } }: DatabaseHandle,
   { name, version, upgrade }: Settings,
   tables: readonly TableDefinition[],
+  progress: OpeningProgress | undefined,
 ): Promise<void> {
   const addMissing = () => {
     let full: Error | undefined;
@@ -51,8 +53,13 @@ export async function migrate(
     });
     const { call, wait } = targetOf(backend);
     const restored = !isPageBuild && backend.session?.isOpen ? backend.session.use(restoredTables) : undefined;
-    // A backfill makes no progress in a full storage.
-    return upgradeTables({ call, restored, wait: () => (full === undefined ? wait() : Promise.reject(full)) }, tables)
+    const poll = async (): Promise<void> => {
+      // A backfill makes no progress in a full storage.
+      if (full !== undefined) throw full;
+      if (progress !== undefined) await progress.pollBackfills(backend, call, tables);
+      await wait();
+    };
+    return upgradeTables({ call, restored, wait: poll }, tables)
       .catch((cause: Error) => {
         throw isFull(cause) ? new StorageError('full', `the template cannot be applied: ${cause.message}`, { cause }) : cause;
       })

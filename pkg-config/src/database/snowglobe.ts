@@ -204,7 +204,7 @@ export class Snowglobe {
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
     const settings = settingsOf(options, true);
-    const open = async () => new Snowglobe(await openDatabase(settings, options?.seed), settings);
+    const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
     if (isPageBuild || !isWorkerd) return migrated();
@@ -222,12 +222,12 @@ export class Snowglobe {
     return new LazyDatabase(Snowglobe, options) as unknown as LazySnowglobe;
   }
 
-  private static async migrated(settings: Settings, open: () => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {
+  private static async migrated(settings: Settings, open: (settings: Settings) => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {
     if (!isInMemory(settings)) preferWholeModule();
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
     const { openMigrated } = await lazyModule('storing');
-    return (await openMigrated(settings, async () => (await open()).handle, isRestore)) as Snowglobe;
+    return (await openMigrated(settings, async (used) => (await open(used)).handle, isRestore)) as Snowglobe;
   }
 
   /**

@@ -90,13 +90,13 @@ export interface ArchiveHost {
   admit(bytes: number, upload: () => Promise<void>): Promise<void>;
 }
 
-/** Progress of loading a persistent database, in bytes. */
+/** Progress of opening a database, in bytes. A backfill raises `total`, but `done / total` never decreases. */
 export interface Progress {
   done: number;
   total: number;
 }
 
-/** Receives progress updates while a persistent database loads. */
+/** Receives progress updates while a database opens. */
 export type ProgressHandler = (progress: Progress) => void;
 
 /** The options of a database, apart from its schema. All are optional. */
@@ -176,7 +176,7 @@ export interface DatabaseOptions {
    * default is 30,000; `Infinity` disables the deadline.
    */
   readTimeoutMs?: number;
-  /** Called while a persistent database loads, with the bytes read so far and the total. */
+  /** Called while a persistent database loads, and while the new indexes of `template` are backfilled. */
   onProgress?: ProgressHandler;
   /** Options of the simulated cluster. */
   cluster?: ClusterOptions;
