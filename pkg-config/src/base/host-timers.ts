@@ -24,8 +24,10 @@ const { setImmediate: hostImmediate } = host as { setImmediate?: (call: () => vo
 export const hostIdle = (): Promise<void> =>
   hostImmediate === undefined ? pause() : new Promise((resolve) => void hostImmediate(resolve));
 
+export const isFakeTimer = (timer: object): boolean => 'clock' in timer || '_isMockFunction' in timer;
+
 /** Whether Jest, Vitest or Sinon had installed fake timers before the import. Those may never fire. */
-export const isFake = 'clock' in hostTimeout || '_isMockFunction' in hostTimeout;
+export const isFake = isFakeTimer(hostTimeout);
 
 /** A deadline is a chain of timers, so that a suspended process or a blocked thread uses up only one of them. */
 const DEADLINE_STEPS = 4;
@@ -46,39 +48,6 @@ export function deadlineTimer(expire: () => void, ms: number): () => void {
   }
   return () => {
     if (timer !== undefined) clearHostTimeout(timer);
-  };
-}
-
-/** The approximate time for which long work blocks the event loop. */
-const SLICE_MS = 20;
-
-/** Ends a slice by size where the clock does not advance: hosted Workers advance it only after I/O. */
-const SLICE_BYTES = 2 * 1024 * 1024;
-/** The assumed size of a step if the caller does not know it. */
-const STEP_BYTES = SLICE_BYTES / 8;
-
-/**
- * Returns a function to await between the steps of long work, with the number of bytes that the step processed. It yields to the event
- * loop at the end of each time slice.
- */
-export function breather(): (bytes?: number) => Promise<void> {
-  let since = elapsedMs();
-  let latest = since;
-  /** Processed since the clock last moved. */
-  let untimedBytes = 0;
-  /** Concurrent steps share it. */
-  let paused: Promise<void> | undefined;
-  return async (bytes = STEP_BYTES) => {
-    const now = elapsedMs();
-    untimedBytes = now === latest ? untimedBytes + bytes : 0;
-    latest = now;
-    if (now - since < SLICE_MS && untimedBytes < SLICE_BYTES) return;
-    if (!isFake) paused ??= pause();
-    await paused;
-    paused = undefined;
-    since = elapsedMs();
-    latest = since;
-    untimedBytes = 0;
   };
 }
 

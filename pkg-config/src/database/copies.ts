@@ -2,7 +2,7 @@
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
 import { isTrap } from '../base/errors.js';
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
 import { Loader, loaders } from '../engine/loader.js';

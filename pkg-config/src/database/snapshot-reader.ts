@@ -2,7 +2,7 @@
 
 import { joined } from '../base/bytes.js';
 import { isTrap, SnapshotError } from '../base/errors.js';
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import { binaryBytes } from '../codec/binary.js';
 import type { Engine, EngineModule, SnapshotReader } from '../engine/engine.js';
 import { newerVersionError, type SchemaState, setSchemaState } from '../engine/schema-version.js';

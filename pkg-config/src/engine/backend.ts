@@ -256,6 +256,7 @@ export abstract class Backend {
 
   describe(): ClusterDescription {
     this.check();
+    this.session?.runQueue();
     this.tick();
     return this.use((state) => state.describe()) as ClusterDescription;
   }

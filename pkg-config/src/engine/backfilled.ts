@@ -1,4 +1,4 @@
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import type { Engine } from './engine.js';
 
 /** Completes the backfill of indexes, which large tables do in slices. */

@@ -1,7 +1,8 @@
 // Loads the blocks that an engine's readers have missed. Each reader has rounds of its own: the reads of a round run concurrently, and then
 // the reader is retried while the engine holds their blocks and knows which have failed.
 
-import { breather, hostMicrotask } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
+import { hostMicrotask } from '../base/host-timers.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {

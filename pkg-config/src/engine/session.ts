@@ -14,6 +14,8 @@ import {
 } from '../base/errors.js';
 import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
+import { hasSlices } from '../base/time-slice.js';
+import { SliceQueue } from './slice-queue.js';
 import { Decoder } from '../codec/decoder.js';
 import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
 import { MemoryWindow } from '../codec/memory.js';
@@ -174,6 +176,8 @@ export class Session extends Backend implements EncodedResponse {
   private held: Promise<void> | undefined;
   /** Runs at `close()`, while the storage is still readable. It must not reject. */
   beforeClose: (() => Promise<void>) | undefined;
+  /** Set in browsers. On any other clock than the real one, the order of events must not depend on elapsed time. */
+  queue: SliceQueue | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -211,6 +215,7 @@ export class Session extends Backend implements EncodedResponse {
     this.registers = engine.registers();
     this.errorDecoder = new Decoder(window, 'json');
     this.numbers = numbers;
+    if (hasSlices && clock.isReal) this.queue = new SliceQueue();
     this.isTimed = !isCore && clock.isReal === true;
     if (!isCore && this.isTimed) engine.measureLatency();
   }
@@ -304,10 +309,11 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   call<Result>(
-    { number }: { readonly number: number | undefined },
+    { name, number }: { readonly name?: string; readonly number: number | undefined },
     length: number,
     reader: ResponseReader<Result>,
   ): Result | Pending<Result> {
+    if (this.queue?.isBlocked) return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
     const operation = number ?? UNKNOWN;
     const startedAt = this.startTime();
     const status = this.run(operation, length);
@@ -322,11 +328,9 @@ export class Session extends Backend implements EncodedResponse {
     return this.call({ number: EXCHANGE }, length, reader);
   }
 
-  execute<Result>(
-    { operation: name, bytes, id }: EncodedRequest,
-    reader: ResponseReader<Result>,
-    startedAt = this.startTime(),
-  ): Result | Pending<Result> {
+  execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>, startedAt = this.startTime()): Result | Pending<Result> {
+    if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt));
+    const { operation: name, bytes, id } = request;
     if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
     const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);
     const execution = { operation, length: bytes.length, reader, startedAt, id, mayRetry: true, bytes };
@@ -511,12 +515,26 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   subscribe(operation: string, request: Uint8Array, subscriber: Subscriber): () => void {
+    if (this.queue?.isBlocked) {
+      let close: (() => void) | undefined;
+      const opened = this.queue.add(() => this.subscribe(operation, request, subscriber));
+      opened.listen((closeQuery) => (close = closeQuery), (error) => error !== CLOSED && subscriber.fail(error));
+      return () => (close === undefined ? opened.cancel(CLOSED) : close());
+    }
     this.subscribers ??= new Subscribers(this);
     return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, request, subscriber);
   }
 
-  control<Result>(_name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
+  control<Result>(name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
+    // Only the methods of `database` are asynchronous.
+    if (!name.startsWith('database.')) this.runQueue();
+    else if (this.queue?.isBlocked) return this.queue.add(() => run(this)).promise() as Result;
     return run(this);
+  }
+
+  /** Runs the calls that wait for a time slice, unless the request area is in use. */
+  runQueue(): void {
+    if (!this.busy) this.queue?.runAll();
   }
 
   /** Calls the engine. A trap fails the session; any other error is the caller's. */
@@ -667,6 +685,7 @@ export class Session extends Backend implements EncodedResponse {
 
   async flush(): Promise<void> {
     this.check();
+    if (this.queue?.isBlocked) return this.queue.add(() => this.flush()).promise();
     const earlier = this.whenExecuted();
     if (earlier !== undefined) await earlier;
     await this.persistence?.save();
@@ -918,6 +937,7 @@ export class Session extends Backend implements EncodedResponse {
     this.subscribers?.closeAll(reason);
     this.clock.cancel();
     this.releaseWaiters(reason);
+    this.queue?.rejectAll(this.isSuperseded ? new SupersededError(reason.message, false) : reason);
   }
 
   private releaseWaiters(reason: unknown): void {
@@ -940,6 +960,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   async drain(mayWait: boolean): Promise<void> {
+    this.runQueue();
     this.rejection ??= CLOSED;
     this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);

@@ -3,7 +3,7 @@
 // The units depend on what is stored, so a sample must leave the same state as the whole load. The first writes are all executed, which fills
 // the item collections that many keys share. The sampled writes that follow go to a sample of the keys: see `Dataset.representative`.
 import type { Snowglobe } from 'snowglobe';
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import { Dataset } from './dataset.js';
 import { type Draw, drawFrom, drawKey } from './keys.js';
 import { accessOf, EPSILON, HOUR_STEPS, type Schedule, STEP_SECONDS } from './load.js';

@@ -1,6 +1,6 @@
 // Simulates throttling, splits and auto scaling of one table, for the whole load and in its own time. Requests are treated as continuous
 // flows, so the cost does not depend on their number.
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import type { Autoscaling } from '../metrics/autoscale.js';
 import { Admission, type Flow } from './admission.js';
 import { drawFrom } from './keys.js';

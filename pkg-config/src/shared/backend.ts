@@ -244,6 +244,8 @@ export class SharedBackend extends SwitchingBackend {
     this.#lastStarted = 0;
     this.detach('another instance has written to the database');
     const session = this.attach(engine, this.#rounds.store.module, persistence);
+    // A round counts on its tasks being executed when they are dispatched.
+    session.queue = undefined;
     for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
   }
 

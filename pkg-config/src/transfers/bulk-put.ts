@@ -1,6 +1,6 @@
 // StartBulkPutItems: puts the items of a bucket's objects into a table, and reports the failures.
 import { joined } from '../base/bytes.js';
-import { breather } from '../base/host-timers.js';
+import { breather } from '../base/breather.js';
 import { gzip } from '../formats/compression.js';
 import { FileError } from '../formats/file-error.js';
 import type { Bucket } from '../storage/bucket.js';
