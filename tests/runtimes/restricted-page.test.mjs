@@ -9,7 +9,7 @@ import { EXPECTED } from './smoke.mjs';
 
 const ENTRY = '/node_modules/snowglobe/dist/entries/browser.js';
 const HEAD = '<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">';
-const policy = (sources) => ({ 'content-security-policy': `default-src 'self'; img-src data:; script-src ${sources}` });
+const policy = (sources) => ({ 'content-security-policy': `default-src 'none'; img-src data:; script-src ${sources}` });
 
 /** Runs in a page: the whole program, or why there was no database. */
 async function program([entry, options]) {
@@ -32,8 +32,9 @@ describe('a page', () => {
     packed = await packedProject();
     server = await servePages(packed.project, {
       '/': HEAD,
-      '/least': { body: HEAD, headers: policy("'self' 'wasm-unsafe-eval'") },
-      '/less': { body: HEAD, headers: policy("'self'") },
+      '/least': { body: HEAD, headers: policy("'self' 'wasm-unsafe-eval'; connect-src 'self'") },
+      '/unconnected': { body: HEAD, headers: policy("'self' 'wasm-unsafe-eval'") },
+      '/less': { body: HEAD, headers: policy("'self'; connect-src 'self'") },
       '/frame': `${HEAD}<iframe sandbox="allow-scripts" src="/"></iframe>`,
     });
     browser = await launchChromium();
@@ -50,10 +51,13 @@ describe('a page', () => {
     return page;
   }
 
-  test("needs 'wasm-unsafe-eval' in a strict content security policy, and nothing else", async () => {
+  test("needs 'wasm-unsafe-eval' and connect-src in a strict content security policy, and nothing else", async () => {
     assert.deepEqual(await (await open('/least')).evaluate(program, [ENTRY]), EXPECTED);
     const { message } = await (await open('/less')).evaluate(program, [ENTRY]);
     assert.match(message, /Content-Security-Policy forbids WebAssembly: add 'wasm-unsafe-eval' to its script-src/);
+    const blocked = await (await open('/unconnected')).evaluate(program, [ENTRY]);
+    assert.equal(blocked.name, 'ModuleLoadError');
+    assert.match(blocked.message, /Content-Security-Policy must allow the request: connect-src 'self'/);
   });
 
   const isDenied = ({ message, ...error }) => {

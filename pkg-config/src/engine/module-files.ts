@@ -130,7 +130,7 @@ async function readFile(place: string): Promise<ArrayBufferView> {
 
 function notFound(reason: string, cause: unknown): ModuleLoadError {
   return new ModuleLoadError(
-    `The wasm module of snowglobe was not found: ${reason}. After a network or server failure, open the database again. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
+    `The wasm module of snowglobe was not found: ${reason}. After a network or server failure, open the database again. A Content-Security-Policy must allow the request: connect-src 'self'. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
     cause,
   );
 }
