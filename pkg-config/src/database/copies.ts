@@ -1,8 +1,9 @@
 // Copies of a session's database: forks, views of the past and snapshots. None of them shows a change that is not stored.
+
+import { breather } from '../base/breather.js';
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
 import { isTrap } from '../base/errors.js';
-import { breather } from '../base/breather.js';
 import type { Backend } from '../engine/backend.js';
 import type { Engine } from '../engine/engine.js';
 import { Loader, loaders } from '../engine/loader.js';

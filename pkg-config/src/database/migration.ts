@@ -46,17 +46,18 @@ export async function migrate(
   tables: readonly TableDefinition[],
   progress: OpeningProgress | undefined,
 ): Promise<void> {
-  const addMissing = () => {
+  const addMissing = async () => {
+    const { call, wait } = targetOf(backend);
+    await progress?.pollBackfills(backend, call, tables);
     let full: Error | undefined;
     const stop = events.listen(({ state, reason, error }) => {
       if (state === 'failing' || state === 'saved') full = reason === 'full' ? error : undefined;
     });
-    const { call, wait } = targetOf(backend);
     const restored = !isPageBuild && backend.session?.isOpen ? backend.session.use(restoredTables) : undefined;
     const poll = async (): Promise<void> => {
       // A backfill makes no progress in a full storage.
       if (full !== undefined) throw full;
-      if (progress !== undefined) await progress.pollBackfills(backend, call, tables);
+      await progress?.pollBackfills(backend, call, tables);
       await wait();
     };
     return upgradeTables({ call, restored, wait: poll }, tables)

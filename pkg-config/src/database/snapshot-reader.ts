@@ -1,8 +1,8 @@
 // Reads a snapshot into a new engine. The rows of a large one go to the storage as they arrive, so it need not fit in memory.
 
+import { breather } from '../base/breather.js';
 import { joined } from '../base/bytes.js';
 import { isTrap, SnapshotError } from '../base/errors.js';
-import { breather } from '../base/breather.js';
 import { binaryBytes } from '../codec/binary.js';
 import type { Engine, EngineModule, SnapshotReader } from '../engine/engine.js';
 import { newerVersionError, type SchemaState, setSchemaState } from '../engine/schema-version.js';

@@ -222,7 +222,11 @@ export class Snowglobe {
     return new LazyDatabase(Snowglobe, options) as unknown as LazySnowglobe;
   }
 
-  private static async migrated(settings: Settings, open: (settings: Settings) => Promise<Snowglobe>, isRestore: boolean): Promise<Snowglobe> {
+  private static async migrated(
+    settings: Settings,
+    open: (settings: Settings) => Promise<Snowglobe>,
+    isRestore: boolean,
+  ): Promise<Snowglobe> {
     if (!isInMemory(settings)) preferWholeModule();
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
