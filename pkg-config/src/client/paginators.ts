@@ -52,6 +52,8 @@ async function* paginate<Input extends object, Output>(
 
 /** `Tables` is inferred from a typed client, and stays unknown for any other. */
 type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : Checked;
+/** Blocks inference, as `NoInfer` does from TypeScript 5.4 on. */
+type Given<Tables> = [Tables][Tables extends unknown ? 0 : never];
 type ClientOf<Tables, Methods> = IfTyped<Tables, { readonly '~tables': Tables }, Methods>;
 type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<Tables, Named<Input, Name, IndexOf<Tables, Name>>, Input>;
 
@@ -98,8 +100,8 @@ interface BatchGets {
 /** Yields the response to a BatchGetItem, then the responses to retries of its unprocessed keys. */
 export function paginatedBatchGet<Item = Attributes, Tables = unknown>(
   config: { client: ClientOf<Tables, BatchGets> },
-  input: IfTyped<Tables, TypedBatchGetInput<Tables>, BatchGetInput>,
-): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Tables>, BatchGetOutput<Item>>, undefined>;
+  input: IfTyped<Tables, TypedBatchGetInput<Given<Tables>>, BatchGetInput>,
+): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Given<Tables>>, BatchGetOutput<Item>>, undefined>;
 export async function* paginatedBatchGet<Item>(
   config: { client: BatchGets },
   input: BatchGetInput,
