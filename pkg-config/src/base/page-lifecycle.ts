@@ -16,7 +16,11 @@ function listen(type: 'pagehide' | 'pageshow', handler: (isCached: boolean) => v
  * Calls `left` on `pagehide`, with whether the page may be restored. Returns a function that removes the listener. `beforeunload` is unsuitable:
  * it also fires when the user stays, and does not always fire when a tab is closed.
  */
-export const onPageLeft = (left: (isCached: boolean) => void): (() => void) => listen('pagehide', (isCached) => { finishBacklogs(); left(isCached); });
+export const onPageLeft = (left: (isCached: boolean) => void): (() => void) =>
+  listen('pagehide', (isCached) => {
+    finishBacklogs();
+    left(isCached);
+  });
 
 /** Calls `restored` when this page is restored from the back/forward cache. Returns a function that removes the listener. */
 export const onPageRestored = (restored: () => void): (() => void) =>
@@ -31,7 +35,10 @@ export const onPageRestored = (restored: () => void): (() => void) =>
 export function beforePageLeft(leaving: () => void): () => void {
   if (!isPage()) return () => {};
   const types = ['beforeunload', 'visibilitychange'];
-  const listener = (): void => { finishBacklogs(); leaving(); };
+  const listener = (): void => {
+    finishBacklogs();
+    leaving();
+  };
   for (const type of types) globalThis.addEventListener(type, listener);
   return () => {
     for (const type of types) globalThis.removeEventListener(type, listener);

@@ -44,6 +44,8 @@ export interface EncodedResponse {
   readonly window: MemoryWindow;
   readonly address: number;
   readonly length: number;
+  /** Set if the engine is in this thread. */
+  readonly clock?: Clock;
   /** Set if the engine is in this thread and reads stored rows. */
   readonly loader?: { readonly latestFailure: unknown } | undefined;
 }

@@ -15,7 +15,6 @@ import {
 import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import { hasSlices } from '../base/time-slice.js';
-import { SliceQueue } from './slice-queue.js';
 import { Decoder } from '../codec/decoder.js';
 import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
 import { MemoryWindow } from '../codec/memory.js';
@@ -34,6 +33,7 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
+import { SliceQueue } from './slice-queue.js';
 import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
 
@@ -328,7 +328,11 @@ export class Session extends Backend implements EncodedResponse {
     return this.call({ number: EXCHANGE }, length, reader);
   }
 
-  execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>, startedAt = this.startTime()): Result | Pending<Result> {
+  execute<Result>(
+    request: EncodedRequest,
+    reader: ResponseReader<Result>,
+    startedAt = this.startTime(),
+  ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt));
     const { operation: name, bytes, id } = request;
     if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
@@ -518,7 +522,10 @@ export class Session extends Backend implements EncodedResponse {
     if (this.queue?.isBlocked) {
       let close: (() => void) | undefined;
       const opened = this.queue.add(() => this.subscribe(operation, request, subscriber));
-      opened.listen((closeQuery) => (close = closeQuery), (error) => error !== CLOSED && subscriber.fail(error));
+      opened.listen(
+        (closeQuery) => (close = closeQuery),
+        (error) => error !== CLOSED && subscriber.fail(error),
+      );
       return () => (close === undefined ? opened.cancel(CLOSED) : close());
     }
     this.subscribers ??= new Subscribers(this);

@@ -4,6 +4,7 @@
 // not stored by then is reopened, and the engine serves it from the stored state.
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
+import { nextSlice } from '../base/time-slice.js';
 import type { Subscriber } from './backend.js';
 import { Status } from './engine.js';
 import type { Session } from './session.js';
@@ -43,7 +44,9 @@ export class Subscribers {
     this.#openInEngine(query, request);
     this.#queries.add(query);
     this.#unwatch ??= session.onChange(() => this.#deliverSoon());
-    this.#deliverSoon();
+    // Reading a large result may have used the time slice.
+    if (session.queue === undefined || nextSlice() === undefined) this.#deliverSoon();
+    else session.queue.add(() => this.#deliverSoon());
     // A shard that has just loaded has a message for its witness.
     if (session.hasShardWork) session.tickInBackground();
     return () => this.#close(query);

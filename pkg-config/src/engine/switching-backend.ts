@@ -207,7 +207,10 @@ export abstract class SwitchingBackend extends Backend {
   /** Runs a task. If the session is superseded first, the task stays pending and `interrupted` decides what becomes of it. */
   protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void): void {
     task.pending.adopt(
-      () => (task.kind === 'request' ? session.execute(task.request, task.reader, task.startedAt) : session.control(task.name, task.args, task.run)),
+      () =>
+        task.kind === 'request'
+          ? session.execute(task.request, task.reader, task.startedAt)
+          : session.control(task.name, task.args, task.run),
       (error) => {
         if (!session.isSuperseded) return false;
         if (task.kind === 'control') interrupted(new SupersededError('', false));

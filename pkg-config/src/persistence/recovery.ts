@@ -1,7 +1,8 @@
 // Opens what a storage has of a database: the newest checkpoint that can be read whole, and the journal behind it. Databases that a
 // release before the journal has stored are snapshots; they are read here, and stored anew with their first change.
-import { joined } from '../base/bytes.js';
+
 import { breather } from '../base/breather.js';
+import { joined } from '../base/bytes.js';
 import { StorageError } from '../base/storage-error.js';
 import { Loader } from '../engine/loader.js';
 import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';

@@ -1,6 +1,7 @@
 // StartBulkPutItems: puts the items of a bucket's objects into a table, and reports the failures.
-import { joined } from '../base/bytes.js';
+
 import { breather } from '../base/breather.js';
+import { joined } from '../base/bytes.js';
 import { gzip } from '../formats/compression.js';
 import { FileError } from '../formats/file-error.js';
 import type { Bucket } from '../storage/bucket.js';

@@ -1,0 +1,196 @@
+// Time slices in a page. Its clock advances by a millisecond each time it is read, so the length of a slice is a count.
+
+import assert from 'node:assert/strict';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { indexedNotes, NOTES } from '../support/life-cycle.mjs';
+
+const COUNT = 200;
+const sequence = Array.from({ length: COUNT }, (_, at) => at + 1);
+
+/** Runs in the page. Without `hasTimers`, no timer fires, which is the worst case of a background tab. */
+async function setUp(options, hasTimers) {
+  let now = 0;
+  performance.now = () => ++now;
+  const { setTimeout } = globalThis;
+  if (!hasTimers) globalThis.setTimeout = () => 0;
+  const { Snowglobe } = await import('snowglobe');
+  globalThis.setTimeout = setTimeout;
+  const db = await Snowglobe.open(options);
+  const doc = db.documentClient();
+  const counter = { TableName: 'Notes', Key: { id: 'counter' } };
+  const increment = {
+    ...counter,
+    UpdateExpression: 'ADD n :n',
+    ExpressionAttributeValues: { ':n': 1 },
+    ReturnValues: 'ALL_NEW',
+  };
+  const seen = [];
+  const add = () => doc.update(increment).then(({ Attributes }) => seen.push(Attributes.n));
+  const burst = (length) => Promise.all(Array.from({ length }, add));
+  const endOfTask = async () => {
+    for (let turn = 0; turn < 20_000; turn++) await undefined;
+  };
+  globalThis.page = { Snowglobe, db, doc, counter, increment, seen, add, burst, endOfTask };
+}
+
+inEachBrowser('time slices', (browser) => {
+  async function open(t, { storage = 'memory', ...options } = {}) {
+    const tab = await browser.open((await serveSite(t)).address);
+    await tab.evaluate(setUp, { storage, template: NOTES, ...options }, storage !== 'memory');
+    return tab;
+  }
+
+  for (const storage of ['memory', 'indexeddb']) {
+    browser.test(`${storage}: a loop of reads yields, also to timers`, async (t) => {
+      const tab = await open(t, { storage });
+      const inFirstTask = await tab.evaluate(async () => {
+        let [reads, hasFired] = [0, false];
+        setTimeout(() => (hasFired = true));
+        const loop = async () => {
+          for (; !hasFired; reads++) await page.doc.scan({ TableName: 'Notes' });
+        };
+        return (await Promise.all([page.endOfTask().then(() => reads), loop()]))[0];
+      });
+      assert.ok(inFirstTask <= 10, `${inFirstTask} reads`);
+    });
+
+    browser.test(`${storage}: calls of every kind keep their order behind a burst`, async (t) => {
+      const tab = await open(t, { storage });
+      const { inFirstTask, ...results } = await tab.evaluate(async (count) => {
+        const { Snowglobe, db, doc, counter, increment, seen } = page;
+        const burst = page.burst(count);
+        const aborted = doc
+          .update(increment)
+          .abort()
+          .catch(({ name }) => name);
+        doc.live(
+          counter,
+          () => seen.push('a closed query'),
+          () => seen.push('its error'),
+        )();
+        const live = new Promise((resolve, reject) => doc.live(counter, resolve, reject));
+        const input = structuredClone(counter);
+        const read = doc.get(input);
+        input.Key.id = 'changed after the call';
+        const snapshot = db.snapshot();
+        const last = doc.delete(counter);
+        await page.endOfTask();
+        const inFirstTask = seen.length;
+        await Promise.all([burst, last]);
+        const copied = (await Snowglobe.restore(await snapshot)).documentClient().get(counter);
+        const values = (await Promise.all([live, read, copied])).map(({ Item }) => Item.n);
+        return { inFirstTask, seen, aborted: await aborted, values };
+      }, COUNT);
+      assert.ok(inFirstTask <= 10, `${inFirstTask} responses`);
+      assert.deepEqual(results, { seen: sequence, aborted: 'AbortError', values: [COUNT, COUNT, COUNT] });
+    });
+  }
+
+  browser.test('flush(), an injected fault and close() come after the waiting requests', async (t) => {
+    const tab = await open(t);
+    const counts = await tab.evaluate(async (count) => {
+      const { db, burst, seen } = page;
+      void burst(count);
+      await db.flush();
+      const flushed = seen.length;
+      const beforeFault = burst(count);
+      db.faults.next({ error: 'InternalServerError' });
+      const failure = await page.add().catch(({ name }) => name);
+      await Promise.all([beforeFault, burst(count), db.close()]);
+      return [flushed, failure, seen.length];
+    }, COUNT);
+    assert.deepEqual(counts, [COUNT, 'InternalServerError', 3 * COUNT]);
+  });
+
+  for (const [reason, options] of [
+    ['a virtual clock', { clock: 'virtual' }],
+    ['fake timers', {}],
+  ]) {
+    browser.test(`nothing waits for a slice with ${reason}`, async (t) => {
+      const tab = await open(t, options);
+      const run = async (count, isFake) => {
+        if (isFake) setTimeout.clock = {};
+        void page.burst(count);
+        await page.endOfTask();
+        return [...page.seen];
+      };
+      assert.deepEqual(await tab.evaluate(run, COUNT, options.clock === undefined), sequence);
+    });
+  }
+
+  browser.test('a page that is left executes its waiting requests, and those of its handlers', async (t) => {
+    const tab = await open(t, { storage: 'indexeddb', durability: 'relaxed' });
+    const [before, after] = await tab.evaluate((count) => {
+      // A response is decoded when its request is executed.
+      let executed = 0;
+      const doc = page.db.documentClient({ wrapNumbers: () => executed++ });
+      const burst = () => Array.from({ length: count }, () => doc.update(page.increment));
+      burst();
+      const before = executed;
+      addEventListener('pagehide', burst, { once: true });
+      dispatchEvent(new PageTransitionEvent('pagehide'));
+      return [before, executed];
+    }, COUNT);
+    assert.ok(before <= 10, `${before} requests`);
+    assert.equal(after, 2 * COUNT);
+  });
+
+  browser.test('a large live result is decoded in slices, before the changes that follow it', async (t) => {
+    const tab = await open(t);
+    const outcome = await tab.evaluate(async () => {
+      const TableName = 'Notes';
+      const item = (n) => ({ id: `${n}`, n, list: [{ text: 'x'.repeat(1_500) }] });
+      await Promise.all(Array.from({ length: 1_000 }, (_, n) => page.doc.put({ TableName, Item: item(n) })));
+      let [decoded, inFirstTask] = [0];
+      const wrapNumbers = (text) => {
+        if (decoded++ === 0) {
+          inFirstTask = page.endOfTask().then(() => decoded);
+          void page.doc.delete({ TableName, Key: { id: '7' } });
+        }
+        return Number(text);
+      };
+      const results = [];
+      await new Promise((resolve, reject) => {
+        page.db
+          .documentClient({ wrapNumbers })
+          .live({ TableName }, ({ Items }) => results.push(Items) === 2 && resolve(), reject);
+      });
+      const isIntact = results[1].every(({ id, n, list }) => id === `${n}` && n !== 7 && list[0].text.length === 1_500);
+      return { lengths: results.map(({ length }) => length), isIntact, isSliced: (await inFirstTask) <= 200 };
+    });
+    assert.deepEqual(outcome, { lengths: [1_000, 999], isIntact: true, isSliced: true });
+  });
+
+  browser.test("an owner that closes amid a follower's burst leaves each request executed once, in order", async (t) => {
+    const { address } = await serveSite(t);
+    const [owner, follower] = [await browser.open(address), await browser.open(address)];
+    for (const tab of [owner, follower]) await tab.evaluate(setUp, { template: NOTES }, true);
+    await owner.evaluate(() => void page.doc.live(page.counter, ({ Item }) => Item && page.db.close()));
+    assert.deepEqual(await follower.evaluate((count) => page.burst(count).then(() => page.seen), COUNT), sequence);
+  });
+
+  browser.test("a follower's opening reports the backfill that the owner runs", async (t) => {
+    const { address } = await serveSite(t);
+    const [owner, follower] = [await browser.open(address), await browser.open(address)];
+    await owner.evaluate(async (template) => {
+      globalThis.db = await (await import('snowglobe')).Snowglobe.open({ template });
+      const doc = db.documentClient();
+      const put = (_, n) => doc.put({ TableName: 'Notes', Item: { id: `${n}`, tag: 'a' } });
+      await Promise.all(Array.from({ length: 6_000 }, put));
+      await db.compact();
+    }, NOTES);
+    const shares = await follower.evaluate(async (template) => {
+      const shares = [];
+      await (await import('snowglobe')).Snowglobe.open({
+        template,
+        onProgress: ({ done, total }) => shares.push(done / total),
+      });
+      return shares;
+    }, indexedNotes());
+    assert.deepEqual(
+      shares,
+      shares.toSorted((a, b) => a - b),
+    );
+    assert.deepEqual([shares[0], shares.indexOf(1)], [0, shares.length - 1]);
+  });
+});
