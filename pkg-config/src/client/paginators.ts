@@ -54,7 +54,7 @@ async function* paginate<Input extends object, Output>(
 type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : Checked;
 /** Blocks inference, as `NoInfer` does from TypeScript 5.4 on. */
 type Given<Tables> = [Tables][Tables extends unknown ? 0 : never];
-type ClientOf<Tables, Methods> = IfTyped<Tables, { readonly '~tables': Tables }, Methods>;
+type ClientOf<Tables, Methods> = Methods | { readonly '~tables': Tables };
 type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<Tables, Named<Input, Name, IndexOf<Tables, Name>>, Input>;
 
 interface Queries {
