@@ -31,7 +31,13 @@ const fromSender = { TableName, FilterExpression: 'sender = :s', ExpressionAttri
 const range = (length, make) => Array.from({ length }, (_, at) => make(at));
 const text = range(20_000, (at) => ((at * at) % 4_999).toString(36)).join(' ');
 const key = (id) => ({ folder: `folder ${id % 3}`, id });
-const item = (id) => ({ ...key(id), sender: `sender ${id % 100}`, body: text.substr((id * 997) % 60_000, 860) });
+// A put that changes nothing would not be stored.
+const item = (id) => ({
+  ...key(id),
+  written: Date.now(),
+  sender: `sender ${id % 100}`,
+  body: text.substr((id * 997) % 60_000, 840),
+});
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function expectCount(count, expected) {
@@ -65,7 +71,7 @@ async function workload(name, work) {
 }
 
 export async function run(storage) {
-  const options = { name: 'mail', storage, durability: 'relaxed', template: table };
+  const options = { name: 'mail', storage, template: table };
   await sleep(0);
   let db = await workload('Open, empty', () => Snowglobe.open(options));
   let doc = db.documentClient();
@@ -77,17 +83,17 @@ export async function run(storage) {
   await workload('Import in batches', async () => {
     for (let at = 0; at < COUNT / 25; at++) await putBatch(at);
   });
-  await workload('Loop of puts', async () => {
-    for (let id = 0; id < COUNT; id++) await put(id);
-  });
   await workload('Puts, 1,000 at once', () => inBursts(put));
   if (storage !== 'memory') {
-    await workload('Close and open', async () => {
-      await db.close();
-      db = await Snowglobe.open(options);
-      doc = db.documentClient();
-    });
+    await workload('Serving another tab', () => runOtherTab(options));
+    await workload('Close', () => db.close());
+    await runOtherTab(options);
+    db = await workload('Open after a crash', () => Snowglobe.open({ ...options, durability: 'relaxed' }));
+    doc = db.documentClient();
   }
+  await workload('Loop of relaxed puts', async () => {
+    for (let id = 0; id < COUNT; id++) await put(id);
+  });
   await workload('Paginated scan, twice', async () => {
     await readPages(paginateScan({ client: doc }, fromSender), COUNT / 100);
     await readPages(paginateScan({ client: doc }, { TableName }), COUNT);
@@ -101,7 +107,6 @@ export async function run(storage) {
   await workload('Live scan with a filter', () => firstResult(doc, fromSender, COUNT / 100));
   await workload('Live query of 10,000 items', () => firstResult(doc, inFolder, COUNT / 3));
   await workload('Live scan of all items', () => firstResult(doc, { TableName }, COUNT));
-  if (storage !== 'memory') await workload('Serving another tab', () => runFollower(options));
   await workload('Backfill', async () => {
     await db.updateTable(newIndex);
     while ((await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0].IndexStatus !== 'ACTIVE') await sleep(50);
@@ -111,21 +116,22 @@ export async function run(storage) {
   const snapshot = await workload('`snapshot()`', () => db.snapshot());
   await workload('DeleteTable', () => db.deleteTable({ TableName }));
   const copy = await workload('`restore()`', () => Snowglobe.restore(snapshot, { name: 'copy', storage }));
-  await workload('`close()`', () => Promise.all([db.close(), copy.close()]));
+  await db.close();
+  await workload('Close the restored copy', () => copy.close());
 }
 
-function runFollower(options) {
+/** It ends without closing the database, so as the owner it leaves a journal to replay. */
+function runOtherTab(options) {
   const worker = new Worker(import.meta.url, { type: 'module', name: JSON.stringify(options) });
   return new Promise((onmessage, onerror) => Object.assign(worker, { onmessage, onerror })).finally(() => worker.terminate());
 }
 
-async function follow(options) {
+async function useInWorker(options) {
   const db = await Snowglobe.open(options);
   const doc = db.documentClient();
   await scanInParallel(doc);
   await Promise.all(range(5 * BURST, (id) => doc.put({ TableName, Item: item(id) })));
   await firstResult(doc, inFolder, COUNT / 3);
-  await db.close();
 }
 
-if (!('document' in globalThis)) follow(JSON.parse(self.name)).then(() => postMessage('done'), reportError);
+if (!('document' in globalThis)) useInWorker(JSON.parse(self.name)).then(() => postMessage('done'), reportError);
