@@ -54,7 +54,7 @@ async function* paginate<Input extends object, Output>(
 type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : Checked;
 /** Blocks inference, as `NoInfer` does from TypeScript 5.4 on. */
 type Given<Tables> = [Tables][Tables extends unknown ? 0 : never];
-type ClientOf<Tables, Methods> = Methods | { readonly '~tables': Tables };
+type Typed<Tables> = { readonly '~tables': Tables };
 type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<Tables, Named<Input, Name, IndexOf<Tables, Name>>, Input>;
 
 interface Queries {
@@ -69,7 +69,7 @@ interface ListsTables {
 
 /** Returns the pages of a query. */
 export function paginateQuery<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
-  config: PaginationConfiguration<ClientOf<Tables, Queries>, QueryInput>,
+  config: PaginationConfiguration<Queries | Typed<Tables>, QueryInput>,
   input: PageInput<QueryInput, Tables, Name>,
 ): AsyncGenerator<QueryOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
 export function paginateQuery<Item>(
@@ -82,7 +82,7 @@ export function paginateQuery<Item>(
 
 /** Returns the pages of a scan. */
 export function paginateScan<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
-  config: PaginationConfiguration<ClientOf<Tables, Scans>, ScanInput>,
+  config: PaginationConfiguration<Scans | Typed<Tables>, ScanInput>,
   input: PageInput<ScanInput, Tables, Name>,
 ): AsyncGenerator<ScanOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
 export function paginateScan<Item>(
@@ -99,7 +99,7 @@ interface BatchGets {
 
 /** Yields the response to a BatchGetItem, then the responses to retries of its unprocessed keys. */
 export function paginatedBatchGet<Item = Attributes, Tables = unknown>(
-  config: { client: ClientOf<Tables, BatchGets> },
+  config: { client: BatchGets | Typed<Tables> },
   input: IfTyped<Tables, TypedBatchGetInput<Given<Tables>>, BatchGetInput>,
 ): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Given<Tables>>, BatchGetOutput<Item>>, undefined>;
 export async function* paginatedBatchGet<Item>(

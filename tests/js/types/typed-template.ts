@@ -88,6 +88,7 @@ for await (const { Items = [] } of paginateQuery({ client }, { TableName: 'Note'
 for await (const { Responses } of paginatedBatchGet({ client }, { RequestItems: { Note: { Keys: [Key] } } })) {
   Responses?.Note satisfies Note[] | undefined;
 }
+paginateScan<Content>({ client }, { TableName: 'Note', ProjectionExpression: 'text' });
 
 let ExclusiveStartKey: Attributes | undefined;
 do {
