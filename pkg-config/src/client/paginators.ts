@@ -73,10 +73,10 @@ export function paginateQuery<Item = Attributes, Tables = unknown, Name extends 
   input: PageInput<QueryInput, Tables, Name>,
 ): AsyncGenerator<QueryOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
 export function paginateQuery<Item>(
-  config: PaginationConfiguration<Queries, QueryInput>,
+  config: PaginationConfiguration<unknown, QueryInput>,
   input: QueryInput,
 ): AsyncGenerator<QueryOutput<Item>, undefined> {
-  const ask = (page: QueryInput): PromiseLike<QueryOutput<Item>> => config.client.query<Item>(page);
+  const ask = (page: QueryInput): PromiseLike<QueryOutput<Item>> => (config.client as Queries).query<Item>(page);
   return paginate(ask, config, input, { input: 'ExclusiveStartKey', output: 'LastEvaluatedKey' });
 }
 
@@ -86,10 +86,10 @@ export function paginateScan<Item = Attributes, Tables = unknown, Name extends k
   input: PageInput<ScanInput, Tables, Name>,
 ): AsyncGenerator<ScanOutput<IfTyped<Tables, ItemOf<Tables, Name>, Item>>, undefined>;
 export function paginateScan<Item>(
-  config: PaginationConfiguration<Scans, ScanInput>,
+  config: PaginationConfiguration<unknown, ScanInput>,
   input: ScanInput,
 ): AsyncGenerator<ScanOutput<Item>, undefined> {
-  const ask = (page: ScanInput): PromiseLike<ScanOutput<Item>> => config.client.scan<Item>(page);
+  const ask = (page: ScanInput): PromiseLike<ScanOutput<Item>> => (config.client as Scans).scan<Item>(page);
   return paginate(ask, config, input, { input: 'ExclusiveStartKey', output: 'LastEvaluatedKey' });
 }
 
@@ -103,12 +103,12 @@ export function paginatedBatchGet<Item = Attributes, Tables = unknown>(
   input: IfTyped<Tables, TypedBatchGetInput<Given<Tables>>, BatchGetInput>,
 ): AsyncGenerator<IfTyped<Tables, TypedBatchGetOutput<Given<Tables>>, BatchGetOutput<Item>>, undefined>;
 export async function* paginatedBatchGet<Item>(
-  config: { client: BatchGets },
+  config: { client: unknown },
   input: BatchGetInput,
 ): AsyncGenerator<BatchGetOutput<Item>, undefined> {
   let left: BatchGetInput['RequestItems'] = input.RequestItems;
   while (left !== undefined && Object.keys(left).length > 0) {
-    const answer: BatchGetOutput<Item> = await config.client.batchGet<Item>({ ...input, RequestItems: left });
+    const answer: BatchGetOutput<Item> = await (config.client as BatchGets).batchGet<Item>({ ...input, RequestItems: left });
     left = answer.UnprocessedKeys;
     yield answer;
   }
