@@ -1,34 +1,92 @@
+import { useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { useQuery } from 'snowglobe/react';
-import { add, check, doc, remove, tasksOf } from './tasks.js';
+import { add, check, db, doc, newTask, remove, tasksOf } from './tasks.js';
 
-function Tasks({ owner }) {
-  const { Items, error } = useQuery(doc, tasksOf(owner));
-  if (error) return <p role="alert">{error.message}</p>;
-  if (!Items) return <p>Loading…</p>;
+function App({ owner }) {
+  const { Items = [], loading, error } = useQuery(doc, tasksOf(owner));
+  const [unsaved, setUnsaved] = useState([]);
+  const [writeError, setWriteError] = useState();
+  useLeaveWarning(unsaved.length > 0);
+
+  const report = (request) => request.then(() => setWriteError(undefined), setWriteError);
+  const save = async (task) => {
+    const replace = (...entries) =>
+      setUnsaved((all) =>
+        [...entries, ...all.filter((entry) => entry.task !== task)].sort((a, b) => b.task.made - a.task.made),
+      );
+    replace({ task });
+    try {
+      await add(task);
+      replace();
+    } catch (error) {
+      replace({ task, hasFailed: true });
+      throw error;
+    }
+  };
+
+  // The live query may deliver a task before its put resolves.
+  const pending = unsaved.filter(({ task }) => !Items.some(({ made }) => made === task.made));
   return (
-    <ul>
-      {Items.map((task) => (
-        <li key={task.made}>
-          <label>
-            <input type="checkbox" checked={task.done} onChange={(event) => check(task, event.target.checked)} />
-            {task.text}
-          </label>
-          <button type="button" aria-label={`Remove ${task.text}`} onClick={() => remove(task)}>
-            ×
-          </button>
-        </li>
-      ))}
-    </ul>
+    <>
+      <NewTask onAdd={(text) => report(save(newTask(owner, text)))} />
+      {error && <p role="alert">Your tasks could not be loaded: {error.message}</p>}
+      {writeError && !error && <p role="alert">Your change could not be saved: {writeError.message}</p>}
+      <ul>
+        {pending.map(({ task, hasFailed }) => (
+          <UnsavedTask key={task.made} task={task} hasFailed={hasFailed} onRetry={() => report(save(task))} />
+        ))}
+        {Items.map((task) => (
+          <Task
+            key={task.made}
+            task={task}
+            onCheck={(done) => report(check(task, done))}
+            onRemove={() => report(remove(task))}
+          />
+        ))}
+      </ul>
+      {loading && <p role="status">Loading your tasks…</p>}
+    </>
   );
 }
 
-function NewTask({ owner }) {
+function Task({ task, onCheck, onRemove }) {
+  return (
+    <li>
+      <label>
+        <input type="checkbox" checked={task.done} onChange={(event) => onCheck(event.target.checked)} />
+        {task.text}
+      </label>
+      <button type="button" aria-label={`Remove ${task.text}`} onClick={onRemove}>
+        ×
+      </button>
+    </li>
+  );
+}
+
+function UnsavedTask({ task, hasFailed, onRetry }) {
+  return (
+    <li>
+      <label>
+        <input type="checkbox" disabled />
+        {task.text}
+      </label>
+      <small>{hasFailed ? 'Not saved' : 'Not saved yet'}</small>
+      {hasFailed && (
+        <button type="button" onClick={onRetry}>
+          Retry
+        </button>
+      )}
+    </li>
+  );
+}
+
+function NewTask({ onAdd }) {
   const submit = (event) => {
     event.preventDefault();
     const form = event.currentTarget;
     const text = new FormData(form).get('text').trim();
-    if (text !== '') void add(owner, text);
+    if (text !== '') onAdd(text);
     form.reset();
   };
   return (
@@ -39,10 +97,19 @@ function NewTask({ owner }) {
   );
 }
 
-createRoot(document.getElementById('app')).render(
-  <>
-    <h1>To do</h1>
-    <NewTask owner="me" />
-    <Tasks owner="me" />
-  </>,
-);
+function useLeaveWarning(isActive) {
+  useEffect(() => {
+    if (!isActive) return;
+    const warn = (event) => event.preventDefault();
+    addEventListener('beforeunload', warn);
+    return () => removeEventListener('beforeunload', warn);
+  }, [isActive]);
+}
+
+createRoot(document.getElementById('app')).render(<App owner="me" />);
+
+// Precaching any earlier would compete with the download of the wasm module.
+if (import.meta.env.PROD)
+  db.ready()
+    .then(() => navigator.serviceWorker?.register('sw.js'))
+    .catch(console.error);

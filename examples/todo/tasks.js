@@ -1,8 +1,10 @@
 // The tasks are in this browser. All tabs see the same ones.
 import { Snowglobe } from 'snowglobe/core';
 
-const db = await Snowglobe.open({
+// Requests wait until the database is open, so the page does not have to.
+export const db = Snowglobe.lazy({
   name: 'todo',
+  version: 1,
   template: {
     TableName: 'Task',
     BillingMode: 'PAY_PER_REQUEST',
@@ -19,6 +21,11 @@ const db = await Snowglobe.open({
 
 export const doc = db.documentClient();
 
+// The database was upgraded, deleted or cleared.
+db.on('versionchange', () => location.reload());
+
+if (import.meta.env.DEV) import('snowglobe/console').then(({ openConsole }) => openConsole(db));
+
 /** All tasks of somebody, the newest first. */
 export const tasksOf = (owner) => ({
   TableName: 'Task',
@@ -28,7 +35,15 @@ export const tasksOf = (owner) => ({
   ScanIndexForward: false,
 });
 
-export const add = (owner, text) => doc.put({ TableName: 'Task', Item: { owner, made: Date.now(), text, done: false } });
+let lastMade = 0;
+
+export function newTask(owner, text) {
+  // The time is the sort key, so two tasks must not share a millisecond.
+  lastMade = Math.max(Date.now(), lastMade + 1);
+  return { owner, made: lastMade, text, done: false };
+}
+
+export const add = (task) => doc.put({ TableName: 'Task', Item: task });
 
 export const remove = ({ owner, made }) => doc.delete({ TableName: 'Task', Key: { owner, made } });
 

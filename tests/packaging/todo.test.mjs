@@ -1,70 +1,121 @@
-// examples/todo, built as its users build it: what it downloads of the package, and that it works offline.
+// examples/todo, built and served as its README says.
 
 import assert from 'node:assert/strict';
-import { cp, readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { NEEDS_MODULE } from '../js/core/support.mjs';
 import { launchChromium } from '../support/chromium.mjs';
-import { servePages } from '../support/page-server.mjs';
-import { toolProject } from '../support/tool-project.mjs';
+import { addTask, removeButton, todoProject } from '../support/todo-project.mjs';
+import { ANY_PORT, VITE } from '../support/tool-project.mjs';
 
 /** The size reached, with Brotli, and a margin for other compiler versions. Lower it when the package shrinks. */
-const DOWNLOAD_BYTES_MAX = 625_000;
+const DOWNLOAD_BYTES_MAX = 632_000;
 
 /** The example's configuration, with React in a file of its own so that it is not counted. */
 const CONFIG = `
   import example from './vite.config.js';
-  const manualChunks = (id) => (/node_modules.(react|react-dom|scheduler)\\W/.test(id) ? 'react' : undefined);
-  export default { ...example, esbuild: { jsx: 'automatic' }, build: { rollupOptions: { output: { manualChunks } } } };`;
+  const groups = [{ name: 'react', test: /node_modules.(react|react-dom|scheduler)\\W/ }];
+  export default { ...example, build: { rolldownOptions: { output: { codeSplitting: { groups } } } } };`;
+
+const rows = (page) => page.getByRole('listitem').allTextContents();
 
 describe('examples/todo', () => {
   let project;
   let browser;
-  let dist;
-  let site;
-  let page;
-  const requests = [];
   before(async () => {
-    [project, browser] = await Promise.all([toolProject(), launchChromium()]);
-    const example = new URL('../../examples/todo/', import.meta.url);
-    const sources = (await readdir(example)).filter((name) => /\.(html|jsx?)$/.test(name));
-    for (const name of sources) await cp(new URL(name, example), join(project.project, name));
+    [project, browser] = await Promise.all([todoProject(), launchChromium()]);
     await project.write({ 'measured.config.js': CONFIG });
-    await project.run('node_modules/vite-7/bin/vite.js', ['build', '--config', 'measured.config.js']);
-    dist = join(project.project, 'dist');
-    site = await servePages(dist, {});
-    page = await browser.context.newPage();
-    page.on('request', (request) => requests.push(request));
-    await page.goto(`${site.address}/index.html`);
-    await page.getByLabel('New task').fill('Buy figs');
-    await page.getByRole('button', { name: 'Add' }).click();
-    await page.getByLabel('Buy figs', { exact: true }).click();
-    await page.waitForFunction(() => document.querySelector('input[type=checkbox]').checked);
+    await project.run(VITE, ['build', '--config', 'measured.config.js']);
   });
   after(async () => {
-    site?.stop();
     await browser?.close();
     await project?.remove();
   });
 
+  /** Each server has its own port, so its storage is empty. */
+  async function start(t, command = 'preview') {
+    const [server, page] = await Promise.all([project.serve(VITE, [command, ...ANY_PORT]), browser.context.newPage()]);
+    t.after(() => Promise.all([page.close(), server.stop()]));
+    return { server, page };
+  }
+
   test('the live list stays within the download limit, without a blocking request', NEEDS_MODULE, async (t) => {
+    const { server, page } = await start(t);
+    const requests = [];
+    page.on('request', (request) => requests.push(request));
+    await page.goto(server.address);
+    await addTask(page, 'Buy figs');
+    await page.getByLabel('Buy figs', { exact: true }).click();
+    await page.getByRole('checkbox', { checked: true }).waitFor();
+
     assert.ok(requests.every((request) => request.resourceType() !== 'xhr'));
+    const modules = requests.filter((request) => request.url().endsWith('.wasm'));
+    assert.equal(modules.length, 1);
+    assert.equal((await modules[0].response()).headers()['content-encoding'], 'gzip');
     const paths = new Set(requests.map((request) => new URL(request.url()).pathname));
     const ours = [...paths].filter((path) => /^\/assets\/(?!react-)/.test(path));
-    assert.equal(ours.filter((path) => path.endsWith('.wasm')).length, 1);
     assert.doesNotMatch(ours.join(), /template/);
-    const sizes = await Promise.all(ours.map(async (path) => brotliCompressSync(await readFile(join(dist, path))).length));
+    const sizeOf = async (path) => brotliCompressSync(await readFile(join(project.project, 'dist', path))).length;
+    const sizes = await Promise.all(ours.map(sizeOf));
     const bytes = sizes.reduce((sum, size) => sum + size);
     t.diagnostic(`${sizes.join(' + ')} = ${bytes} bytes`);
     assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes with Brotli`);
   });
 
-  test('it starts without its server', NEEDS_MODULE, async () => {
+  test('input before the wasm module arrives is marked, stored later, and there offline', NEEDS_MODULE, async (t) => {
+    const { server, page } = await start(t);
+    let hold;
+    const held = new Promise((resolve) => {
+      hold = resolve;
+    });
+    await page.route('**/*.wasm', hold);
+    await page.goto(server.address);
+    await addTask(page, 'Buy figs');
+    await addTask(page, 'Eat figs');
+    assert.deepEqual(await rows(page), ['Eat figsNot saved yet', 'Buy figsNot saved yet']);
+    assert.equal(await page.evaluate(() => dispatchEvent(new Event('beforeunload', { cancelable: true }))), false);
+    assert.deepEqual(await page.evaluate(() => navigator.serviceWorker.getRegistrations()), []);
+
+    await (await held).continue();
+    await removeButton(page, 'Eat figs').waitFor();
     await page.evaluate(() => navigator.serviceWorker.ready.then(() => {}));
-    site.stop();
+    await server.stop();
     await page.reload();
-    assert.ok(await page.getByLabel('Buy figs', { exact: true }).isChecked());
+    await removeButton(page, 'Eat figs').waitFor();
+    assert.deepEqual(await rows(page), ['Eat figs×', 'Buy figs×']);
+  });
+
+  test('an opening error is shown, and the input is kept for a retry', async (t) => {
+    const { server, page } = await start(t);
+    await page.route('**/*.wasm', (route) => route.abort());
+    await page.goto(server.address);
+    assert.match(await page.getByRole('alert').textContent(), /could not be loaded: .*wasm/i);
+    await addTask(page, 'Buy figs');
+    await page.getByText('Not saved', { exact: true }).waitFor();
+
+    await page.unrouteAll();
+    await page.getByRole('button', { name: 'Retry' }).click();
+    await removeButton(page, 'Buy figs').waitFor();
+    await page.getByRole('alert').waitFor({ state: 'detached' });
+  });
+
+  test('two tabs of the development server show the same, also when the first is gone', async (t) => {
+    const { server, page: second } = await start(t, 'dev');
+    const first = await browser.context.newPage();
+    await first.goto(server.address);
+    await addTask(first, 'Buy figs');
+    await removeButton(first, 'Buy figs').waitFor();
+    await second.goto(server.address);
+    await second.getByLabel('Buy figs', { exact: true }).click();
+    await first.getByRole('checkbox', { checked: true }).waitFor();
+    await first.close();
+    await addTask(second, 'Eat figs');
+    await removeButton(second, 'Buy figs').click();
+    await removeButton(second, 'Buy figs').waitFor({ state: 'detached' });
+    await second.reload();
+    await removeButton(second, 'Eat figs').waitFor();
+    assert.deepEqual(await rows(second), ['Eat figs×']);
   });
 });

@@ -1,8 +1,6 @@
-// `snowglobe/react` in Chromium: the hooks, and the application of examples/todo in two tabs.
+// `snowglobe/react` in Chromium.
 
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
@@ -16,7 +14,7 @@ import { launchChromium } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
 
-const todo = fileURLToPath(new URL('../../examples/todo', import.meta.url));
+const here = fileURLToPath(new URL('.', import.meta.url));
 const IMPORTS =
   '<script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js","snowglobe/core":"/dist/core/entries/browser.js"}}</script>';
 
@@ -102,11 +100,7 @@ describe('React', () => {
   before(async () => {
     server = await servePages(packageRoot, {
       '/': `<!doctype html><link rel="icon" href="data:,">${IMPORTS}<div id="app"></div><script type="module" src="/hooks.js"></script>`,
-      '/hooks.js': await bundled({ stdin: { contents: HOOKS, loader: 'jsx', resolveDir: dirname(todo) } }),
-      '/todo/': (await readFile(join(todo, 'index.html'), 'utf8'))
-        .replace('<main', `${IMPORTS}<main`)
-        .replace('app.jsx', 'app.js'),
-      '/todo/app.js': await bundled({ entryPoints: [join(todo, 'app.jsx')] }),
+      '/hooks.js': await bundled({ stdin: { contents: HOOKS, loader: 'jsx', resolveDir: here } }),
     });
     browser = await launchChromium();
   });
@@ -197,23 +191,5 @@ describe('React', () => {
     collect();
     assert.equal(query.deref(), undefined);
     await db.close();
-  });
-
-  test('the to-do application shows the same in two tabs, also when the first is gone', async () => {
-    const [first, second] = [await browser.context.newPage(), await browser.context.newPage()];
-    for (const page of [first, second]) await page.goto(`${server.address}/todo/`);
-    const add = async (page, text) => {
-      await page.getByLabel('New task').fill(text);
-      await page.getByRole('button', { name: 'Add' }).click();
-    };
-    await add(first, 'Buy figs');
-    await second.getByLabel('Buy figs', { exact: true }).click();
-    await first.waitForFunction(() => document.querySelector('input[type=checkbox]').checked);
-    await first.close();
-    await add(second, 'Eat figs');
-    await second.getByRole('button', { name: 'Remove Buy figs' }).click();
-    await second.waitForFunction(() => document.querySelectorAll('li').length === 1);
-    await second.reload();
-    await second.getByText('Eat figs').waitFor();
   });
 });
