@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
-// capacity,10gb,large-object,shared,live,long-tasks,memory,cold,start-up,first,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
+// capacity,10gb,large-object,shared,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -17,6 +17,7 @@ import { item } from './documents.mjs';
 import { measureEdge, measureLargeObject } from './edge.mjs';
 import { measureFiles } from './files.mjs';
 import { measureFirst } from './first.mjs';
+import { measureFirstPaint } from './first-paint.mjs';
 import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
 import { measureIdleTables } from './idle-tables.mjs';
@@ -63,7 +64,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -126,6 +127,7 @@ if (sections.has('files')) await measureFiles({ rounds: options.quick ? 1 : 5, c
 if (sections.has('cold')) cold();
 if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick });
 if (sections.has('first')) first();
+if (sections.has('first-paint')) await measureFirstPaint({ rounds: options.quick ? 1 : 3 });
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });

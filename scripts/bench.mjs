@@ -6,7 +6,7 @@ import { inRoot } from './lib/paths.mjs';
 import { become } from './lib/run.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 import { ensureBrowser } from './setup/browser.mjs';
-import { ensurePeers, ensureRuntimes } from './setup/npm.mjs';
+import { ensurePackaging, ensurePeers, ensureRuntimes } from './setup/npm.mjs';
 
 async function ifPossible(prepare) {
   try {
@@ -22,6 +22,7 @@ await main(async () => {
   await build(buildKind({}));
   await ifPossible(ensurePeers);
   await ifPossible(ensureRuntimes);
+  await ifPossible(ensurePackaging);
   const env = await ifPossible(ensureBrowser);
   return become(process.execPath, ['--expose-gc', inRoot('bench', 'run.mjs'), ...process.argv.slice(2)], { env });
 });

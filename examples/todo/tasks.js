@@ -24,7 +24,7 @@ export const doc = db.documentClient();
 // The database was upgraded, deleted or cleared.
 db.on('versionchange', () => location.reload());
 
-if (import.meta.env.DEV) import('snowglobe/console').then(({ openConsole }) => openConsole(db));
+if (import.meta.env.DEV) import('snowglobe/console').then(({ openConsole }) => openConsole(db, { collapsed: true }));
 
 /** All tasks of somebody, the newest first. */
 export const tasksOf = (owner) => ({

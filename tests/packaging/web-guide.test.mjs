@@ -102,6 +102,12 @@ function shows(titles, count) {
   throw new Error(`Expected "${titles}" in ${count} lists: ${document.body.innerText}`);
 }
 
+/** Runs in a page. */
+function hasOneConsole() {
+  const [panel, ...others] = document.querySelectorAll('snowglobe-console');
+  return others.length === 0 && panel.shadowRoot.querySelector('iframe').contentDocument.body.innerText.includes('Movie');
+}
+
 async function shareBetweenTabs(browser, address, { lists }) {
   const first = await browser.open(address);
   await add(first, 'Rush');
@@ -183,7 +189,7 @@ describe('the guides for browsers', () => {
         const tab = await develop(t, name);
         const lockCount = async () => Object.values(await navigator.locks.query()).flat().length;
         const locks = await tab.evaluate(lockCount);
-        await tab.evaluate(() => Object.assign(globalThis, { isSamePage: true }) && undefined);
+        await tab.evaluate(() => void Object.assign(globalThis, { isSamePage: true }));
         for (const edit of [1, 2]) {
           // The file is replaced atomically: Vite may read it while it is empty, and then miss the change that fills it.
           await project.write({ 'edited.js': `${APPS[name].sources['src/lib/db.js']}\nglobalThis.edit = ${edit}` });
@@ -191,6 +197,7 @@ describe('the guides for browsers', () => {
           await tab.waitFor((edit) => globalThis.edit === edit, edit);
         }
         await tab.waitFor(shows, 'Gravity, Her, Rush', 2);
+        await tab.waitFor(hasOneConsole);
         await tab.waitFor(`async () => isSamePage && (await (${lockCount})()) <= ${locks}`);
       });
     }
@@ -201,7 +208,9 @@ describe('the guides for browsers', () => {
     async function develop(t, name) {
       const server = await project.serve(VITE, ANY_PORT, name);
       t.after(() => server.stop());
-      return shareBetweenTabs(browser, server.address, APPS[name]);
+      const tab = await shareBetweenTabs(browser, server.address, APPS[name]);
+      await tab.waitFor(hasOneConsole);
+      return tab;
     }
   });
 });
