@@ -61,7 +61,10 @@ inEachBrowser('handles', (browser) => {
     ['/connect.js', '/worker.js'],
   ]) {
     browser.test(`${module} recovers from a failed download of ${file}`, async (t) => {
-      const pages = { ...PAGES, [file]: { body: 'Offline', headers: { 'cache-control': 'no-store' } } };
+      const pages = {
+        ...PAGES,
+        [file]: file in PAGES ? undefined : { body: 'Offline', headers: { 'cache-control': 'no-store' } },
+      };
       const tab = await open(t, module, pages);
       assert.equal(await tab.evaluate(() => put('lost')), 'ModuleLoadError');
       pages[file] = PAGES[file];

@@ -60,7 +60,11 @@ export class Handle<Database extends HandleTarget> {
     private readonly identity: () => Pick<DatabaseOptions, 'region' | 'credentials'>,
   ) {
     const channel = new LazyChannel(async (signal) => {
-      const opened = await open(signal);
+      const opened = await open(signal).catch((error) => {
+        // Before any error handler runs, which may call `ready()` to retry.
+        if (isTransient(error)) this.opening = undefined;
+        throw error;
+      });
       this.db = opened.db;
       for (const register of this.registrations) register(opened.db);
       return opened;
@@ -73,17 +77,14 @@ export class Handle<Database extends HandleTarget> {
 
   /** The promise is cached, as React's `use()` requires. */
   ready(): Promise<this> {
-    if (this.opening === undefined) {
-      this.opening = new Promise((resolve, reject) => {
-        this.channel.observe(() => {
-          resolve(this);
-          return () => {};
-        }, reject);
-      });
-      this.opening.catch((error) => {
-        if (isTransient(error)) this.opening = undefined;
-      });
-    }
+    this.opening ??= new Promise((resolve, reject) => {
+      const start = () => {
+        resolve(this);
+        return () => {};
+      };
+      this.channel.observe(start, reject);
+    });
+    this.opening.catch(() => {});
     return this.opening;
   }
 

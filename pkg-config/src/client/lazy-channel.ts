@@ -115,6 +115,7 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
    * DatabaseClosedError.
    */
   observe(start: (opened: Opened<Database>) => () => void, fail: (error: unknown) => void): () => void {
+    this.check();
     let stop: (() => void) | undefined;
     const queued = this.#run((opened) => {
       stop = start(opened);
@@ -126,7 +127,7 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
 
   /** @param size 0 for a subscription */
   #run<Result>(start: (opened: Opened<Database>) => Result | Pending<Result>, size: number): Result | Pending<Result> {
-    if (this.opened !== undefined && this.#queue.size === 0 && !this.#isClosed) return start(this.opened);
+    if (this.opened !== undefined && this.#queue.size === 0) return start(this.opened);
     this.check();
     if (size > 0) this.onQueue?.();
     if (this.#queuedBytes + size > REQUEST_BYTES_MAX)

@@ -130,8 +130,9 @@ for (const [name, entry, owner, handle] of [
       let attempts = 0;
       const upgrade = () => ++attempts === 1 && Promise.reject(new owner.StorageError('busy', 'in use'));
       const db = handle(t, { version: 1, upgrade });
+      const retried = new Promise((resolve) => db.live({ TableName }, assert.fail, () => resolve(db.ready())));
       await Promise.all([db.ready(), put(db, 'lost')].map((call) => assert.rejects(call, { reason: 'busy' })));
-      await Promise.all([db.ready(), put(db, 'kept')]);
+      await Promise.all([retried, put(db, 'kept')]);
       assert.deepEqual([await ids(db), attempts], [['kept'], 2]);
     });
 
@@ -213,6 +214,13 @@ describe('Snowglobe.lazy()', () => {
     assert.ok(db.cluster instanceof full.Cluster);
     faults.next({ error: 'InternalServerError' });
     await assert.rejects(put(db, 'a'), full.InternalServerError);
+  });
+
+  test('flush() during close() resolves, as on a database from open()', async (t) => {
+    const db = lazy(t, { storage: new MemoryStorage(), durability: 'relaxed' });
+    await put(db, 'a');
+    await assert.doesNotReject(Promise.all([db.close(), db.flush()]));
+    await assert.rejects(db.ready(), full.DatabaseClosedError);
   });
 
   test('invalid options fail the opening', async () => {

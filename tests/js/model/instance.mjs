@@ -16,6 +16,8 @@ export class Instance {
   isDisturbed = false;
   /** Whether only a reopening makes it fully usable again. */
   needsReopening = false;
+  /** Set while a handle queues its calls. It resolves when the opening has succeeded or failed. */
+  opening;
   /** Live queries and subscriptions. */
   observers = [];
   #world;

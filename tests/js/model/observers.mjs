@@ -41,8 +41,9 @@ class LiveScan {
         guarded(world, () => table.observeLive(region, item));
       }
     };
-    instance.doc(region).live({ TableName: table.name }, update, (error) => {
+    instance.doc(region).live({ TableName: table.name }, update, async (error) => {
       this.hasEnded = true;
+      if (instance.opening) await instance.opening;
       // Like a request, it fails if the storage cannot read a block.
       if (instance.isDisturbed && error.name === 'InternalServerError' && error.cause?.reason !== 'damaged') return;
       if (instance.isAlive && !instance.needsReopening) world.report(`a live query failed: ${error.message}`, error);
@@ -51,6 +52,19 @@ class LiveScan {
 
   async audit({ items }) {
     sameItems(this.#world, `a live query of ${this.table.name} in ${this.region}`, this.#items ?? [], items);
+  }
+}
+
+/** `failed` gets the error of a subscription that cannot start. A handle that is opening reports it through `drained()`. */
+function subscribe(world, instance, region, args, failed) {
+  try {
+    const subscription = instance.db(region).streams.subscribe(...args);
+    instance.opening
+      ?.then(() => subscription.isClosed && subscription.drained())
+      .catch((error) => instance.isAlive && guarded(world, () => failed(error)));
+    return subscription;
+  } catch (error) {
+    return failed(error);
   }
 }
 
@@ -73,11 +87,10 @@ class Subscriber {
       if (instance.isAlive) for (const record of Records) guarded(world, () => this.#take(record));
     };
     const options = { startingPosition: 'TRIM_HORIZON', batchSize: world.random.pick([3, 100]) };
-    try {
-      this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
-    } catch (error) {
+    this.#subscription = subscribe(world, instance, region, [table.name, handler, options], (error) => {
+      this.#subscription = undefined;
       if (!/has no stream/.test(error.message) && !instance.needsReopening) throw error;
-    }
+    });
   }
 
   get hasEnded() {
@@ -125,12 +138,10 @@ class NamedSubscriber {
     };
     const batchSize = world.has.manyItems ? 500 : world.random.pick([2, 100]);
     const options = { name: 'worker', batchSize, bisectBatchOnFunctionError: world.chance(0.5) };
-    try {
-      this.#subscription = instance.db(region).streams.subscribe(table.name, handler, options);
-    } catch (error) {
+    this.#subscription = subscribe(world, instance, region, [table.name, handler, options], (error) => {
       this.hasEnded = table.hasExpiredHistory && /has no stream/.test(error.message);
       if (!this.hasEnded && !instance.needsReopening) throw error;
-    }
+    });
   }
 
   async audit({ streams }) {

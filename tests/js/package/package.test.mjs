@@ -19,7 +19,18 @@ test('an entry and the index are all that an import reads', () => {
   const later = [...inner, 'encryption.js', 'rehearsal.js', 'template.js', 'transfers.js'];
   assert.deepEqual(
     scripts.sort(),
-    ['cli.js', 'cloudflare.js', ...entries, 'index.js', 'live.js', 'react.js', 'testing.js', ...later].sort(),
+    [
+      'cli.js',
+      'cloudflare.js',
+      'connect.js',
+      'console.js',
+      ...entries,
+      'index.js',
+      'live.js',
+      'react.js',
+      'testing.js',
+      ...later,
+    ].sort(),
   );
   const index = readFileSync(join(packageRoot, 'dist', 'index.js'), 'utf8');
   assert.deepEqual(index.match(/^(?:import|export)\b.* from .*$/gm), null);

@@ -9,7 +9,7 @@ export default class Lazy extends DiskDeployment {
   static features = { ...super.features, queues: 0.8 };
   static scenarioCoverage = ['queued requests'];
 
-  #opening = new Map();
+  #latest;
 
   constructor(world) {
     super(world, { hasLock: true });
@@ -24,20 +24,20 @@ export default class Lazy extends DiskDeployment {
       if (!instance.isDisturbed) this.world.report(`the opening failed with ${error.name}: ${error.message}`, error);
       instance.needsReopening = true;
     });
-    this.#opening.set(
-      instance,
-      opening.then(() => this.#opening.delete(instance)),
-    );
+    instance.opening = opening.then(() => {
+      instance.opening = undefined;
+    });
+    this.#latest = instance;
     return db;
   }
 
   send(instance, call) {
-    if (this.#opening.has(instance)) this.world.count('queued requests');
+    if (instance.opening) this.world.count('queued requests');
     return call();
   }
 
   async heal() {
     await super.heal();
-    await Promise.all(this.#opening.values());
+    if (this.#latest?.isAlive) await this.#latest.opening;
   }
 }
