@@ -157,11 +157,14 @@ inEachBrowser('OPFS', (browser) => {
     assert.deepEqual(await ids(tab), expected);
   });
 
-  browser.test('a second opener waits for the first, and is busy after the timeout', async (t) => {
+  browser.test('a worker that does not share the file is waited for, and reported after the timeout', async (t) => {
     const site = await siteOf(t);
     const [first, second] = [await browser.open(site), await browser.open(site)];
     await open(first);
     await put(first, 'first');
+    await close(first);
+    // Like an earlier release, it takes no part in the election.
+    await inWorker(first, async () => void Object.assign(globalThis, { held: await (await file()).createSyncAccessHandle() }));
     const startOpening = async () => {
       const { createSyncAccessHandle } = FileSystemFileHandle.prototype;
       await new Promise((refused) => {
@@ -174,11 +177,12 @@ inEachBrowser('OPFS', (browser) => {
       });
     };
     await inWorker(second, startOpening);
-    const timedOut = inWorker(second, () => {
-      now += 5_000;
-      return opening;
+    const timedOut = inWorker(second, () => opening);
+    await assert.rejects(timedOut, {
+      name: 'StorageError',
+      reason: 'busy',
+      message: /"snowglobe" is already open.*older release/,
     });
-    await assert.rejects(timedOut, { name: 'StorageError', reason: 'busy', message: /"snowglobe" is already open/ });
 
     await inWorker(second, startOpening);
     await first.close();

@@ -1,9 +1,10 @@
-// A browser with tabs, made of fakes: BroadcastChannel, Web Locks, IndexedDB, page events, timers and clocks. Everything that happens waits in a
+// A browser with tabs, made of fakes: BroadcastChannel, Web Locks, IndexedDB, OPFS, page events, timers and clocks. Everything that happens waits in a
 // lane, and a seed says which lane is next. So the same seed gives the same order of events, and other seeds give others.
 //
 // Import the package after `install()`: it keeps the timers that it finds.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Databases, fakeIndexedDb } from './fake-indexeddb.mjs';
+import { FileSystemSyncAccessHandle, Files, storageManager } from './fake-opfs.mjs';
 
 const { setImmediate: idle, setTimeout: realTimeout, clearTimeout: clearReal } = globalThis;
 
@@ -30,6 +31,8 @@ class Tab {
   isCached = false;
   /** A worker gets no page events. */
   isWorker = false;
+  /** Tabs with different prefixes share no locks, like those from before and after Chromium has cleared the site's data. */
+  lockPrefix = '';
   /** Its open connections to IndexedDB. */
   connections = new Set();
   listeners = { pagehide: new Set(), pageshow: new Set() };
@@ -37,6 +40,7 @@ class Tab {
   constructor(browser, name) {
     this.browser = browser;
     this.name = name;
+    this.storage = storageManager(this);
   }
 
   /** Runs code of this tab. */
@@ -121,6 +125,7 @@ class Browser {
   channels = new Set();
   locks = new Map();
   databases = new Databases();
+  files = new Files();
   #count = 0;
 
   constructor(seed) {
@@ -295,6 +300,7 @@ class FakeChannel {
       browser.later(channel, channel.tab, () => {
         if (channel.isClosed) return;
         for (const listener of [...channel.#listeners]) listener({ data: copy });
+        channel.onmessage?.({ data: copy });
       });
     }
   }
@@ -315,8 +321,9 @@ class FakeChannel {
 
 /** W3C, "Web Locks API": granted in order, released with their tab, and a holder learns of a `steal` only by an `AbortError`. */
 const fakeLocks = {
-  request(name, options, callback) {
+  request(given, options, callback) {
     const tab = current.getStore();
+    const name = tab.lockPrefix + given;
     const { browser } = tab;
     // All tabs share one module here, so a promise of another tab may resume the code of one that is gone.
     if (tab.isGone) return new Promise(() => {});
@@ -345,7 +352,9 @@ const fakeLocks = {
     const tab = current.getStore();
     return new Promise((resolve) => {
       const held = [...tab.browser.locks].flatMap(([name, lock]) =>
-        lock.held.map((request) => ({ name, clientId: request.tab.name })),
+        lock.held
+          .filter((request) => request.tab.lockPrefix === tab.lockPrefix)
+          .map((request) => ({ name: name.slice(tab.lockPrefix.length), clientId: request.tab.name })),
       );
       tab.browser.later({}, tab, () => resolve({ held }));
     });
@@ -369,9 +378,10 @@ export function install() {
   globalThis.addEventListener = (type, listener) => current.getStore().listeners[type]?.add(listener);
   globalThis.removeEventListener = (type, listener) => current.getStore().listeners[type]?.delete(listener);
   globalThis.indexedDB = fakeIndexedDb(() => current.getStore());
+  Object.assign(globalThis, { FileSystemSyncAccessHandle, DedicatedWorkerGlobalScope: class {} });
   globalThis.IDBKeyRange = { bound: (from, to) => [from, to], lowerBound: (from) => [from, '\uffff'] };
   Object.defineProperty(globalThis, 'navigator', {
-    get: () => (current.getStore()?.browser.hasLocks ? { locks: fakeLocks } : {}),
+    get: () => (current.getStore()?.browser.hasLocks ? { locks: fakeLocks, storage: current.getStore().storage } : {}),
     configurable: true,
   });
 }

@@ -137,6 +137,7 @@ class FakeTransaction {
   #requests = [];
   #isAborted = false;
   #isCommitted = false;
+  #isBlocking = false;
   error = null;
 
   constructor(db, mode, durability) {
@@ -148,7 +149,8 @@ class FakeTransaction {
       this.#run();
       if (tab.isGone) return;
       // Others wait until the tab has heard of it, and asks for nothing more.
-      if (!this.#isCommitted) entries.reader = tab;
+      this.#isBlocking = !this.#isCommitted;
+      if (this.#isBlocking) entries.reader = tab;
       tab.browser.later(db, tab, () =>
         this.#isCommitted || !this.#requests[0]?.request.onsuccess ? this.#end() : this.#continue(),
       );
@@ -166,7 +168,7 @@ class FakeTransaction {
   }
 
   #end() {
-    if (!this.#isCommitted) this.db.entries.reader = undefined;
+    if (this.#isBlocking) this.db.entries.reader = undefined;
     this.#report();
     if (this.#isAborted || this.error !== null) this.onabort?.();
     else this.oncomplete?.();

@@ -1,8 +1,8 @@
 // The capability table. It drives the rejection of unsupported methods and options, the model test and the matrix in docs/deployments.md.
 // The engine rejects requests, and the methods of core test `isCore` so that the bundler drops their code: tests/js/capabilities checks both.
 
-/** `object` is a `SnowglobeObject`, and `worker` a shared store in a Cloudflare Worker. `core` combines with a storage. */
-export type Deployment = 'directory' | 'browser' | 'object' | 'spread' | 'shared' | 'worker' | 'core';
+/** `browser` is IndexedDB, `object` a `SnowglobeObject`, and `worker` a shared store in a Cloudflare Worker. `core` combines with a storage. */
+export type Deployment = 'directory' | 'browser' | 'opfs' | 'object' | 'spread' | 'shared' | 'worker' | 'core';
 
 interface Capability {
   readonly missingIn: readonly Deployment[];
@@ -13,10 +13,10 @@ interface Capability {
 
 export const CAPABILITIES = {
   backups: { missingIn: ['spread', 'core'], methods: ['at'], options: ['history'] },
-  archive: { missingIn: ['browser', 'shared', 'worker', 'core'], methods: ['flushArchive'], options: ['archive'] },
+  archive: { missingIn: ['browser', 'opfs', 'shared', 'worker', 'core'], methods: ['flushArchive'], options: ['archive'] },
   snapshots: { missingIn: ['spread'], methods: ['snapshot', 'snapshotStream', 'fork'] },
   salvage: { missingIn: ['spread', 'core'] },
-  readOnly: { missingIn: ['object', 'spread'] },
+  readOnly: { missingIn: ['opfs', 'object', 'spread'] },
   keyChanges: { missingIn: ['spread'], methods: ['changeKey'] },
   upgrades: { missingIn: ['object', 'spread'], methods: ['version'] },
   relaxed: { missingIn: ['object', 'spread', 'shared', 'worker'] },

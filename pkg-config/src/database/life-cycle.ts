@@ -16,9 +16,9 @@ import { DirectoryStorage } from '../storage/directory.js';
 import { ENTRIES } from '../storage/file-names.js';
 import { noIndexedDb, refusalOf } from '../storage/indexeddb-connection.js';
 import { MemoryStorage } from '../storage/memory.js';
-import { OpfsStorage } from '../storage/opfs.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { deleteShared } from '../tabs/deletion.js';
+import { deleteFromOpfs } from '../tabs/opfs-site.js';
 import { rejectMissingFeatures } from '../template/core-support.js';
 import { lazyModule } from './lazy-modules.js';
 import { isNameOpen, Location, outdate } from './locations.js';
@@ -102,7 +102,7 @@ export function register(settings: Settings, handle: DatabaseHandle): void {
   void Location.use(settings, false, async (location) => location?.add(handle));
 }
 
-/** For a browser's storage without tabs: OPFS, and regions in IndexedDB. A tab has its own signal. */
+/** For a browser's storage without tabs, such as that of regions. A tab has its own signal. */
 function closeWhenCleared({ storage }: Settings, handle: DatabaseHandle): void {
   const { events, versionChange } = handle.opened;
   if (typeof storage !== 'string' || versionChange !== undefined) return;
@@ -129,7 +129,7 @@ async function deleteAt(location: Location | undefined, settings: Settings): Pro
     await location?.closeOutdated(null);
     await abandonedStores();
   };
-  if (storage === 'opfs') return OpfsStorage.remove(name, closeAll);
+  if (storage === 'opfs') return deleteFromOpfs(name, () => location!.closeOutdated(null));
   if (typeof storage === 'string') return deleteFromBrowser(name, storage);
   if (isStorageAdapter(storage)) {
     return borrow(storage, async () => {

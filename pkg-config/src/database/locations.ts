@@ -7,11 +7,11 @@ import type { Backend } from '../engine/backend.js';
 import type { Settings } from '../options/options.js';
 import { isStorageAdapter } from '../storage/adapter.js';
 import { DurableObjectStorage, hostStorageOf } from '../storage/durable-object.js';
-import { OpfsStorage } from '../storage/opfs.js';
+import { tryRemoveFile } from '../storage/opfs-file.js';
 import { opfsName } from '../storage/opfs-watch.js';
 import type { DatabaseHandle } from './open.js';
 
-/** By adapter. Directories and OPFS are listed under {@link HOST}. */
+/** By adapter or storage manager. Directories are listed under {@link HOST}. */
 const locations = new WeakMap<object, Map<string, Location>>();
 const HOST = {};
 /** A handle lives as long as its backend, which an application may hold through a client alone. */
@@ -28,7 +28,8 @@ function count(name: string, change: 1 | -1): void {
 }
 
 /** Closes a database if it is deleted, or older than `newVersion`. */
-export async function outdate({ db, versionChange }: DatabaseHandle, newVersion: number | null): Promise<void> {
+export async function outdate({ db, opened, versionChange }: DatabaseHandle, newVersion: number | null): Promise<void> {
+  if (opened.outdate !== undefined) return opened.outdate(newVersion);
   const oldVersion = await db.version().catch(() => undefined);
   if (newVersion !== null && oldVersion !== undefined && oldVersion >= newVersion) return;
   if (oldVersion !== undefined) versionChange.fire({ oldVersion, newVersion });
@@ -54,7 +55,7 @@ export class Location {
     work: (location: Location | undefined) => Promise<Result>,
   ): Promise<Result> {
     if (typeof storage === 'string' && storage !== 'opfs') return work(undefined);
-    let [owner, place]: [object, string] = [HOST, 'opfs'];
+    let [owner, place]: [object, string] = [(storage === 'opfs' && globalThis.navigator?.storage) || HOST, 'opfs'];
     if (isStorageAdapter(storage))
       owner = !isPageBuild && storage instanceof DurableObjectStorage ? hostStorageOf(storage) : storage;
     else if (typeof storage === 'object') place = (await nodeModule('node:path')).resolve(storage.directory);
@@ -107,7 +108,7 @@ export class Location {
   }
 
   /** Runs a deletion. The databases that it closes notify their handlers and ports afterwards. */
-  async deleting(work: () => Promise<void>): Promise<void> {
+  async deleting(work: () => Promise<unknown>): Promise<void> {
     const signals = this.#open.map(({ versionChange }) => versionChange);
     for (const signal of signals) signal.hold();
     try {
@@ -132,9 +133,10 @@ export class Location {
       if (handle === undefined) return;
       if (typeof data === 'number') void outdate(handle, data);
       if (data !== null) return;
+      if (handle.opened.outdate !== undefined) return void outdate(handle, null);
       // The sender repeats its message. It may end as soon as its page is notified, so this worker removes the file first.
       channel.close();
-      void this.deleting(() => outdate(handle, null).then(() => OpfsStorage.tryRemove(this.name)));
+      void this.deleting(() => outdate(handle, null).then(() => tryRemoveFile(this.name))).catch(() => {});
     };
   }
 }

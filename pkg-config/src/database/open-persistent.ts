@@ -36,8 +36,10 @@ import { OpfsStorage } from '../storage/opfs.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { relocked } from '../storage/revocable-lock.js';
 import { getValue } from '../storage/values.js';
-import type { HeldLock } from '../storage/web-lock.js';
+import { type HeldLock, hostLocks } from '../storage/web-lock.js';
+import { opfsSite } from '../tabs/opfs-site.js';
 import { sharedOptions } from '../tabs/options.js';
+import { indexedDbSite, type LeaderStorage, type Site } from '../tabs/site.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../tabs/tab.js';
 import { Corrections } from './correction/corrections.js';
 import { openJointly } from './joint-opening.js';
@@ -70,6 +72,7 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
   if (isInMemory(settings)) return 'memory';
   if (storage === 'indexeddb' || storage === 'auto')
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
+  if (storage === 'opfs' && hostLocks() !== undefined && 'BroadcastChannel' in globalThis) return 'tabs';
   if (isPageBuild || !isStorageAdapter(storage)) return 'single';
   if (storage instanceof DurableObjectStorage) return 'object';
   if (!isCore && settings.archive && !isDirectory(storage)) throw unsupportedArchive();
@@ -118,11 +121,13 @@ export async function openStored(settings: Settings, seed: number | undefined): 
   return withSession(await openAlone(settings), settings);
 }
 
+const siteOf = ({ storage, name }: Settings): Site => (storage === 'opfs' ? opfsSite : indexedDbSite)(name);
+
 async function openTab(settings: Settings, seed: number | undefined): Promise<Tab> {
   const keys: Keys = { encryptionKey: settings.encryptionKey };
   const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
   try {
-    const tab = await Tab.open(settings, sharedOptions(settings, seed), openLocal, keys);
+    const tab = await Tab.open(settings, siteOf(settings), sharedOptions(settings, seed), openLocal, keys);
     await checkKey(settings, tab);
     return tab;
   } catch (error) {
@@ -184,7 +189,10 @@ async function checkKey(settings: Settings, tab: Tab): Promise<void> {
   if (encryptionKey === undefined) return;
   try {
     const { databaseKey, warnOfPreviousKey } = await lazyModule('encryption');
-    const read = () => IndexedDbStorage.look(name, (storage) => databaseKey(storage, name, masterKeys(settings)));
+    const unwrap = (storage: Pick<StorageAdapter, 'get'>) => databaseKey(storage, name, masterKeys(settings));
+    // Only the leader can read an OPFS file.
+    const read = () =>
+      settings.storage === 'opfs' ? unwrap({ get: async () => tab.wrappedKey }) : IndexedDbStorage.look(name, unwrap);
     const stored = tab.backend.local?.encryption ?? (await new ReadDeadline(settings).run(cipherKey(name), read));
     if (stored === undefined || stored.masterKey === encryptionKey || !settings.previousKeys.includes(stored.masterKey)) return;
     const rotate = async () => tab.backend.control('database.changeKey', [encryptionKey], () => tab.changeKey(encryptionKey));
@@ -206,7 +214,7 @@ async function openInTab(
   // The module is loaded while the store is opened.
   const loading = engineModule();
   loading.catch(() => {});
-  const storage = await IndexedDbStorage.open(settings.name, lock, expected);
+  const storage = await siteOf(settings).open(lock, expected);
   share(storage);
   const module = await loading.catch(async (error) => {
     await release(storage);
@@ -279,13 +287,17 @@ async function restored(
   if (deployment === 'tabs') {
     const keys: Keys = { encryptionKey: settings.encryptionKey };
     const store = async (notify: (event: StorageEvent) => void): Promise<LockedDatabase> => {
-      let storage!: IndexedDbStorage;
-      const open = async () => (storage = (await openStorage(settings)) as IndexedDbStorage);
+      let storage!: LeaderStorage;
+      const open = async () => {
+        await abandonedStores();
+        storage = await siteOf(settings).open();
+        return share(storage);
+      };
       const stored = await intoStorage(module, settings, open, bytes, notify);
       return { ...stored, ownership: storage.ownership, lock: storage.lock, storage };
     };
     const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
-    return Tab.restore(settings, sharedOptions(settings, seed), store, openLocal, keys);
+    return Tab.restore(settings, siteOf(settings), sharedOptions(settings, seed), store, openLocal, keys);
   }
   if (deployment === 'memory') {
     rejectKey(settings);

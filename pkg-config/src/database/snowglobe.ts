@@ -386,6 +386,7 @@ export class Snowglobe {
       owner: nextOwnerId(),
       options: sharedOptions(this.settings, undefined),
       hasFailover: false,
+      setFrozen: this.opened.setFrozen,
       isClosing: () => this.closing !== undefined,
       onEnd: () => this.servers.delete(server),
     });

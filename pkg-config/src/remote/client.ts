@@ -133,7 +133,7 @@ export class RemoteBackend extends SwitchingBackend {
   }
 
   protected rejectQueued(error: Error): void {
-    for (const { pending } of this.#takeTasks()) pending.reject(error);
+    for (const { pending } of this.takeTasks()) pending.reject(error);
   }
 
   #sortedTasks(): ReadonlyMap<number, Task> {
@@ -142,7 +142,7 @@ export class RemoteBackend extends SwitchingBackend {
     return this.#tasks;
   }
 
-  #takeTasks(): Task[] {
+  protected takeTasks(): Task[] {
     const tasks = [...this.#sortedTasks().values()];
     this.#tasks.clear();
     return tasks;
@@ -244,7 +244,7 @@ export class RemoteBackend extends SwitchingBackend {
     this.forgetOwner();
     this.#unavailable = undefined;
     this.#latestOwner = nextOwnerId(this.#latestOwner);
-    return { owner: this.#latestOwner, tasks: this.#takeTasks() };
+    return { owner: this.#latestOwner, tasks: this.takeTasks() };
   }
 
   /** Fails all tasks and live queries with ServiceUnavailable, now and until there is another owner. */
@@ -262,7 +262,7 @@ export class RemoteBackend extends SwitchingBackend {
   #fail(error: () => Error): void {
     this.#unavailable = error;
     for (const { subscriber } of [...this.liveQueries.values()]) subscriber.fail(error());
-    for (const { pending } of this.#takeTasks()) pending.reject(error());
+    for (const { pending } of this.takeTasks()) pending.reject(error());
   }
 
   forgetOwner(): void {

@@ -6,6 +6,7 @@ import type { ProgressHandler } from '../options/options.js';
 import type { StorageEvents } from '../persistence/storage-events.js';
 import { VersionChangeSignal } from '../persistence/version-change.js';
 import { RemoteBackend } from './client.js';
+import { relayFreeze } from './freeze-relay.js';
 import { decodeOpeningError } from './opening-error.js';
 import { PresenceWatch } from './presence-watch.js';
 import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from './protocol.js';
@@ -61,6 +62,7 @@ export async function connect(
   const versionChange = new VersionChangeSignal();
   let shared: SharedOptions = {};
   let owner: number | undefined;
+  let endRelay: (() => void) | undefined;
   const receive = (message: unknown): void => {
     const kind = (message as Partial<OwnerMessage> | undefined)?.kind;
     if ((kind === 'leave' || kind === 'failed') && isOwnerMessage(message)) {
@@ -82,6 +84,8 @@ export async function connect(
     } else if (message.kind === 'welcome') {
       clearHostTimeout(timer);
       ({ owner, options: shared } = message);
+      if (message.needsFreeze && 'terminate' in port)
+        endRelay ??= relayFreeze(() => backend.transport?.send({ kind: 'freeze' }), sayHello);
       if (!message.hasPresence) resolve();
     } else if (message.kind === 'presence') {
       // The caller may terminate the worker as soon as it is connected.
@@ -108,6 +112,7 @@ export async function connect(
     await connected;
   } catch (error) {
     presence.end();
+    endRelay?.();
     // Without `bye`: it would wait in the port, and could end the server of the next attempt.
     backend.transport?.close();
     throw error;
@@ -117,6 +122,7 @@ export async function connect(
   }
   const close = (): Promise<void> => {
     presence.end();
+    endRelay?.();
     return backend.close();
   };
   const mutex = (): never => {

@@ -1,7 +1,9 @@
 // The backend of a tab. It is a remote backend while another tab is the leader, and runs a session of its own while this one is.
 
-import { StorageError } from '../base/storage-error.js';
-import type { StorageState } from '../engine/backend.js';
+import { withCause } from '../base/cause.js';
+import { delay } from '../base/host-timers.js';
+import { isFull, StorageError } from '../base/storage-error.js';
+import type { EncodedRequest, StorageState } from '../engine/backend.js';
 import type { ResponseKind, SessionPersistence } from '../engine/session.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
@@ -16,6 +18,12 @@ export interface FencedDatabase extends StoredDatabase {
 }
 
 const TAKEN = 'Another tab has taken over the database';
+/** Requests wait no longer for the retry of a failed commit. */
+const RETRY_WAIT_MS = 2_000;
+
+type Request = Pick<EncodedRequest, 'operation'>;
+
+const mayWrite = ({ operation = '' }: Request): boolean => !/Get|Query|Scan|Describe|List/.test(operation);
 
 /** Adds the fence's ownership check to the responses of a leader. */
 class FencedPersistence implements SessionPersistence {
@@ -26,6 +34,7 @@ class FencedPersistence implements SessionPersistence {
   #writesBefore = 0;
   /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
   #acknowledgedAt: number | undefined;
+  #isRetired = false;
 
   constructor(
     readonly local: FencedDatabase,
@@ -59,7 +68,14 @@ class FencedPersistence implements SessionPersistence {
     // A write that waits for the storage passes the fence. Any other response comes from memory, which is stale after a failover.
     if (kind === 'write' && stored !== undefined) return stored;
     const check = ownership.whenConfirmed();
-    const confirmed = check && this.deadline.run('owner', () => check);
+    const confirmed =
+      check &&
+      this.deadline
+        .run('owner', () => check)
+        .then(() => {
+          // A failing storage cannot tell who the owner is, but the loss of the lock does.
+          if (this.#isRetired && kind !== 'write') throw new StorageError('taken', TAKEN);
+        });
     if (kind !== 'write' || persistence.state().isSaved) {
       return stored === undefined || confirmed === undefined ? (stored ?? confirmed) : Promise.all([stored, confirmed]).then();
     }
@@ -92,6 +108,7 @@ class FencedPersistence implements SessionPersistence {
 
   /** Stores what the fence still lets through, and releases the storage and the engine. Returns an error if acknowledged writes are lost. */
   async retire(): Promise<StorageError | undefined> {
+    this.#isRetired = true;
     const loss = await this.save().then(
       () => undefined,
       (cause) => {
@@ -109,7 +126,10 @@ class FencedPersistence implements SessionPersistence {
 export class FailoverBackend extends RemoteBackend {
   protected override lastNumber = 0;
   protected override readonly hasFailover = true;
+  /** Whether a live query was opened since the leader's last response. */
+  isSubscribing = false;
   #persistence: FencedPersistence | undefined;
+  #retrying: Promise<void> | undefined;
   /** Resolves when the storage of the last term is closed, and the outcome of each of its writes is known. */
   #retired: Promise<void> | undefined;
   /** Set if acknowledged writes were lost in a failover, until `flush()` or `close()` has reported it. */
@@ -152,7 +172,42 @@ export class FailoverBackend extends RemoteBackend {
     return this.#retired;
   }
 
+  /** Fails the tasks that wait for an unresponsive leader. Live queries continue when there is one again. */
+  stall(cause: StorageError): void {
+    this.forgetOwner();
+    for (const task of this.takeTasks()) {
+      const isInDoubt = task.kind === 'request' && task.request.id !== undefined && mayWrite(task.request);
+      const error = isInDoubt
+        ? this.serviceError('InternalServerError', 500, `The request may or may not have been executed: ${cause.message}`)
+        : this.serviceError('ServiceUnavailable', 503, cause.message);
+      task.pending.reject(withCause(error, cause));
+    }
+    if (this.events.state === 'saved') this.events.tell({ state: 'unreadable', reason: cause.reason, error: cause });
+  }
+
+  /**
+   * The engine rejects writes until a failed commit has been retried, so a write retries it first. Later tasks wait too, and keep their
+   * order. A full storage has retries of its own.
+   */
+  whenRetried(request: Request | undefined): Promise<void> | undefined {
+    const persistence = this.events.state === 'failing' && !this.hasFailed ? this.#persistence : undefined;
+    const error = request && persistence && mayWrite(request) ? persistence.state().error : undefined;
+    if (error !== undefined && !isFull(error) && this.#retrying === undefined) {
+      this.#retrying = Promise.race([persistence!.save().catch(() => {}), delay(RETRY_WAIT_MS)]);
+      void this.#retrying.then(() => (this.#retrying = undefined));
+    }
+    return this.#retrying;
+  }
+
   protected override dispatch(task: Task): void {
+    const retried = this.whenRetried(task.kind === 'request' ? task.request : undefined);
+    if (retried === undefined) return void this.#run(task);
+    let isCancelled = false;
+    task.pending.onCancel = () => (isCancelled = true);
+    void retried.then(() => isCancelled || (this.session ? this.#run(task) : this.redispatch(task)));
+  }
+
+  #run(task: Task): void {
     const { session, local } = this;
     if (session === undefined) {
       super.dispatch(task);
@@ -170,6 +225,7 @@ export class FailoverBackend extends RemoteBackend {
 
   protected override openLiveQuery(query: LiveQuery): void {
     const { session } = this;
+    this.isSubscribing = session === undefined;
     if (session === undefined) super.openLiveQuery(query);
     else this.subscribeOn(session, query);
   }

@@ -33,6 +33,8 @@ export type ClientMessage = Readonly<
     /** On a port, it is the first message after `welcome`, and registers the client. */
     | { kind: 'observe'; from: number; isObserved: boolean }
     | { kind: 'bye'; from: number }
+    /** The page is about to be frozen, and its worker with it. It says hello when it resumes. */
+    | { kind: 'freeze' }
   ) & {
     /** The intended owner. One that was frozen may wake up beside its successor, and receive the same messages. */
     to?: number | undefined;
@@ -68,6 +70,8 @@ export interface Welcome {
   readonly link: number;
   /** Whether a `presence` message follows. */
   readonly hasPresence: boolean;
+  /** Set if the owner must release its storage before it is frozen. */
+  readonly needsFreeze?: true;
   /** Protocol 2 reads this before it checks the version. */
   readonly news: object;
 }
@@ -147,6 +151,7 @@ export const isClientMessage = oneOf<ClientMessage>(() => ({
   unsubscribe: { number },
   observe: { from: number, isObserved: boolean },
   bye: {},
+  freeze: {},
 }));
 
 const errorShape = (): Shape => ({ name: string, message: string, status: optional(number) });

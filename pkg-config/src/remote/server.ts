@@ -41,6 +41,10 @@ export interface ServerOptions {
   readonly hasFailover: boolean;
   /** Whether the database has begun to close. `backend` may stay open for its last requests. */
   isClosing?(): boolean;
+  /** Called before each message is handled. It returns what the message has to wait for, and may end the server. */
+  whenReady?(request: Message<'request'> | undefined): Promise<void> | undefined;
+  /** If set, the worker's page reports when it is frozen. */
+  readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
   onEnd(): void;
 }
 
@@ -66,6 +70,7 @@ export class DatabaseServer {
   /** The last status that was sent. */
   #status: Status | undefined;
   #isStatusDue = false;
+  #isEnded = false;
   #describeTimer: ReturnType<typeof hostTimeout> | undefined;
   /** The functions that close the client's live queries, by number, and that remove this server's listeners. */
   readonly #cleanups = new Map<number | 'change' | 'storage' | 'view', () => void>();
@@ -89,13 +94,13 @@ export class DatabaseServer {
   welcome(): void {
     const { backend, views } = this.#served;
     if (!this.#isOpen) return;
-    const { owner, options } = this.#options;
+    const { owner, options, setFrozen } = this.#options;
     const { error, readError } = backend.storageState() ?? {};
     const [state, cause] = [error === undefined ? 'unreadable' : 'failing', error ?? readError] as const;
     const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
     const status = { ...statusOf(backend), ...(!isCore && { network: views.network() }), ...failure };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
-    this.#transport.send({ kind: 'welcome', ...handshake, options, status });
+    this.#transport.send({ kind: 'welcome', ...handshake, options, status, ...(setFrozen && { needsFreeze: true }) });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
     // A client that is connected already ignores a repeated welcome.
     this.#status ??= status;
@@ -123,6 +128,7 @@ export class DatabaseServer {
   }
 
   #end(): void {
+    this.#isEnded = true;
     this.#transport.close();
     this.#presence?.release();
     this.#deactivate();
@@ -159,7 +165,9 @@ export class DatabaseServer {
     const { number } = message;
     try {
       if (!isClientMessage(message)) throw new TypeError(`Malformed message for protocol version ${PROTOCOL}`);
-      await this.#handle(message);
+      const ready = this.#options.whenReady?.(message.kind === 'request' ? message : undefined);
+      if (ready !== undefined) await ready;
+      if (!this.#isEnded) await this.#handle(message);
     } catch (error) {
       if (typeof number === 'number') this.#sendError(number, error, message['kind'] === 'request');
     }
@@ -168,7 +176,10 @@ export class DatabaseServer {
   #handle(message: ClientMessage): void | Promise<void> {
     switch (message.kind) {
       case 'who':
+        this.#options.setFrozen?.(false);
         return this.welcome();
+      case 'freeze':
+        return this.#options.setFrozen?.(true);
       case 'request':
         return this.#execute(message);
       case 'control':

@@ -1,11 +1,16 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
+import { delay, elapsedMs } from '../base/host-timers.js';
 import { StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
 const SCHEMA_VERSION = 1;
 /** The first attempt may only find out that the connection was lost long ago. */
-const ATTEMPTS_MAX = 3;
+const IMMEDIATE_ATTEMPTS = 3;
+/** The delays before further attempts. */
+export const BACKOFF_MS = [50, 100, 200, 400, 600, 650];
+/** After this time without a success, transactions fail without a backoff, so that they do not delay the responses from memory. */
+const OUTAGE_MS = 2_000;
 /** Sorts after every character of the keys that this project writes. */
 const LAST_CHARACTER = '\uffff';
 
@@ -22,6 +27,7 @@ export class IndexedDbConnection {
   #isDeleted = false;
   #connection: Promise<IDBDatabase> | undefined;
   #wasOpen: boolean;
+  #failingSince: number | undefined;
   #isClosed = false;
 
   /** With `mustExist`, a missing database is not created. */
@@ -48,13 +54,19 @@ export class IndexedDbConnection {
           transaction.commit();
           transaction = database.transaction(ENTRIES, mode, { durability });
         }
-        return await work(transaction.objectStore(ENTRIES), transaction);
+        const result = await work(transaction.objectStore(ENTRIES), transaction);
+        this.#failingSince = undefined;
+        return result;
       } catch (error) {
         // A value that is not bytes is the caller's mistake: the store has nothing to do with it.
         if ((error as Error).name === 'DataCloneError') throw error;
-        const isLost = isConnectionLost(error);
-        if (isLost) this.#drop(opening);
-        if (!isLost || attempt === ATTEMPTS_MAX) throw failureOf(this.name, error);
+        if (!isConnectionLost(error)) throw failureOf(this.name, error);
+        this.#drop(opening);
+        if (attempt < IMMEDIATE_ATTEMPTS) continue;
+        this.#failingSince ??= elapsedMs();
+        const ms = BACKOFF_MS[attempt - IMMEDIATE_ATTEMPTS];
+        if (ms === undefined || elapsedMs() - this.#failingSince > OUTAGE_MS) throw failureOf(this.name, error);
+        await delay(ms);
       }
     }
   }

@@ -5,12 +5,13 @@
 // docs/internals/tabs.md explains the protocol, and why few marks are enough.
 
 import { deferred } from '../base/deferred.js';
-import { elapsedMs } from '../base/host-timers.js';
+import { delay, elapsedMs } from '../base/host-timers.js';
 import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { isFull, StorageError } from '../base/storage-error.js';
 import type { StorageOperation } from './adapter.js';
 import {
   aborted,
+  BACKOFF_MS,
   ended,
   failureOf,
   type IndexedDbConnection,
@@ -53,7 +54,7 @@ const RESPONSE_LEASE_MS = 2_000;
  */
 const SHORT_RESPONSE_LEASE_MS = 250;
 /** A lost connection can cost a write two attempts. */
-const ATTEMPTS_MAX = 6;
+const IMMEDIATE_ATTEMPTS = 4;
 
 /** Which failed request aborts a transaction after an explicit `commit()`. The standard says any; in Firefox only the last one does. */
 type AbortRule = 'any' | 'last' | 'none';
@@ -337,8 +338,13 @@ export class Fence implements Ownership, SiteData {
     return result;
   }
 
-  /** Applies all operations or none. `add` fails if there is a value already. @throws StorageError */
-  async write(operations: readonly StorageOperation[], way: 'put' | 'add'): Promise<void> {
+  /** Whether a write that needs a rollback blocks all other tabs until this one has seen its results. */
+  get blocksOnRollback(): boolean {
+    return this.#rule === 'last' && !this.#isPageHidden;
+  }
+
+  /** Applies all operations or, if it is atomic, none. `add` fails if there is a value already. @throws StorageError */
+  async write(operations: readonly StorageOperation[], way: 'put' | 'add', isAtomic = true): Promise<void> {
     const write = ++this.writes;
     this.reclaimer.noteWrite(operations);
     const hasValue = operations.some(({ value }) => value !== undefined);
@@ -357,7 +363,7 @@ export class Fence implements Ownership, SiteData {
           operations,
           way,
           durability: 'strict',
-          needsRollback: hasValue && operations.length > 1,
+          needsRollback: isAtomic && hasValue && operations.length > 1,
           onStored,
         });
       };
@@ -385,7 +391,9 @@ export class Fence implements Ownership, SiteData {
 
   async #apply(write: Write): Promise<void> {
     // After a write with an unknown outcome, the guard may find this owner's own key. The next attempt takes the other slot.
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    for (let attempt = 0; attempt < IMMEDIATE_ATTEMPTS + BACKOFF_MS.length; attempt += 1) {
+      // Only writes may be failing, and then each new connection's read succeeds.
+      if (attempt >= IMMEDIATE_ATTEMPTS) await delay(BACKOFF_MS[attempt - IMMEDIATE_ATTEMPTS]!);
       if (this.#lost !== undefined) throw this.#lost;
       const work: Work<boolean> = (entries, transaction) => this.#attempt(write, entries, transaction);
       const overflows = this.#overflows;
@@ -406,6 +414,10 @@ export class Fence implements Ownership, SiteData {
     }
     const end = ended(transaction);
     const started = now();
+    if (this.#needsConfirmation() && write.durability === 'strict') {
+      // The confirmation has failed or is too old, and this owner's mark may be gone. Only a read in the same transaction is safe.
+      this.#noteOwnership((await settled(entries.get(this.#key(OWNER, 0)))) !== undefined, transaction, started);
+    }
     const slot = this.#slot;
     const requests: IDBRequest[] = [];
     try {

@@ -14,6 +14,7 @@ import {
 } from './indexeddb-connection.js';
 import { Fence } from './indexeddb-fence.js';
 import { createInstance, INSTANCE_KEY, readInstance } from './indexeddb-instance.js';
+import { journalValue, segmentName } from './keys.js';
 import type { Ownership } from './ownership.js';
 import type { SiteData } from './site-data.js';
 import type { JournalStorage } from './values.js';
@@ -181,9 +182,13 @@ export class IndexedDbStorage implements JournalStorage {
     return this.#fence.read((entries) => keysOf(entries, prefix, prefix || FIRST_CHARACTER));
   }
 
-  batch(operations: readonly StorageOperation[]): Promise<void> {
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
     for (const { key } of operations) this.#growing.forget(key);
-    return this.#fence.write(operations, 'put');
+    const [fence, { name }] = [this.#fence, this.#connection];
+    // A journal is valid after each of its values, and nothing refers to a segment until all its parts are stored.
+    if (fence.blocksOnRollback && operations.every(({ key, value }) => value && journalValue(name, key))) {
+      for (const operation of operations) await fence.write([operation], 'put');
+    } else await fence.write(operations, 'put', !operations.every(({ key }) => segmentName(name, key)));
   }
 
   async close(): Promise<void> {

@@ -1,13 +1,15 @@
 // A storage in the browser's origin private file system (OPFS). The file format and all I/O are in Rust (src/opfs, src/js/opfs.rs).
-// This file acquires the access handle, which is also the lock, and schedules background work.
+// This file adapts that store, and schedules background work.
 
-import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
-import { StorageError, type StorageErrorReason, storageError } from '../base/storage-error.js';
+import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
+import { ignoreFull } from '../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from './adapter.js';
 import { readInto } from './direct-read.js';
-import { nameOf } from './file-names.js';
 import { emptiedError } from './indexeddb-connection.js';
-import { OpfsWatch } from './opfs-watch.js';
+import { INSTANCE_KEY, randomInstance } from './indexeddb-instance.js';
+import { type AccessHandle, checkOpfs, OpfsFile, opfsFailure, whenUnlocked } from './opfs-file.js';
+import type { OpfsWatch } from './opfs-watch.js';
+import type { HeldLock } from './web-lock.js';
 
 /** The module's `OpfsStore`. */
 interface Store {
@@ -19,22 +21,9 @@ interface Store {
   seal(): void;
 }
 
-/** A `FileSystemSyncAccessHandle`, which only the types for workers declare. */
-interface AccessHandle {
-  close(): void;
-}
-
-interface SyncFileHandle {
-  createSyncAccessHandle(): Promise<AccessHandle>;
-}
-
 /** Creates an instance of the wasm module, which belongs to a higher layer. */
 type Instantiate = () => Promise<{ readonly glue: { readonly OpfsStore: new (handle: AccessHandle) => Store } }>;
 
-const DIRECTORY = 'snowglobe';
-/** After a reload, the previous page's worker may still hold the file. Chromium gives a busy worker two seconds to stop. */
-const LOCK_TIMEOUT_MS = 5_000;
-const LOCK_POLL_MS = 25;
 /** Deletes come in bursts, and new values often fill the space that they free. */
 const MAINTENANCE_DELAY_MS = 1_000;
 const UINT32_MAX = 2 ** 32 - 1;
@@ -45,51 +34,69 @@ export class OpfsStorage implements StorageAdapter {
   readonly isExclusive = true;
   readonly supportsGetRange = true;
   readonly siteData: OpfsWatch;
+  /** The handle excludes other owners, so there is nothing to confirm. */
+  readonly ownership = {
+    onLost: (): void => {},
+    writes: 0,
+    storedNothingAfter: (count: number): boolean => this.ownership.writes <= count,
+    whenConfirmed: (): undefined => undefined,
+    confirm: async (): Promise<void> => {},
+  };
+  /** Set by {@link lead}. */
+  lock: HeldLock | undefined;
+  instance: string | undefined;
   readonly #name: string;
-  readonly #handle: AccessHandle;
+  readonly #file: OpfsFile;
   readonly #store: Store;
   #isClosed = false;
+  #isErased = false;
   #timer: ReturnType<typeof hostTimeout> | undefined;
 
-  private constructor(name: string, handle: AccessHandle, store: Store, watch: OpfsWatch) {
+  private constructor(name: string, file: OpfsFile, store: Store) {
     this.#name = name;
-    this.siteData = watch;
-    this.#handle = handle;
+    this.siteData = file.watch;
+    this.#file = file;
     this.#store = store;
     this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
   }
 
   /** @throws StorageError if this host has no synchronous OPFS, another worker has the database open, or the file is invalid */
-  static async open(name: string, instantiate: Instantiate): Promise<OpfsStorage> {
-    checkHost();
+  static async open(name: string, instantiate: Instantiate, held?: OpfsFile): Promise<OpfsStorage> {
+    checkOpfs();
     // An instance of its own keeps the I/O buffers out of the engines' memory, which has a limit and never shrinks.
     const { OpfsStore } = (await instantiate()).glue;
-    let handle: AccessHandle | undefined;
+    const file = held ?? (await whenUnlocked(name, () => OpfsFile.tryOpen(name, true)));
     try {
-      const root = await navigator.storage.getDirectory();
-      const directory = await root.getDirectoryHandle(DIRECTORY, { create: true });
-      const file = await directory.getFileHandle(nameOf(name), { create: true });
-      handle = await whenUnlocked(name, () => (file as unknown as SyncFileHandle).createSyncAccessHandle());
-      return new OpfsStorage(name, handle, new OpfsStore(handle), new OpfsWatch(name, file));
+      await file.watch.whenIntact();
+      return new OpfsStorage(name, file, new OpfsStore(file.handle));
     } catch (cause) {
-      handle?.close();
-      throw failure(name, cause);
+      await file.close();
+      throw opfsFailure(name, cause);
     }
   }
 
-  /** Deletes a database's file, which a page can do too. `closeAll` is called before each attempt. @throws StorageError */
-  static async remove(name: string, closeAll: () => Promise<void>): Promise<void> {
-    if (globalThis.navigator?.storage?.getDirectory === undefined) throw unavailable();
+  /** Makes this the storage of a leader among tabs. @throws StorageError `emptied` if it is not the `expected` instance */
+  async lead(lock: HeldLock, expected: string | undefined): Promise<this> {
+    this.lock = lock;
     try {
-      await whenUnlocked(name, () => closeAll().then(() => removeFile(name)));
-    } catch (cause) {
-      if ((cause as Error).name !== 'NotFoundError') throw failure(name, cause);
+      if (expected === undefined && !(await this.get(INSTANCE_KEY)))
+        await this.put(INSTANCE_KEY, randomInstance()).catch(ignoreFull);
+      this.instance = (await this.get(INSTANCE_KEY))?.join();
+      if (expected !== undefined && this.instance !== expected) throw emptiedError(this.#name);
+      return this;
+    } catch (error) {
+      await this.close();
+      throw error;
     }
   }
 
-  /** Deletes a database's file unless it is in use. The caller of {@link remove} reports any failure. */
-  static tryRemove(name: string): Promise<void> {
-    return removeFile(name).catch(() => {});
+  /** Deletes all data without releasing the file, so that no successor can read it. An empty file is a new database. */
+  async erase(): Promise<void> {
+    await this.siteData.whenIntact();
+    const { handle } = this.#file;
+    this.#use(() => handle.truncate(0));
+    this.#isErased = true;
+    handle.flush();
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
@@ -122,35 +129,41 @@ export class OpfsStorage implements StorageAdapter {
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     const keys = operations.map(({ key }) => key);
     const values = operations.map(({ value }) => value);
+    if (values.some(Boolean)) this.ownership.writes += 1;
     this.#use((store) => store.batch(keys, values));
     this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
   }
 
   async append(key: string, bytes: Uint8Array): Promise<void> {
+    this.ownership.writes += 1;
     this.#use((store) => store.append(key, bytes));
     this.#scheduleMaintenance(MAINTENANCE_DELAY_MS);
   }
 
   async close(): Promise<void> {
-    await this.siteData.stop();
     clearHostTimeout(this.#timer);
-    // In Chromium, closing the handle of a deleted file blocks the worker indefinitely.
-    if (this.#isClosed || this.siteData.isEmptied) return;
     this.#isClosed = true;
-    try {
-      this.#store.seal();
-    } catch {
-      // Every write is already durable, and the next open seals the log.
-    }
-    this.#handle.close();
+    // If this fails, the next opening seals the log.
+    await this.#file.close(() => this.#isErased || this.#store.seal());
+    this.lock?.release();
   }
 
   #use<Result>(operation: (store: Store) => Result): Result {
-    if (this.siteData.isEmptied) throw emptiedError(this.#name);
+    if (this.siteData.isEmptied || this.#isErased) throw emptiedError(this.#name);
     try {
       return operation(this.#store);
     } catch (cause) {
-      throw failure(this.#name, cause);
+      if ((cause as Error).name === 'InvalidStateError') hostMicrotask(() => this.#checkHandle());
+      throw opfsFailure(this.#name, cause);
+    }
+  }
+
+  /** A handle that the browser has closed never recovers, so a leader must open the file again. */
+  #checkHandle(): void {
+    try {
+      this.#file.handle.getSize();
+    } catch {
+      this.ownership.onLost();
     }
   }
 
@@ -167,45 +180,4 @@ export class OpfsStorage implements StorageAdapter {
       }
     }, delayMs);
   }
-}
-
-async function removeFile(name: string): Promise<void> {
-  const directory = await (await navigator.storage.getDirectory()).getDirectoryHandle(DIRECTORY);
-  await directory.removeEntry(nameOf(name));
-}
-
-function checkHost(): void {
-  if (!('DedicatedWorkerGlobalScope' in globalThis)) {
-    throw new StorageError(
-      'failed',
-      "storage: 'opfs' works only in a browser's dedicated worker: open the database there, and use db.serve() and Snowglobe.connect()",
-    );
-  }
-  if (!('FileSystemSyncAccessHandle' in globalThis) || navigator.storage?.getDirectory === undefined) throw unavailable();
-}
-
-const unavailable = (): StorageError =>
-  new StorageError('failed', 'OPFS is not available: it needs a secure context (HTTPS or localhost) and browser support');
-
-/** Browsers grant one access handle per file, and do not queue requests for it. */
-async function whenUnlocked<Result>(name: string, attempt: () => Promise<Result>): Promise<Result> {
-  for (const deadline = elapsedMs() + LOCK_TIMEOUT_MS; ; ) {
-    try {
-      return await attempt();
-    } catch (cause) {
-      // WebKit uses the second name.
-      if (!['NoModificationAllowedError', 'InvalidStateError'].includes((cause as Error).name)) throw cause;
-      if (elapsedMs() >= deadline) throw new StorageError('busy', `${describe(name)} is already open on this site`, { cause });
-    }
-    await delay(LOCK_POLL_MS);
-  }
-}
-
-const describe = (name: string): string => `the OPFS database "${name}"`;
-
-/** Errors of the module have a `reason`; those of the browser do not. */
-function failure(name: string, cause: unknown): StorageError {
-  const { reason, message } = cause as Error & { reason?: StorageErrorReason };
-  if (reason === undefined || cause instanceof StorageError) return storageError(describe(name), cause);
-  return new StorageError(reason, `${describe(name)} cannot be used: ${message}`, { cause });
 }

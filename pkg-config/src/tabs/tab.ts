@@ -1,10 +1,10 @@
 // Leader election among the tabs of a site. The tab that holds the database's Web Lock is the leader: it has the engine, and serves the
 // followers. When it closes or crashes, the next tab in the queue gets the lock. A leader that is silent for some seconds is frozen, and
-// loses the lock. A page that enters the back/forward cache leaves, and rejoins when it is restored. A tab whose database is upgraded or
+// loses the lock, except on OPFS. A page that enters the back/forward cache leaves, and rejoins when it is restored. A tab whose database is upgraded or
 // deleted is disconnected for good, so that none of its requests reaches the new one.
 
 import { isRecord } from '../base/checks.js';
-import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
 import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
 import { INCOMPLETE, newerVersionError, schemaState } from '../engine/schema-version.js';
@@ -25,17 +25,18 @@ import { DatabaseServer, type Served } from '../remote/server.js';
 import { PortTransport } from '../remote/transport.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
-import { emptiedError, storeName } from '../storage/indexeddb-connection.js';
+import { emptiedError } from '../storage/indexeddb-connection.js';
 import { ReadDeadline } from '../storage/read-deadline.js';
 import { type HeldLock, holdLock, hostLocks, isHeld } from '../storage/web-lock.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
 import { tabMutex } from './mutex.js';
 import { optionMismatch } from './options.js';
+import type { LeaderStorage, Site } from './site.js';
 
-/** A database that this tab has opened in IndexedDB. */
+/** A database that this tab has opened as the leader. */
 export interface LockedDatabase extends FencedDatabase {
   readonly lock: HeldLock | undefined;
-  readonly storage: Pick<IndexedDbStorage, 'instance'>;
+  readonly storage: LeaderStorage;
 }
 
 /** Opens the stored database in this tab. @throws StorageError `emptied` if it is not that `instance` any more */
@@ -56,6 +57,12 @@ export interface Keys {
 const HEARTBEAT_MS = 1_000;
 /** A leader that misses more heartbeats in a row is frozen. */
 const MISSED_HEARTBEATS_MAX = 5;
+/** After so many, a follower stops waiting for a leader that cannot be replaced. */
+const STALLED_HEARTBEATS = 10;
+/** A worker whose timers still run after its page has announced a freeze was not frozen, or has resumed. */
+const FROZEN_HEARTBEATS_MAX = 3;
+/** Before a freeze, the requests in the engine get so many turns of the event loop to complete. */
+const DRAIN_TURNS_MAX = 10;
 /** Without Web Locks, how long a new tab waits for a leader to respond. */
 const ELECTION_MS = 300;
 /** The delay before a tab that could not open the database retries. */
@@ -87,6 +94,10 @@ export class Tab {
   /** Whether another tab has taken over while this one was upgrading the database. */
   isUpgradeInterrupted = false;
   readonly mutex = (name: string) => tabMutex(`${name}/${this.#name}`);
+  readonly setFrozen: ((isFrozen: boolean) => void) | undefined;
+  /** The data key of an encrypted database, as the last leader has stored it. */
+  wrappedKey: Uint8Array | undefined;
+  readonly #site: Site;
   readonly #database: string;
   /** For the leader's ownership checks. */
   readonly #deadline: ReadDeadline;
@@ -97,6 +108,8 @@ export class Tab {
   /** A leader's database that this tab has found in the storage. */
   #verifiedInstance: string | undefined;
   #isUpgrading = false;
+  /** Whether another leader has ended this tab's last term. */
+  #wasFenced = false;
   /** Set while this tab changes the key. */
   #keyChange: Announcement | undefined;
   #isDisconnected = false;
@@ -115,6 +128,8 @@ export class Tab {
   readonly #broadcast: PortTransport<Announcement>;
   readonly #channels: BroadcastChannel[] = [];
   readonly #followers = new Map<number, DatabaseServer>();
+  /** The followers whose presence lock was found free in this term. */
+  readonly #dropped = new Set<number>();
   /** Undefined while the database is being opened. */
   #served: Served | undefined;
   /** This tab's id as the leader. */
@@ -132,12 +147,16 @@ export class Tab {
   #hasHeardLeader = false;
   #heartbeat: ReturnType<typeof hostTimeout> | undefined;
   #missedHeartbeats = 0;
+  /** Set while this worker's page is frozen, or about to be. */
+  #frozenHeartbeats: number | undefined;
+  /** When this worker last ran a heartbeat or served a follower. */
+  #activeAt = elapsedMs();
   /** Whether this tab has failed to open the storage, and there has been no leader since. */
   #hasFailedToOpen = false;
   /** Settles when the database can be used for the first time. */
   #opening: { resolve(): void; reject(error: unknown): void } | undefined;
 
-  private constructor(settings: Settings, options: SharedOptions, openLocal: OpenLocal, keys: Keys) {
+  private constructor(settings: Settings, site: Site, options: SharedOptions, openLocal: OpenLocal, keys: Keys) {
     const backend = new FailoverBackend(settings);
     this.backend = backend;
     this.events = backend.events;
@@ -146,7 +165,9 @@ export class Tab {
     this.#database = settings.name;
     this.#deadline = new ReadDeadline(settings);
     this.#version = settings.version;
-    this.#name = storeName(settings.name);
+    this.#name = site.name;
+    this.#site = site;
+    this.setFrozen = site.exclusive && ((isFrozen) => void (isFrozen ? this.#freeze() : this.#thaw()));
     this.#openLocal = openLocal;
     this.#broadcast = new PortTransport(this.#channel(this.#name), (message) => this.#onAnnouncement(message));
     backend.transport = new PortTransport(this.#channel(`${this.#name}:${this.#id}`), (message) => this.#receive(message));
@@ -159,8 +180,8 @@ export class Tab {
    *
    * @throws StorageError if it cannot be read, or is open in a tab that cannot share it; TypeError if the leader has other options
    */
-  static async open(settings: Settings, options: SharedOptions, openLocal: OpenLocal, keys: Keys): Promise<Tab> {
-    const tab = new Tab(settings, options, openLocal, keys);
+  static async open(settings: Settings, site: Site, options: SharedOptions, openLocal: OpenLocal, keys: Keys): Promise<Tab> {
+    const tab = new Tab(settings, site, options, openLocal, keys);
     try {
       await new Promise<void>((resolve, reject) => {
         tab.#opening = { resolve, reject };
@@ -176,12 +197,13 @@ export class Tab {
   /** Leads a new database, which `store` locks and writes. */
   static async restore(
     settings: Settings,
+    site: Site,
     options: SharedOptions,
     store: (notify: (event: StorageEvent) => void) => Promise<LockedDatabase>,
     openLocal: OpenLocal,
     keys: Keys,
   ): Promise<Tab> {
-    const tab = new Tab(settings, options, openLocal, keys);
+    const tab = new Tab(settings, site, options, openLocal, keys);
     // Tabs that open the database meanwhile wait for this one.
     const term = tab.#beginTerm(undefined);
     try {
@@ -277,6 +299,7 @@ export class Tab {
     if (isOwnerMessage(message) && message.kind === 'welcome' && message.protocol === PROTOCOL && this.#isFollower) {
       const found = identityOf(message.options);
       if ((this.#identity === undefined && !this.#mayJoin(found)) || !this.#admit(found)) return;
+      this.wrappedKey = message.options?.['wrappedKey'] as Uint8Array | undefined;
     }
     this.backend.receive(message);
   }
@@ -289,7 +312,7 @@ export class Tab {
     // The leader responds from memory, and may not know yet that the site's data was cleared.
     this.#missedHeartbeats = 0;
     this.#hasHeardLeader = true;
-    void IndexedDbStorage.isDeleted(this.#database, instance).then((isDeleted) => {
+    void this.#site.isDeleted(instance).then((isDeleted) => {
       if (isDeleted) this.#broadcast.send({ kind: 'delete', instance });
       else this.#verifiedInstance = instance;
       if (!this.#isFollower) return;
@@ -304,6 +327,18 @@ export class Tab {
     if (this.#isDisconnected) return;
     this.events.tell({ state: 'failing', reason: 'emptied', error: emptiedError(this.#database) }, false);
     this.#outdate(null);
+  }
+
+  /** For OPFS. The leader commits a deletion before any tab is notified, because a handler may reload the page that deletes. */
+  async outdate(newVersion: number | null): Promise<void> {
+    if (newVersion === null) {
+      const storage = this.#term?.local?.storage;
+      if (storage === undefined || this.#isDisconnected) return;
+      // If this fails, the removal of the file commits the deletion.
+      await storage.erase?.().catch(() => {});
+      this.#broadcast.send({ kind: 'delete' });
+    } else if (newVersion <= this.#identity!.version) return;
+    this.#outdate(newVersion);
   }
 
   /** Closes the database here, because it is upgraded or deleted. */
@@ -339,7 +374,25 @@ export class Tab {
     this.#sayHello();
     this.#scheduleHeartbeat();
     if (this.#locks === undefined) this.#electWithoutLocks();
-    else this.#isGranted = this.#leadWhenGranted(holdLock(this.#locks, this.#name, { signal }), signal);
+    else await this.#queue(signal);
+  }
+
+  /**
+   * Once Chromium has cleared the site's data, earlier and later pages have separate locks. Their leaders would displace each other forever,
+   * so one that was fenced leaves a free lock alone for as long as it hears from a leader.
+   */
+  async #queue(signal: AbortSignal): Promise<void> {
+    this.#isGranted = Promise.resolve(false);
+    while (this.#wasFenced && !signal.aborted && (await this.#isFree(this.#name))) {
+      this.#hasHeardLeader = false;
+      await delay(2 * HEARTBEAT_MS);
+      if (!this.#hasHeardLeader && !this.backend.hasOwner) break;
+    }
+    if (signal.aborted) return;
+    this.#isGranted = this.#leadWhenGranted(
+      this.#site.lock(signal, () => this.#identity !== undefined),
+      signal,
+    );
   }
 
   /** A tab that hears of no leader becomes the next one. */
@@ -371,6 +424,8 @@ export class Tab {
   #beginTerm(lock: HeldLock | undefined): Term {
     const term: Term = { lock, isOver: false };
     this.#term = term;
+    this.#wasFenced = false;
+    this.#dropped.clear();
     this.backend.setPaused(true);
     void lock?.lost.then(() => this.#resign(term));
     return term;
@@ -392,6 +447,7 @@ export class Tab {
       await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
       const { reason } = error as Partial<StorageError>;
+      this.#wasFenced = reason === 'taken';
       if (reason === 'emptied' && this.#identity !== undefined) this.#closeCleared();
       else if (!term.isOver && reason !== 'taken' && reason !== 'emptied') {
         this.#endTerm();
@@ -424,7 +480,10 @@ export class Tab {
 
   #lead(term: Term, local: LockedDatabase): void {
     term.local = local;
-    local.ownership.onLost = () => void this.#resign(term);
+    local.ownership.onLost = () => {
+      this.#wasFenced = this.#site.exclusive === undefined;
+      void this.#resign(term);
+    };
     // After the persistence's listener, which stores the last changes.
     this.#watchLeaving();
     this.#owner = this.backend.lead(local, this.#deadline);
@@ -490,6 +549,31 @@ export class Tab {
     if (this.#locks === undefined) this.backend.leave();
   }
 
+  /** Leaves the storage to the other tabs, which could not take it from a frozen worker. */
+  async #freeze(): Promise<void> {
+    this.#frozenHeartbeats = 0;
+    this.#isHidden = true;
+    this.#lockRequest.abort();
+    this.#dropFollowers();
+    const term = this.#term;
+    for (let turn = 0; turn < DRAIN_TURNS_MAX && this.backend.session?.hasWaitingRequests; turn += 1) await delay(0);
+    if (term !== undefined) await this.#resign(term);
+  }
+
+  #thaw(): void {
+    if (this.#frozenHeartbeats === undefined) return;
+    this.#frozenHeartbeats = undefined;
+    this.#isHidden = false;
+    if (this.#term === undefined) void this.#join();
+  }
+
+  /** The followers of a stalled leader have failed their requests, which must not run late. They resend those that they still wait for. */
+  #noteActivity(): void {
+    const now = elapsedMs();
+    if (this.#site.exclusive && now - this.#activeAt > (STALLED_HEARTBEATS - 1) * HEARTBEAT_MS) this.#dropFollowers();
+    this.#activeAt = now;
+  }
+
   /** Starts over: the browser may have released this tab's locks, and dropped its messages. */
   #rejoin(): void {
     this.#isHidden = false;
@@ -528,6 +612,7 @@ export class Tab {
   }
 
   #accept({ from, protocol }: Hello): void {
+    this.#noteActivity();
     const known = this.#followers.get(from);
     if (known !== undefined) {
       known.welcome();
@@ -545,6 +630,7 @@ export class Tab {
     // The follower may have missed the announcement, and still find the former key in the storage.
     if (this.#keyChange !== undefined) this.#broadcast.send(this.#keyChange);
     const watch = new AbortController();
+    let hasSent = false;
     const onEnd = (): void => {
       this.#followers.delete(from);
       closeChannel();
@@ -554,30 +640,52 @@ export class Tab {
     const served = { ...this.#served, backend: session };
     const follower = new DatabaseServer(served, channel, {
       owner: this.#owner,
-      options: { ...this.#options, ...identityOptions(this.#identity!) },
+      options: { ...this.#options, ...identityOptions(this.#identity!), wrappedKey: this.encryption?.wrappedKey },
       hasFailover: true,
       isClosing: () => !this.backend.isOpen,
+      whenReady: (request) => {
+        hasSent = true;
+        this.#noteActivity();
+        return this.backend.whenRetried(request);
+      },
       onEnd,
     });
     this.#followers.set(from, follower);
     follower.welcome();
-    void this.#dropWhenGone(follower, from, watch.signal);
+    void this.#dropWhenGone(follower, from, watch.signal, () => hasSent);
     // A later release takes over. This page must be reloaded to follow it.
     if (protocol > PROTOCOL) void this.#resign(this.#term!);
   }
 
   /** Most tabs end without a message, so the leader waits for each follower's presence lock. */
-  async #dropWhenGone(follower: DatabaseServer, from: number, signal: AbortSignal): Promise<void> {
+  async #dropWhenGone(follower: DatabaseServer, from: number, signal: AbortSignal, hasSent: () => boolean): Promise<void> {
     if (this.#locks === undefined) return;
-    const lock = await holdLock(this.#locks, presenceLockName(this.#name, from), { signal }).catch(() => undefined);
+    const name = presenceLockName(this.#name, from);
+    // A follower that is alive without its lock has separate locks. It is served until it says goodbye.
+    if (
+      this.#dropped.has(from) &&
+      (await this.#isFree(name)) &&
+      (await delay(HEARTBEAT_MS).then(hasSent)) &&
+      (await this.#isFree(name))
+    )
+      return;
+    const lock = await holdLock(this.#locks, name, { signal }).catch(() => undefined);
     lock?.release();
+    if (lock === undefined) return;
+    this.#dropped.add(from);
     // It may have returned already, and then has to say hello again.
-    if (lock !== undefined) follower.leave();
+    follower.leave();
+  }
+
+  async #isFree(lock: string): Promise<boolean> {
+    return !(await isHeld(this.#locks!, lock).catch(() => true));
   }
 
   #onLeaderMessage(message: OwnerMessage): void {
     this.#missedHeartbeats = 0;
     this.#hasHeardLeader = true;
+    if (message.kind !== 'status') this.backend.isSubscribing = false;
+    if (message.kind === 'leave' && this.#site.exclusive && this.#isFollower) this.#sayHello();
     if (message.kind === 'leave' && this.#locks === undefined) this.#electWithoutLocks();
     // A leader of an earlier release resigns in favour of this tab.
     if (message.kind !== 'welcome' || message.protocol < PROTOCOL) return;
@@ -597,14 +705,32 @@ export class Tab {
     clearHostTimeout(this.#heartbeat);
     this.#heartbeat = hostTimeout(() => {
       if (this.#isClosed) return;
+      this.#noteActivity();
+      if (this.#frozenHeartbeats !== undefined && ++this.#frozenHeartbeats >= FROZEN_HEARTBEATS_MAX) this.#thaw();
       if (!isPage()) this.#rejoinIfDropped().catch(() => {});
       if (this.#isFollower || !isPage()) this.#scheduleHeartbeat();
       if (!this.#isFollower) return;
-      const isNeeded = this.#opening !== undefined || this.backend.isWaiting;
+      const isNeeded = this.#opening !== undefined || this.backend.isWaiting || this.backend.isSubscribing;
       this.#missedHeartbeats = isNeeded ? this.#missedHeartbeats + 1 : 0;
       if (isNeeded || !this.backend.hasOwner) this.#sayHello();
-      if (this.#missedHeartbeats > MISSED_HEARTBEATS_MAX) this.#takeOverSoon();
+      if (this.#missedHeartbeats <= MISSED_HEARTBEATS_MAX) return;
+      const { exclusive } = this.#site;
+      if (exclusive === undefined) this.#takeOverSoon();
+      else void this.#takeOverIfFree(exclusive);
     }, HEARTBEAT_MS);
+  }
+
+  /** The lock may belong to a frozen candidate, which has not taken the storage. A frozen leader can only be waited for. */
+  async #takeOverIfFree({ tryLock, busyError }: NonNullable<Site['exclusive']>): Promise<void> {
+    const lock = await tryLock(this.#identity !== undefined);
+    if (!this.#isFollower) return lock?.release();
+    if (lock === undefined && this.#missedHeartbeats <= STALLED_HEARTBEATS) return;
+    this.#missedHeartbeats = 0;
+    if (lock !== undefined) {
+      this.#lockRequest.abort();
+      await this.#openAsLeader(lock);
+    } else if (this.#opening !== undefined) this.#opening.reject(busyError());
+    else this.backend.stall(busyError());
   }
 
   /** Other followers time out at the same moment. With a random delay, the first one to act notifies the rest. */

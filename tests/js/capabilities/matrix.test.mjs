@@ -9,7 +9,8 @@ const PAGE = new URL('../../../docs/deployments.md', import.meta.url);
 
 const COLUMNS = {
   directory: 'Directory',
-  browser: 'Browser',
+  browser: 'IndexedDB',
+  opfs: 'OPFS',
   object: 'Durable Object',
   spread: 'Spread',
   shared: 'Shared store',
@@ -18,7 +19,8 @@ const COLUMNS = {
 };
 
 const inStores = (note) => ({ shared: note, worker: note });
-const RESETS = { browser: 'reset on failover', object: 'reset on eviction', ...inStores('reset by other writers') };
+const inBrowsers = (note) => ({ browser: note, opfs: note });
+const RESETS = { ...inBrowsers('reset on failover'), object: 'reset on eviction', ...inStores('reset by other writers') };
 
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
@@ -26,17 +28,14 @@ const ROWS = {
   archive: ['[Archive in a bucket](archive.md)'],
   snapshots: ['[Snapshots](backups.md#snapshots), forks'],
   salvage: ['[Salvage](recovery.md#salvage)', { core: 'use the CLI' }],
-  readOnly: [
-    '[`readOnly`](directory.md#read-only-databases)',
-    { browser: 'in IndexedDB', worker: 'in memory', core: 'except in browsers' },
-  ],
+  readOnly: ['[`readOnly`](directory.md#read-only-databases)', { worker: 'in memory', core: 'except in browsers' }],
   keyChanges: ['[`changeKey()`](encryption.md#key-rotation)'],
   upgrades: ['[`version`, `upgrade`](schema.md#upgrades)'],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
     '[Stream subscriptions](streams.md)',
     {
-      browser: 'in every tab unless `exclusive`',
+      ...inBrowsers('in every tab unless `exclusive`'),
       object: 'or `onStream()`',
       spread: 'use `onStream()`',
       shared: 'in every instance unless `exclusive`',
@@ -51,7 +50,7 @@ const ROWS = {
     '[S3 export; import, in memory](moving-data.md#s3-import-and-export)',
     { spread: 'except full exports with `archive`', ...inStores('unless others write') },
   ],
-  regions: ['[Global tables](regions.md), in memory', { browser: 'in one tab', ...inStores('with one owner') }],
+  regions: ['[Global tables](regions.md), in memory', { ...inBrowsers('in one tab'), ...inStores('with one owner') }],
   kinesis: ['Kinesis destinations', { worker: 'without handlers' }],
   metrics: ['[Metrics](metrics.md), Contributor Insights', RESETS],
   autoscaling: ['[Auto scaling](capacity.md#auto-scaling)'],

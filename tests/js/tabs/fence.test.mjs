@@ -8,6 +8,7 @@ import { load } from '../support/compiled.mjs';
 install();
 const { IndexedDbConnection } = await load('storage/indexeddb-connection.js');
 const { Fence } = await load('storage/indexeddb-fence.js');
+const { IndexedDbStorage } = await load('storage/indexeddb.js');
 
 test('a write that is retried after a freeze needs a new lease, because its mark may be gone', async () => {
   const browser = browserOf(1);
@@ -26,3 +27,33 @@ test('a write that is retried after a freeze needs a new lease, because its mark
   await assert.rejects(browser.until(write), { reason: 'taken' });
   assert.equal(await browser.until(other.run(() => owner.read((entries) => entries.get('late')))), undefined);
 });
+
+test('a former owner without a mark does not write when its confirming read fails', async () => {
+  const browser = browserOf(1);
+  const [tab, connection] = [browser.tab('tab'), new IndexedDbConnection('shop')];
+  const run = (work) => browser.until(tab.run(work));
+  const former = await run(() => Fence.claim(connection));
+  await browser.pass(6_000);
+  for (let count = 0; count < 11; count += 1) await run(() => Fence.claim(new IndexedDbConnection('shop')));
+  const transact = connection.transact.bind(connection);
+  connection.transact = (mode, ...rest) =>
+    mode === 'readonly' ? Promise.reject(new Error('unreadable')) : transact(mode, ...rest);
+  await assert.rejects(
+    run(() => former.write([{ key: 'late', value: Uint8Array.of(1) }], 'put')),
+    { reason: 'taken' },
+  );
+  assert.equal(browser.databases.get('snowglobe:shop').has('late'), false);
+});
+
+for (const keys of [['segment/1-1-1', 'segment/1-1-1.1'], [1, 2].map((batch) => `journal/00000001-00000000000${batch}-0001`)]) {
+  test(`in Firefox, an owner that is frozen in a batch with ${keys[0]} blocks no successor`, async () => {
+    const browser = Object.assign(browserOf(1), { abortRule: 'last' });
+    const open = (tab) => browser.until(tab.run(() => IndexedDbStorage.open('shop', { release() {} })));
+    const [frozen, other] = [browser.tab('frozen'), browser.tab('other')];
+    const former = await open(frozen);
+    browser.onTransaction = () => frozen.freeze();
+    void frozen.run(() => former.batch(keys.map((key) => ({ key: `shop/${key}`, value: Uint8Array.of(1) }))));
+    await browser.pass(100);
+    assert.equal((await open(other)).instance, former.instance);
+  });
+}

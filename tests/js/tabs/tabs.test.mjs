@@ -429,3 +429,118 @@ test('a read that hangs in the leader delays no other request, and all tabs lear
   assert.equal(await browser.until(pages[2].add('stored')), 2);
   assert.deepEqual(states.map(String), ['unreadable', 'unreadable,saved', 'unreadable,saved']);
 });
+
+const read = ({ tab, doc }) => tab.run(() => doc.get({ TableName: 'Counters', Key: { id: 'n' } })).then(({ Item }) => Item?.n);
+
+/** Returns the values that a live query delivers. */
+function follow({ tab, doc }) {
+  const seen = [];
+  tab.run(() => doc.live({ TableName: 'Counters', Key: { id: 'n' } }, ({ Item }) => seen.push(Item?.n)));
+  return seen;
+}
+
+test('a connection that is lost for a second fails neither a write nor an opening', async () => {
+  const { browser, pages } = await openAll(1, 1);
+  const end = browser.now + 1_000;
+  browser.isStorageDown = () => browser.now < end;
+  const [count] = await browser.until(Promise.all([pages[0].add('n'), open(browser.tab('other'), { name: 'other' })]));
+  assert.equal(count, 1);
+});
+
+test('a new live query alone replaces a frozen leader', async () => {
+  const { browser, pages } = await openAll(1, 2);
+  await browser.until(pages[0].add('n'));
+  pages[0].tab.freeze();
+  const seen = follow(pages[1]);
+  await browser.pass(10_000);
+  assert.deepEqual(seen, [1]);
+});
+
+test('a former leader whose storage fails serves no stale read', async () => {
+  const { browser, pages } = await openAll(1, 2);
+  const [first, second] = pages;
+  first.tab.freeze();
+  await browser.until(second.add('n'));
+  first.tab.hasNoStorage = true;
+  first.tab.loseConnections();
+  first.tab.thaw();
+  assert.equal(await browser.until(read(first)), 1);
+});
+
+for (const storage of ['indexeddb', 'opfs']) {
+  test(`${storage}: the first write after an outage succeeds in any tab, and keeps its order`, async () => {
+    const { browser, pages } = await openAll(1, 2, { storage });
+    for (const { db } of pages) db.on('storage', () => {});
+    for (const [at, page] of pages.entries()) {
+      browser.isStorageDown = () => true;
+      await assert.rejects(browser.until(page.add('other')), { name: 'InternalServerError' });
+      await assert.rejects(browser.until(page.add('n')), { name: 'ServiceUnavailable' });
+      browser.isStorageDown = () => false;
+      assert.deepEqual(await browser.until(Promise.all([page.add('n'), read(page)])), [at + 1, at + 1]);
+    }
+  });
+
+  test(`${storage}: tabs that share no locks settle on one leader`, async () => {
+    const { browser, pages } = await openAll(1, 2, { storage });
+    pages.push(await browser.until(open(Object.assign(browser.tab('later'), { lockPrefix: 'later ' }), { storage })));
+    const seen = pages.map(follow);
+    await browser.pass(15_000);
+    for (const page of pages) await browser.until(page.add('n'));
+    await browser.pass(5_000);
+    const { messages } = browser;
+    await browser.pass(5_000);
+    assert.deepEqual([browser.messages, seen.map((values) => values.at(-1))], [messages, [3, 3, 3]]);
+    for (const { tab } of pages.splice(0, 2)) tab.kill();
+    assert.equal(await browser.until(pages[0].add('n')), 4);
+  });
+}
+
+describe('on OPFS', () => {
+  const OPFS = { storage: 'opfs' };
+
+  test('a frozen leader makes the database busy until it resumes', async () => {
+    const { browser, pages } = await openAll(1, 2, OPFS);
+    const [[first, second], events] = [pages, []];
+    const seen = follow(second);
+    second.db.on('storage', ({ state, reason }) => events.push(reason ?? state));
+    first.tab.freeze();
+    const failures = (...calls) =>
+      browser.until(
+        Promise.all(calls.map((call) => call.catch(({ name, reason, cause }) => `${name} ${reason ?? cause.reason}`))),
+      );
+    assert.deepEqual(await failures(second.add('n'), read(second)), ['InternalServerError busy', 'ServiceUnavailable busy']);
+    assert.deepEqual(await failures(second.add('n'), open(browser.tab('new'), OPFS)), [
+      'ServiceUnavailable busy',
+      'StorageError busy',
+    ]);
+    first.tab.thaw();
+    assert.equal(await browser.until(second.add('n')), 1);
+    await browser.pass(100);
+    assert.deepEqual([events, seen.at(-1)], [['busy', 'saved'], 1]);
+  });
+
+  test('a frozen follower is passed over, and later leaves a new database alone', async () => {
+    const { browser, pages } = await openAll(1, 3, OPFS);
+    const [[first, second, third], events] = [pages, []];
+    for (const { db } of pages) db.on('versionchange', ({ newVersion }) => events.push(newVersion));
+    second.tab.freeze();
+    first.tab.kill();
+    assert.equal(await browser.until(third.add('n')), 1);
+    await browser.until(third.tab.run(() => Snowglobe.delete({ name: 'shop', ...OPFS })));
+    assert.equal(browser.files.size, 0);
+    const next = await browser.until(open(browser.tab('next'), { ...OPFS, template: TABLE }));
+    await browser.until(next.add('n'));
+    next.tab.kill();
+    second.tab.thaw();
+    await browser.pass(5_000);
+    assert.deepEqual([events, await browser.until(open(browser.tab('last'), OPFS).then(read))], [[null, null], 1]);
+  });
+
+  test('a deletion is committed before any handler runs', async () => {
+    const { browser, pages } = await openAll(1, 2, OPFS);
+    for (const { db } of pages) db.on('versionchange', () => pages.map(({ tab }) => tab.kill()));
+    void pages[1].tab.run(() => Snowglobe.delete({ name: 'shop', ...OPFS }));
+    await browser.pass(1_000);
+    await assert.rejects(browser.until(open(browser.tab('next'), OPFS).then(read)), { name: 'ResourceNotFoundException' });
+  });
+});

@@ -16,6 +16,7 @@ async function launch(options, prepare) {
       return {
         run: (expression) => page.evaluate(expression),
         traverse: (expression) => page.evaluate(expression),
+        setLifecycle: async (state) => (await page.createCDPSession()).send('Page.setWebLifecycleState', { state }),
         close: () => page.close(),
       };
     },

@@ -67,6 +67,11 @@ export class Tab {
     await this.waitFor((left) => globalThis.navigationMark !== left && document.readyState === 'complete', mark);
   }
 
+  /** `'frozen'` or `'active'`. Only Chromium supports it. */
+  setLifecycle(state) {
+    return this.#page.setLifecycle(state);
+  }
+
   async close() {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 14,
+    seed: 1,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
@@ -37,14 +37,14 @@ export default {
     find: "durability: 'strict'",
     replace: "durability: CANARY ? 'relaxed' : 'strict'",
     ...FAILOVERS,
-    seed: 2,
+    seed: 19,
   },
   'a resent request is looked up in the deduplication cache': {
     file: 'remote/server.js',
     find: '{ client, number, acknowledged, isRetry } :',
     replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
-    seed: 8,
+    seed: 2,
   },
   'a cached response is kept until its client has it': {
     file: 'remote/client.js',

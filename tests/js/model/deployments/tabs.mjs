@@ -35,6 +35,7 @@ export default class Tabs extends Deployment {
   };
   static optInFeatures = ['staleLeaders', 'idleClearing'];
 
+  location = { name: 'db' };
   isConcurrent = true;
   canLimitMemory = false;
   steps = {
@@ -52,12 +53,12 @@ export default class Tabs extends Deployment {
     kill: this.#fault(5, 'crashes', (instance) => this.world.crash(instance)),
     powerLoss: this.#fault(1, 'crashes', () => {
       for (const instance of [...this.world.instances]) this.world.crash(instance);
-      this.#browser.databases.losePower();
+      this.site.losePower();
     }),
     loseConnections: this.#fault(6, 'lostConnections', (instance) => {
       const page = this.#pages.get(instance);
       page.hasLostConnection = true;
-      page.tab[this.world.random.pick(['loseConnections', 'closeConnections'])]();
+      this.loseConnection(page.tab);
     }),
     failUpgrade: { weight: 4, needs: 'upgrades', run: () => this.#failUpgrade() },
     ...TABS_STEPS,
@@ -87,10 +88,37 @@ export default class Tabs extends Deployment {
     });
   }
 
-  async open(instance, options) {
+  /** All data of the site. */
+  get site() {
+    return this.#browser.databases;
+  }
+
+  get stored() {
+    return this.site.get('snowglobe:db');
+  }
+
+  /** Each tab has the common channel and its own, and the leader has one for each follower. */
+  channelCount(tabs) {
+    return 3 * tabs - 1;
+  }
+
+  loseConnection(tab) {
+    tab[this.world.random.pick(['loseConnections', 'closeConnections'])]();
+  }
+
+  pauseTab(instance, how) {
+    return this.tabOf(instance)[how]();
+  }
+
+  deleteDatabase() {
+    return Snowglobe.delete(this.location);
+  }
+
+  async open(instance, given) {
+    const options = { ...given, ...this.location };
     const { world } = this;
     const { version = 0 } = options;
-    const isWorker = world.has.staleLeaders || world.chance(0.25);
+    const isWorker = options.storage === 'opfs' || world.has.staleLeaders || world.chance(0.25);
     const tab = Object.assign(this.#browser.tab(instance.name), { isWorker });
     this.#pages.set(instance, { tab, options, version });
     this.#requested = Math.max(this.#requested, version);
@@ -142,11 +170,11 @@ export default class Tabs extends Deployment {
   }
 
   limitSpace(freeBytes) {
-    this.#browser.quotaBytes = this.#browser.databases.usedBytes + freeBytes;
+    this.#browser.quotaBytes = this.site.usedBytes + freeBytes;
   }
 
   storedValues() {
-    return this.#browser.databases.get('snowglobe:db').values();
+    return this.stored.values();
   }
 
   async passTime(ms) {
@@ -194,8 +222,8 @@ export default class Tabs extends Deployment {
       ({ messages } = browser);
       await host.sleep(10_000);
     }
-    // Each tab has the common channel and its own, and the leader has one for each follower. Only a lock shows that a tab is gone.
-    const isClean = browser.channels.size === 3 * world.instances.length - 1;
+    // Only a lock shows that a tab is gone.
+    const isClean = browser.channels.size === this.channelCount(world.instances.length);
     world.check(isClean || !browser.hasLocks, `${world.instances.length} tabs have ${browser.channels.size} channels`);
   }
 
@@ -213,8 +241,8 @@ export default class Tabs extends Deployment {
     this.#requested = Infinity;
     if (world.chance(0.5)) {
       world.log("the site's data is cleared");
-      this.#browser.databases.clearSiteData();
-    } else await deleter.request('delete the database', () => Snowglobe.delete({ name: 'db' }));
+      this.site.clearSiteData();
+    } else await deleter.request('delete the database', () => this.deleteDatabase());
     if (world.chance(0.3)) {
       // The tabs find out by themselves. Within its lease, a leader that resumes may respond before it gets the `close` event.
       await host.sleep(LEASE_MS);
@@ -223,7 +251,7 @@ export default class Tabs extends Deployment {
     }
     const tab = this.#browser.tab('the next user');
     for (let round = 0; round < 2; round += 1) {
-      const db = await tab.run(() => Snowglobe.open({ name: 'db' }));
+      const db = await tab.run(() => Snowglobe.open(this.location));
       const { TableNames } = await tab.run(() => db.listTables());
       world.check(TableNames.length === 0, `the next user finds ${TableNames}`);
       this.#required = Infinity;
@@ -262,7 +290,7 @@ export default class Tabs extends Deployment {
   #fault(weight, needs, inject) {
     const run = async (world) => {
       await this.#startTraffic();
-      const owner = this.#browser.databases.get('snowglobe:db')?.owner;
+      const owner = this.stored?.owner;
       const leader = world.instances.find((one) => one.isReady && this.#pages.get(one).tab === owner);
       const instance = (world.chance(0.6) && leader) || world.pickInstance();
       if (instance) await inject(instance);
@@ -283,7 +311,7 @@ export default class Tabs extends Deployment {
     const how = page.tab.isWorker && !world.has.webLocks ? 'freeze' : wanted;
     world.log(`${how} ${instance.name}`);
     instance.isPaused = page.wasPaused = true;
-    await page.tab[how]();
+    await this.pauseTab(instance, how);
     page.pausedMs = host.elapsed;
     void host.sleep(world.random.pick(PAUSES_MS)).then(() => this.#resume(instance));
   }

@@ -1,0 +1,52 @@
+// The workers of one site on OPFS, in the fake browser. A frozen leader keeps the file, unless its page has notified it in time.
+
+import { capabilitiesOf } from '../config.mjs';
+import { host } from '../host.mjs';
+import Tabs from './tabs.mjs';
+
+export default class Opfs extends Tabs {
+  static seeds = 12;
+  static capabilities = capabilitiesOf('opfs', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
+  static features = { ...Tabs.features, webLocks: 1 };
+  static optInFeatures = [];
+  /** The free blocks of the file keep deleted bytes until they are reused. */
+  static optInScenarios = ['longSleeps'];
+  static scenarioCoverage = Tabs.scenarioCoverage.filter((situation) => situation !== 'erasures');
+
+  location = { name: 'db', storage: 'opfs' };
+
+  get site() {
+    return this.scheduler.files;
+  }
+
+  get stored() {
+    return this.site.get('db');
+  }
+
+  /** Each tab also listens for deletions, and the leader for later openings. */
+  channelCount(tabs) {
+    return super.channelCount(tabs) + tabs + 1;
+  }
+
+  loseConnection(tab) {
+    if (this.stored?.owner !== tab) return;
+    this.world.disturb();
+    this.stored.handle.close();
+  }
+
+  async pauseTab(instance, how) {
+    const [{ world }, tab] = [this, this.tabOf(instance)];
+    if (world.chance(0.7)) {
+      tab.run(() => this.withDatabase(instance, (db) => db.opened.setFrozen(true)));
+      await host.sleep(world.random.pick([5, 150, 150]));
+    }
+    await super.pauseTab(instance, how);
+    // Requests may fail only if it has kept the file for long.
+    void host.sleep(9_500).then(() => tab.isFrozen && !tab.isGone && this.stored?.owner === tab && world.disturb());
+  }
+
+  /** It has to wait for a frozen leader. */
+  deleteDatabase() {
+    return super.deleteDatabase().catch((error) => (error.reason === 'busy' ? this.deleteDatabase() : Promise.reject(error)));
+  }
+}
