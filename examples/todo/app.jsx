@@ -1,10 +1,22 @@
 import { useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { useQuery } from 'snowglobe/react';
-import { add, check, db, doc, newTask, remove, tasksOf } from './tasks.js';
+
+// Snowglobe's script is larger than React's, so the form does not wait for it either.
+const tasksModule = import('./tasks.js');
+
+let lastMade = 0;
+
+function newTask(owner, text) {
+  // The time is the sort key, so two tasks must not share a millisecond.
+  lastMade = Math.max(Date.now(), lastMade + 1);
+  return { owner, made: lastMade, text, done: false };
+}
 
 function App({ owner }) {
-  const { Items = [], loading, error } = useQuery(doc, tasksOf(owner));
+  const [{ doc, tasksOf, check, remove, importError }, setModule] = useState({});
+  useEffect(() => void tasksModule.then(setModule, (importError) => setModule({ importError })), []);
+  const { Items, error = importError } = useQuery(doc, tasksOf?.(owner));
   const [unsaved, setUnsaved] = useState([]);
   const [writeError, setWriteError] = useState();
   useLeaveWarning(unsaved.length > 0);
@@ -17,6 +29,7 @@ function App({ owner }) {
       );
     replace({ task });
     try {
+      const { add } = await tasksModule;
       await add(task);
       replace();
     } catch (error) {
@@ -26,7 +39,7 @@ function App({ owner }) {
   };
 
   // The live query may deliver a task before its put resolves.
-  const pending = unsaved.filter(({ task }) => !Items.some(({ made }) => made === task.made));
+  const pending = unsaved.filter(({ task }) => !Items?.some(({ made }) => made === task.made));
   return (
     <>
       <NewTask onAdd={(text) => report(save(newTask(owner, text)))} />
@@ -36,7 +49,7 @@ function App({ owner }) {
         {pending.map(({ task, hasFailed }) => (
           <UnsavedTask key={task.made} task={task} hasFailed={hasFailed} onRetry={() => report(save(task))} />
         ))}
-        {Items.map((task) => (
+        {Items?.map((task) => (
           <Task
             key={task.made}
             task={task}
@@ -45,7 +58,7 @@ function App({ owner }) {
           />
         ))}
       </ul>
-      {loading && <p role="status">Loading your tasks…</p>}
+      {!Items && !error && <p role="status">Loading your tasks…</p>}
     </>
   );
 }
@@ -109,7 +122,9 @@ function useLeaveWarning(isActive) {
 createRoot(document.getElementById('app')).render(<App owner="me" />);
 
 // Precaching any earlier would compete with the download of the wasm module.
-if (import.meta.env.PROD)
-  db.ready()
+if (import.meta.env.PROD) {
+  tasksModule
+    .then(({ db }) => db.ready())
     .then(() => navigator.serviceWorker?.register('sw.js'))
     .catch(console.error);
+}

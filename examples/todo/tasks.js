@@ -35,14 +35,6 @@ export const tasksOf = (owner) => ({
   ScanIndexForward: false,
 });
 
-let lastMade = 0;
-
-export function newTask(owner, text) {
-  // The time is the sort key, so two tasks must not share a millisecond.
-  lastMade = Math.max(Date.now(), lastMade + 1);
-  return { owner, made: lastMade, text, done: false };
-}
-
 export const add = (task) => doc.put({ TableName: 'Task', Item: task });
 
 export const remove = ({ owner, made }) => doc.delete({ TableName: 'Task', Key: { owner, made } });

@@ -66,19 +66,18 @@ describe('examples/todo', () => {
 
   test('input before the wasm module arrives is marked, stored later, and there offline', NEEDS_MODULE, async (t) => {
     const { server, page } = await start(t);
-    let hold;
-    const held = new Promise((resolve) => {
-      hold = resolve;
-    });
-    await page.route('**/*.wasm', hold);
-    await page.goto(server.address);
+    const hold = (url) => new Promise((resolve) => page.route(url, resolve));
+    const [script, wasm] = [hold('**/tasks-*.js'), hold('**/*.wasm')];
+    await page.goto(server.address, { waitUntil: 'commit' });
     await addTask(page, 'Buy figs');
+    await (await script).continue();
+    await wasm;
     await addTask(page, 'Eat figs');
     assert.deepEqual(await rows(page), ['Eat figsNot saved yet', 'Buy figsNot saved yet']);
     assert.equal(await page.evaluate(() => dispatchEvent(new Event('beforeunload', { cancelable: true }))), false);
     assert.deepEqual(await page.evaluate(() => navigator.serviceWorker.getRegistrations()), []);
 
-    await (await held).continue();
+    await (await wasm).continue();
     await removeButton(page, 'Eat figs').waitFor();
     await page.evaluate(() => navigator.serviceWorker.ready.then(() => {}));
     await server.stop();
