@@ -5,11 +5,11 @@ use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::executor::{Request, Usage};
 use crate::request::plan::{Get, Plan, Source, Walk, Work, Write};
-use crate::request::wire::encode_base64;
+use crate::request::wire::{encode_base64, write_body};
 use crate::request::{Operation, table_named};
 use crate::table::{Catalog, KeyAttribute, Table, Uuid, bare_name};
 use crate::time::Time;
-use crate::value::flat::{Map, View};
+use crate::value::flat::{Map, Tag, ValueRef, View, Writer};
 use crate::value::key::{KeyType, decode_parts};
 use serde::Serialize;
 
@@ -17,8 +17,12 @@ use serde::Serialize;
 const KEYS_MAX: usize = 25;
 /// The most tables that a valid request can name.
 const TABLES_MAX: usize = 100;
-/// Longer expressions, messages and invalid names are truncated.
+/// Further names, values and parameters are omitted.
+const PLACEHOLDERS_MAX: usize = 100;
+/// Longer expressions, values, messages and invalid names are truncated.
 const STRING_BYTES_MAX: usize = 1_024;
+/// Of a larger list, map or set, only the type is recorded.
+const COLLECTION_BYTES_MAX: usize = 8_192;
 
 const EXPRESSIONS: [&str; 5] = [
     "Statement",
@@ -37,6 +41,8 @@ pub struct Entry {
     operation: &'static str,
     tables: Vec<TableAccess>,
     expressions: Vec<(&'static str, String)>,
+    /// What `#name`, `:value` and the parameters `?1`, `?2`, … stand for. Values are in DynamoDB JSON.
+    placeholders: Vec<(String, String)>,
     /// The name and the message.
     error: Option<(&'static str, String)>,
     /// Whether a batch returned unprocessed items or keys.
@@ -85,6 +91,22 @@ impl Entry {
             is_full_select: plan.is_some_and(|plan| plan.reply.is_full_select()),
             ..Entry::default()
         };
+        if let Some(View::M(names)) = member("ExpressionAttributeNames") {
+            for (placeholder, name) in names.iter().take(PLACEHOLDERS_MAX) {
+                let name = name.scalar().map(|(_, text)| truncated(text)).unwrap_or_default();
+                entry.placeholders.push((truncated(placeholder), name));
+            }
+        }
+        if let Some(View::M(values)) = member("ExpressionAttributeValues") {
+            for (placeholder, value) in values.iter().take(PLACEHOLDERS_MAX) {
+                entry.placeholders.push((truncated(placeholder), json_of(value)));
+            }
+        }
+        if let Some(View::L(parameters)) = member("Parameters") {
+            for (number, value) in (1..=PLACEHOLDERS_MAX).zip(parameters.iter()) {
+                entry.placeholders.push((format!("?{number}"), json_of(value)));
+            }
+        }
         if let Some(plan) = plan {
             entry.add_work(&plan.work);
         }
@@ -137,6 +159,9 @@ impl Entry {
         let mut bytes = size_of::<Entry>();
         for (_, text) in self.expressions.iter().chain(&self.error) {
             bytes += size_of::<(&str, String)>() + text.len();
+        }
+        for (placeholder, text) in &self.placeholders {
+            bytes += size_of::<(String, String)>() + placeholder.len() + text.len();
         }
         for access in &self.tables {
             bytes += size_of::<TableAccess>() + access.table.len() + access.index.as_ref().map_or(0, String::len);
@@ -225,6 +250,31 @@ impl Entry {
         }
         self.tables.get_mut(position)
     }
+}
+
+/// An attribute value in DynamoDB JSON, truncated. A large value is shortened first, which bounds time and memory.
+fn json_of(value: ValueRef<'_>) -> String {
+    let value = value.unmarked();
+    let (mut tree, mut is_omitted) = (Writer::new(), false);
+    tree.tag(Tag::Attribute);
+    match (value.scalar(), value.tag()) {
+        (Some((tag, text)), _) => tree.scalar(tag, text.get(..STRING_BYTES_MAX).unwrap_or(text)),
+        (None, Ok(tag)) if value.bytes().len() > COLLECTION_BYTES_MAX => {
+            let empty = tree.open(tag, 0);
+            tree.close(empty);
+            is_omitted = true;
+        }
+        (None, _) => tree.copy(value),
+    }
+    let mut json = Vec::new();
+    let is_malformed = write_body(tree.bytes(), &mut json).is_err();
+    if is_omitted {
+        json.truncate(json.len().saturating_sub("]}".len()));
+    }
+    if is_omitted || is_malformed {
+        json.extend_from_slice("…".as_bytes());
+    }
+    truncated(&json)
 }
 
 fn truncated(bytes: &[u8]) -> String {
