@@ -302,7 +302,8 @@ fn a_search_reports_bytes_whatever_detail_is_asked_for() {
             json!({"ReturnConsumedCapacity": detail}),
         );
         let consumed = answer["ConsumedCapacity"].as_object().unwrap();
-        assert_eq!(consumed.len(), 1);
+        assert_eq!(consumed.len(), 2);
+        assert_eq!(consumed["VectorSearchUnits"], consumed["VectorSearchRequestBytes"]);
         assert!(consumed["VectorSearchRequestBytes"].as_u64().unwrap() > 0);
     }
     let none = answer(&mut engine, "plain", &["1", "0", "0"], json!({}));

@@ -48,6 +48,8 @@ struct SearchResult<'a> {
 #[serde(rename_all = "PascalCase")]
 struct VectorCapacity {
     vector_search_request_bytes: usize,
+    /// AWS sends it, although its service model lacks it.
+    vector_search_units: usize,
 }
 
 /// The answer to SearchVectors.
@@ -58,6 +60,7 @@ pub(super) fn searched(reply: &SearchReply, walked: Walked) -> Result<Vec<u8>, E
         Detail::None => None,
         Detail::Total | Detail::Indexes => Some(VectorCapacity {
             vector_search_request_bytes: walked.searched_bytes(),
+            vector_search_units: walked.searched_bytes(),
         }),
     };
     let name = reply.attribute.as_str();
