@@ -158,6 +158,9 @@ fn no_token_is_given_where_nothing_can_follow() {
         ("part <= 'r1' ORDER BY part DESC", "r1:0.5+ | :0.5"),
         ("part BETWEEN 'r4' AND 'r5' ORDER BY part DESC", "r5:0.5+ | r4:0.5"),
         ("part >= 'r1' AND part <= 'r2'", "r1:0.5+ | r2:0.5"),
+        // Recorded for Query only.
+        ("begins_with(part, 'r2') ORDER BY part DESC", "r2:0.5"),
+        ("begins_with(part, 'r2')", "r2:0.5+ | :0.5"),
     ] {
         let statement = format!("SELECT * FROM ranges WHERE id = 'x' AND {condition}");
         assert_eq!(

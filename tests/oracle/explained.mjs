@@ -103,7 +103,7 @@ export const EXPLAINED = [
     reason: "AWS tells another partition's starting key from one that the sort condition excludes",
   },
   {
-    ours: /can return at most one row and cannot be restarted/,
+    ours: /can return at most one row and cannot be restarted|exclusive start key is invalid/,
     theirs: /^ok|starting key/,
     reason: 'AWS refuses to resume a query of one row; the oracle answers it',
   },
@@ -191,7 +191,8 @@ export const EXPLAINED = [
   {
     ours: /^ok/,
     theirs: /starting key does not match the range key predicate/,
-    reason: 'AWS hands out the key of the last row that a condition allows and takes it back; the oracle never hands it out',
+    when: ({ IndexName }) => IndexName !== undefined,
+    reason: 'AWS accepts the inclusive bound of an index range as a cursor; the oracle does not',
   },
   {
     ours: /Type mismatch for Index Key/,

@@ -7,12 +7,14 @@ use std::fmt;
 pub enum StartKeyFault {
     /// A starting key of another shape or type.
     Invalid,
-    /// A starting key of another partition than the one queried.
+    /// A starting key of another partition than the one queried, or the prefix of a descending `begins_with`.
     Outside,
-    /// A starting key that the sort key condition excludes.
+    /// A starting key that the sort key condition excludes, or its inclusive bound in the scan direction.
     OutOfRange,
-    /// A starting key of a query that has at most one row.
+    /// A starting key on a table without a sort key, or of another partition if there is a sort key condition.
     OfOneRow,
+    /// The one key that an equality on the sort key selects.
+    OfEquality,
     /// A starting key of another segment.
     OfOtherSegment {
         /// `TotalSegments`
@@ -33,6 +35,7 @@ impl fmt::Display for StartKeyFault {
                 f.write_str("The provided starting key does not match the range key predicate")
             }
             StartKeyFault::OfOneRow => f.write_str("The query can return at most one row and cannot be restarted"),
+            StartKeyFault::OfEquality => f.write_str("The provided exclusive start key is invalid"),
             StartKeyFault::OfOtherSegment { total, segment } => write!(
                 f,
                 "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. TotalSegments: {total} Segment: {segment}"

@@ -134,7 +134,7 @@ impl Known {
     fn of(tree: &[u8], variable: &[u8], plan: &Plan) -> Option<Self> {
         let (table, meaning) = match (&plan.work, &plan.reply) {
             (Work::Get(get), Reply::Get(reply)) => (&get.table, Meaning::Get(reply.clone())),
-            (Work::Walk(walk), Reply::Walk(reply)) => (&walk.table, Meaning::Query(KnownQuery::of(walk, reply)?)),
+            (Work::Walk(walk), Reply::Walk(reply)) => (&walk.table, Meaning::Query(KnownQuery::of(reply)?)),
             // Which item collection an answer tells of depends on the key.
             (Work::Write(write), Reply::Write(reply)) if reply.collection.is_none() => {
                 (&write.table, Meaning::of(write, reply)?)

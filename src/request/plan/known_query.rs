@@ -11,18 +11,15 @@ use std::rc::Rc;
 
 #[derive(Debug)]
 pub(super) struct KnownQuery {
-    walk: Rc<Walk>,
     reply: WalkReply,
 }
 
 impl KnownQuery {
     /// `None` for legacy KeyConditions, and for a filter that cannot be rebound.
-    pub fn of(walk: &Rc<Walk>, reply: &WalkReply) -> Option<Self> {
-        let can_rebind = walk.filter.as_ref().is_none_or(|filter| !filter.looks_into_values());
-        (can_rebind && reply.key_expression.is_some()).then(|| KnownQuery {
-            walk: Rc::clone(walk),
-            reply: reply.clone(),
-        })
+    pub fn of(reply: &WalkReply) -> Option<Self> {
+        let filter = reply.walk.filter.as_ref();
+        let can_rebind = filter.is_none_or(|filter| !filter.looks_into_values());
+        (can_rebind && reply.key_expression.is_some()).then(|| KnownQuery { reply: reply.clone() })
     }
 
     /// The plan for a request's ExclusiveStartKey, and for its values and Limit if those differ. `None` if any is invalid.
@@ -34,7 +31,7 @@ impl KnownQuery {
         limit: Option<ValueRef<'_>>,
         layer: Layer,
     ) -> Option<Plan> {
-        let (mut walk, mut reply) = (Walk::clone(&self.walk), self.reply.clone());
+        let (mut walk, mut reply) = (Walk::clone(&self.reply.walk), self.reply.clone());
         let keys = reply.key_expression.as_mut()?;
         if let Some(values) = values {
             *keys = keys.with_values(values)?;
@@ -46,14 +43,15 @@ impl KnownQuery {
             Some(start) => Some(admit::admit_key(start.bytes(), layer).ok()?),
             None => None,
         };
-        let target = Target::of(&self.walk)?;
+        let target = Target::of(&self.reply.walk)?;
         let found = key_range(&target, &keys.clauses().ok()?, false, start.as_ref(), walk.forward).ok()?;
         if let Some(limit) = limit {
-            walk.limit = Some(read_limit(limit)?).filter(|_| !found.is_single);
+            walk.limit = Some(read_limit(limit)?);
         }
         (walk.hashes, walk.range) = (found.hash..=found.hash, found.range);
+        reply.walk = Rc::new(walk);
         Some(Plan {
-            work: Work::Walk(Rc::new(walk)),
+            work: Work::Walk(Rc::clone(&reply.walk)),
             reply: Reply::Walk(reply),
         })
     }

@@ -9,6 +9,7 @@ pub(super) mod annotation;
 pub(super) mod backup;
 pub(super) mod batch;
 mod closed;
+mod end;
 mod evaluate;
 pub(super) mod item;
 mod iterator;
@@ -30,10 +31,10 @@ pub(super) mod walk;
 mod work;
 
 pub use closed::{Closed, ClosedEntries};
+pub use end::End;
 pub use evaluate::{attempted, evaluate};
 pub use iterator::ShardIterator;
 pub use known::KnownPlans;
-pub use select::End;
 pub use transfer::{export_query, imported_table};
 pub use work::*;
 

@@ -1,7 +1,7 @@
 //! Plans Query and Scan: which rows to read, and which parts of them to return.
 
 use super::work::{Source, Walk, Work};
-use super::{Plan, item, keys, shown_name, usable};
+use super::{End, Plan, item, keys, shown_name, usable};
 use crate::error::item::{ConditionFault, Empty, IndexFault, ItemFault, KeyFault, Select, StartKeyFault};
 use crate::error::{Error, Invalid};
 use crate::expression::{KeyConditionFault, KeyConditions, KeyMatch, Paths, match_schema};
@@ -119,36 +119,26 @@ fn check_consistency(target: &Target<'_>, request: &WalkRequest<'_>) -> Result<(
 
 /// Query: a range of rows within one partition key.
 #[inline(never)]
-pub(in crate::request) fn query(mut request: WalkRequest<'_>, catalog: &Catalog) -> Result<Plan, Error> {
+pub(in crate::request) fn query(request: WalkRequest<'_>, catalog: &Catalog) -> Result<Plan, Error> {
     let table = usable(catalog, request.table)?;
     let target = find(&table, &request)?;
     check_entered(&table, &request)?;
     check_consistency(&target, &request)?;
     let conditions = request.key_conditions.as_ref().ok_or(Error::InternalServerError)?;
     let start = request.start.as_ref();
-    let QueryRange { hash, range, is_single } =
-        key_range(&target, conditions, request.legacy_keys, start, request.forward)?;
-    if is_single {
-        request.limit = None;
-    }
+    let QueryRange { hash, range } = key_range(&target, conditions, request.legacy_keys, start, request.forward)?;
     if let Some(filter) = &request.filter {
         check_filter(&target, filter.top_level_names(), request.legacy_filter).map_err(bare)?;
     }
     let fetch_base = fetch_base(&target, &request)?;
     let walk = walk(&table, &target, &request, hash..=hash, range, fetch_base);
-    let reply = reply(&table, &target, request);
-    Ok(Plan {
-        work: Work::Walk(Rc::new(walk)),
-        reply: Reply::Walk(reply),
-    })
+    Ok(plan(walk, request))
 }
 
 /// The rows that a Query reads.
 pub(super) struct QueryRange {
     pub hash: PartitionHash,
     pub range: KeyRange,
-    /// One row at most: such a query cannot be resumed, so no limit ends its page early.
-    pub is_single: bool,
 }
 
 /// The part of planning a Query that depends on its key values and its start key.
@@ -169,21 +159,16 @@ pub(super) fn key_range(
     let partition_end = beginning.len();
     key::append_parts(&matched.sort_equal, &mut beginning);
     let mut range = KeyRange::within(&beginning, matched.range);
-    let is_single =
-        matches!(target, Target::Table(_)) && (schema.sort.is_empty() || matches!(matched.range, PartRange::Equal(_)));
     if let Some(start) = start {
         let partition = beginning.get(..partition_end).unwrap_or_default();
-        let resumed = start_of_query(target, start, partition, &range)?;
-        if is_single {
-            return Err(bare(StartKeyFault::OfOneRow));
-        }
+        let resumed = start_of_query(target, start, partition, &range, matched.range, is_forward)?;
         range = if is_forward {
             range.after(resumed.as_bytes())
         } else {
             range.before(resumed.as_bytes())
         };
     }
-    Ok(QueryRange { hash, range, is_single })
+    Ok(QueryRange { hash, range })
 }
 
 /// Bounds of the values that a key is compared with: no row has larger ones.
@@ -233,11 +218,7 @@ pub(in crate::request) fn scan(request: WalkRequest<'_>, catalog: &Catalog) -> R
     check_entered(&table, &request)?;
     let fetch_base = fetch_base(&target, &request)?;
     let walk = walk(&table, &target, &request, hashes, range, fetch_base);
-    let reply = reply(&table, &target, request);
-    Ok(Plan {
-        work: Work::Walk(Rc::new(walk)),
-        reply: Reply::Walk(reply),
-    })
+    Ok(plan(walk, request))
 }
 
 /// Every hash of a partition key.
@@ -305,19 +286,35 @@ pub(super) fn start_row(target: &Target<'_>, attributes: Map<'_>) -> Option<Orde
     }
 }
 
+/// The row of a Query's ExclusiveStartKey. AWS's message for an invalid one depends on the sort key condition.
 fn start_of_query(
     target: &Target<'_>,
     start: &AdmittedKey<'_>,
     partition: &[u8],
     range: &KeyRange,
+    condition: PartRange<'_>,
+    is_forward: bool,
 ) -> Result<OrderedBytes, Error> {
     let resumed = start.attributes().ok().and_then(|start| start_row(target, start));
     let resumed = resumed.ok_or(bare(StartKeyFault::Invalid))?;
+    let is_table = matches!(target, Target::Table(_));
     if !resumed.as_bytes().starts_with(partition) {
-        return Err(bare(StartKeyFault::Outside));
+        return Err(bare(if is_table && !matches!(condition, PartRange::All) {
+            StartKeyFault::OfOneRow
+        } else {
+            StartKeyFault::Outside
+        }));
     }
     if !range.contains(resumed.as_bytes()) {
         return Err(bare(StartKeyFault::OutOfRange));
+    }
+    if is_table && End::of(range, is_forward).is_at(&resumed) {
+        return Err(bare(match condition {
+            PartRange::All => StartKeyFault::OfOneRow,
+            PartRange::Equal(_) => StartKeyFault::OfEquality,
+            PartRange::BeginsWith(_) => StartKeyFault::Outside,
+            _ => StartKeyFault::OutOfRange,
+        }));
     }
     Ok(resumed)
 }
@@ -392,15 +389,16 @@ fn walk(
     }
 }
 
-fn reply(table: &Rc<Table>, target: &Target<'_>, request: WalkRequest<'_>) -> WalkReply {
-    WalkReply {
-        table: table.clone(),
-        shown_name: shown_name(table, request.table),
-        source: target.source(),
-        consistent: request.consistent,
-        count_only: request.select == Some(Select::Count),
-        paths: request.paths,
-        detail: request.detail,
-        key_expression: request.key_expression,
+fn plan(walk: Walk, request: WalkRequest<'_>) -> Plan {
+    let walk = Rc::new(walk);
+    Plan {
+        work: Work::Walk(Rc::clone(&walk)),
+        reply: Reply::Walk(WalkReply {
+            shown_name: shown_name(&walk.table, request.table),
+            walk,
+            paths: request.paths,
+            detail: request.detail,
+            key_expression: request.key_expression,
+        }),
     }
 }

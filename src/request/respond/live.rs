@@ -51,9 +51,9 @@ impl LiveView {
                 paths: get.paths,
                 count_only: false,
             }),
-            Reply::Walk(walk) => Some(LiveView {
-                paths: walk.paths,
-                count_only: walk.count_only,
+            Reply::Walk(reply) => Some(LiveView {
+                paths: reply.paths,
+                count_only: reply.walk.count_only,
             }),
             _ => None,
         }

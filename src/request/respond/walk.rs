@@ -6,7 +6,7 @@ use super::item::{projected, raw};
 use crate::error::Error;
 use crate::expression::{BoundKeyConditions, Paths};
 use crate::request::capacity::{self, Consumed};
-use crate::request::plan::{Source, Walked};
+use crate::request::plan::{End, Source, Walk, Walked};
 use crate::request::tree::RawMap;
 use crate::table::{KeySchema, Table};
 use serde::Serialize;
@@ -15,18 +15,12 @@ use std::rc::Rc;
 /// What the answer of a walk needs.
 #[derive(Clone, Debug)]
 pub struct WalkReply {
-    /// The table.
-    pub table: Rc<Table>,
+    /// The walk as it was planned.
+    pub walk: Rc<Walk>,
     /// The table as the caller named it.
     pub shown_name: Rc<str>,
-    /// What was walked.
-    pub source: Source,
-    /// True for a consistent read.
-    pub consistent: bool,
     /// What to show of each row.
     pub paths: Option<Paths>,
-    /// True if rows are only counted.
-    pub count_only: bool,
     /// Capacity asked for.
     pub detail: Detail,
     /// The KeyConditionExpression of a Query, which the plan cache binds to other values.
@@ -62,20 +56,23 @@ pub(super) fn index_schema(table: &Table, source: Source) -> Option<&KeySchema> 
 /// The answer to Query and Scan.
 #[inline(never)]
 pub(super) fn walked(reply: &WalkReply, walked: &Walked) -> Result<Vec<u8>, Error> {
-    let last = walked.last.as_ref().map(|row| {
-        reply
-            .table
-            .paging_key(index_schema(&reply.table, reply.source), row.attributes())
+    let walk = &*reply.walk;
+    let last = walked.last.as_ref().filter(|row| {
+        !(matches!(walk.source, Source::Table) && End::of(&walk.range, walk.forward).is_item(&walk.table, row))
+    });
+    let last = last.map(|row| {
+        let schema = index_schema(&walk.table, walk.source);
+        walk.table.paging_key(schema, row.attributes())
     });
     let consumed = match reply.detail {
         Detail::None => Consumed::default(),
-        Detail::Total | Detail::Indexes => capacity::page(&reply.table, reply.source, reply.consistent, walked),
+        Detail::Total | Detail::Indexes => capacity::page(&walk.table, walk.source, walk.consistent, walked),
     };
     let kept: Vec<Vec<u8>> = match &reply.paths {
-        Some(paths) if !reply.count_only => walked.rows.iter().map(|row| projected(row, paths)).collect(),
+        Some(paths) if !walk.count_only => walked.rows.iter().map(|row| projected(row, paths)).collect(),
         Some(_) | None => Vec::new(),
     };
-    let items: Option<Vec<RawMap<'_>>> = match (reply.count_only, &reply.paths) {
+    let items: Option<Vec<RawMap<'_>>> = match (walk.count_only, &reply.paths) {
         (true, _) => None,
         (false, Some(_)) => Some(kept.iter().map(|bytes| raw(bytes)).collect::<Result<_, _>>()?),
         (false, None) => Some(walked.rows.iter().map(RawMap::from).collect()),

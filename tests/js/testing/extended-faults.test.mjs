@@ -185,6 +185,20 @@ test('every page can be continued, and none is longer than its limit or evaluate
   assert.deepEqual([...lengths].sort(), [1, 2, 3, 4].concat(lengths.has(0) ? [0] : []).sort());
 });
 
+test('short pages never have the inclusive bound of a query as their cursor', async () => {
+  const cursors = new Set();
+  await shake(async (db) => {
+    const query = (input) => {
+      cursors.add(input.ExclusiveStartKey?.sk);
+      return db.documentClient().query(input);
+    };
+    const ExpressionAttributeValues = { ':pk': 'list', ':last': '3' };
+    const input = { TableName, KeyConditionExpression: 'pk = :pk AND sk <= :last', ExpressionAttributeValues, Limit: 2 };
+    assert.equal((await allOf(query, input)).length, 3);
+  }, only('shortPage'));
+  assert.deepEqual([...cursors].sort(), ['1', '2', undefined]);
+});
+
 test('a filter can leave a page in the middle empty', async () => {
   const error = await found(async (db) => {
     const input = { ...partition('list'), FilterExpression: 'isOpen = :yes' };

@@ -45,6 +45,6 @@ fn a_page_behind_the_only_row() {
         Query,
         r#""KeyConditionExpression":"pk = :a AND sk = :one","ExpressionAttributeValues":{":a":{"S":"a"},":one":{"N":"1"}},
             "ExclusiveStartKey":{"pk":{"S":"a"},"sk":{"N":"1"}}"#,
-        "The query can return at most one row and cannot be restarted",
+        "The provided exclusive start key is invalid",
     );
 }

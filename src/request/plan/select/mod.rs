@@ -1,15 +1,13 @@
 //! Plans a SELECT: one walk for each part of a partition that its conditions on the key leave, or one walk over everything.
 
 mod check;
-mod end;
 mod parts;
 
 pub(super) use check::check_key;
-pub use end::End;
 
 use super::walk::{ALL, Target, start_row};
 use super::work::{Walk, Work};
-use super::{Plan, item, keys, usable};
+use super::{End, Plan, item, keys, usable};
 use crate::error::Error;
 use crate::expression::{Condition, Paths};
 use crate::limits;

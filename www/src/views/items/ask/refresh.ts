@@ -35,9 +35,12 @@ export async function readRange(
 ): Promise<Range> {
   const { table, index } = plan;
   const operation = plan.operation === 'Scan' ? 'Scan' : 'Query';
-  const items = await region.scanUnmetered({ ...requestOf({ ...plan, operation, filters: [] }, known, isDescending), Limit });
-  const last = items[Limit - 1];
-  if (last === undefined) return { items, next: undefined };
+  const request = requestOf({ ...plan, operation, filters: [] }, known, isDescending);
+  // The inclusive bound of a query is not a valid ExclusiveStartKey. A key that another item follows is.
+  const found = await region.scanUnmetered({ ...request, Limit: Limit + 1 });
+  const items = found.slice(0, Limit);
+  const last = items.at(-1);
+  if (last === undefined || found.length <= Limit) return { items, next: undefined };
   const indexKey = index !== undefined && 'KeySchema' in index ? keyOf({ ...table, KeySchema: index.KeySchema }, last) : {};
   return { items, next: { ExclusiveStartKey: { ...keyOf(table, last), ...indexKey } } };
 }

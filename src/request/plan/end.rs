@@ -1,10 +1,11 @@
-//! The end of a SELECT: the row after which nothing can follow.
+//! The end of a Query or a SELECT on a table: the row after which nothing can follow, so that its key is never a cursor.
+//! An index has no such row, because its keys repeat.
 
 use crate::table::Table;
 use crate::value::Item;
 use crate::value::key::{self, KeyRange, OrderedBytes};
 
-/// The far end of the rows of a table that a SELECT reads, in its direction.
+/// The far end of the rows of a table that a request reads, in its direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
     /// Upwards: the first key behind them.
@@ -14,7 +15,8 @@ pub enum End {
 }
 
 impl End {
-    pub(super) fn of(range: &KeyRange, forward: bool) -> Self {
+    /// The end of a range in one direction.
+    pub fn of(range: &KeyRange, forward: bool) -> Self {
         if forward {
             End::Upper(range.to.clone())
         } else {
@@ -26,7 +28,8 @@ impl End {
     pub(super) fn is_at(&self, row: &OrderedBytes) -> bool {
         match self {
             End::Upper(to) => key::successor(row.as_bytes()) == *to,
-            End::Lower(from) => from == row,
+            // The range of `begins_with` starts at the prefix, without the two zeros that end a string or a binary.
+            End::Lower(from) => matches!(row.as_bytes().strip_prefix(from.as_bytes()), Some([] | [0, 0])),
         }
     }
 
