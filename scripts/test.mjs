@@ -134,7 +134,8 @@ const SUITES = {
     title: 'boto3 over HTTP, and pytest-snowglobe from its wheel',
     built: true,
     async run() {
-      const withPlugin = async () => ensureVirtualEnv('python-plugin', [await buildWheel(), 'boto3', 'pytest-xdist']);
+      const packages = ['aiobotocore', 'boto3', 'moto', 'pynamodb', 'pytest-socket', 'pytest-xdist'];
+      const withPlugin = async () => ensureVirtualEnv('python-plugin', [await buildWheel(), ...packages]);
       const [env, PLUGIN_PYTHON] = await sideBySide(ensurePython, withPlugin);
       return node('python', { env: { ...env, PLUGIN_PYTHON } });
     },

@@ -6,11 +6,7 @@ while the database behind it is replaced, so clients that were created at import
 
 from __future__ import annotations
 
-import http.client
 import importlib.util
-import itertools
-import json
-import math
 import os
 import re
 import shutil
@@ -20,24 +16,23 @@ import sysconfig
 import tempfile
 import warnings
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from datetime import timedelta
 from pathlib import Path
 from types import FrameType
-from typing import Any, Literal
-from urllib.parse import quote, urlsplit
+from typing import Any
+from urllib.parse import quote
 
 import pytest
 
+from ._control import Fault, Faults, Snowglobe, SnowglobeError, _options
+from ._isolation import SEED, Isolation
+from ._routing import Router
+
 __all__ = ["Fault", "Faults", "ShakeError", "ShakeWarning", "Snowglobe", "SnowglobeError"]
 
-_SEED = "snowglobe_seed"
 _REGION = "us-east-1"
 _CREDENTIALS = re.compile(r"AWS_(ACCESS_KEY_ID|PROFILE|WEB_IDENTITY|CONTAINER_CREDENTIALS)")
+_ALLOW_AWS = "do not redirect DynamoDB requests that are addressed to AWS"
 _NODE_REQUIRED = "pytest-snowglobe needs Node.js 20.11 or later on PATH"
-
-
-class SnowglobeError(Exception):
-    """The server rejected a control method, or could not be reached."""
 
 
 class ShakeError(AssertionError):
@@ -53,97 +48,6 @@ class ShakeWarning(UserWarning):
     """A test passed under `shake`, but some faults were not tried."""
 
 
-class Snowglobe:
-    """The database of the running test."""
-
-    def __init__(self, endpoint: str) -> None:
-        self.endpoint = endpoint
-        """The URL for `endpoint_url`. It is the same for all tests of a process."""
-        self.faults = Faults(self)
-        url = urlsplit(endpoint)
-        self._name = url.path.rpartition("/")[2]
-        self._host = url.netloc
-
-    def advance(self, ms: float | timedelta) -> None:
-        """Advances the virtual clock, and runs what is due in that time, such as TTL deletions."""
-        self.call("cluster/advance", ms.total_seconds() * 1000 if isinstance(ms, timedelta) else ms)
-
-    def call(self, method: str, *args: object) -> Any:
-        """Calls any control method, such as `call("cluster/loseZone", "a")`."""
-        __tracebackhide__ = True
-        body = json.dumps(args, allow_nan=False).encode()
-        # A connection per call is safe in threads and forked processes, and uses no proxy.
-        connection = http.client.HTTPConnection(self._host)
-        try:
-            connection.request("POST", f"/_snowglobe/db/{self._name}/{quote(method)}", body)
-            response = connection.getresponse()
-            result = json.load(response)
-        except (OSError, http.client.HTTPException) as error:
-            raise SnowglobeError(f"The Snowglobe server does not respond: {error}") from None
-        finally:
-            connection.close()
-        if response.status != http.HTTPStatus.OK:
-            raise SnowglobeError(result["message"])
-        return result
-
-
-class Faults:
-    """Makes selected requests fail. Faults end with their test."""
-
-    def __init__(self, db: Snowglobe) -> None:
-        self._db = db
-
-    def next(self, options: Mapping[str, object] | None = None, /, **more: object) -> Fault:
-        """Fails the next matching request: `next(operation="PutItem", error="ServiceUnavailable")`.
-
-        The options are `operation`, `table`, `after`, `times`, `error`, `carried_out`, `throttled`
-        and `delay_ms`. `times` may be `math.inf`.
-        """
-        __tracebackhide__ = True
-        fault = _options({**(options or {}), **more})
-        if fault.get("times") == math.inf:
-            fault["times"] = "Infinity"
-        return Fault(self._db, self._db.call("faults/next", fault)["id"])
-
-    def lose_key(
-        self,
-        key: str,
-        state: Literal["disabled", "pendingDeletion", "deleted", "denied"] = "disabled",
-    ) -> Fault:
-        """Makes a KMS key inaccessible."""
-        return Fault(self._db, self._db.call("faults/loseKey", key, state)["id"])
-
-    def clear(self) -> None:
-        """Removes all faults."""
-        self._db.call("faults/clear")
-
-
-class Fault:
-    """The handle of an injected fault."""
-
-    def __init__(self, db: Snowglobe, fault_id: int) -> None:
-        self._db = db
-        self._id = fault_id
-
-    @property
-    def strikes(self) -> int:
-        """The number of requests that it has affected."""
-        return int(self._db.call("faults/strikes", self._id))
-
-    def clear(self) -> None:
-        """Removes the fault."""
-        self._db.call("faults/clear", self._id)
-
-
-def _options(given: Mapping[str, object]) -> dict[str, object]:
-    """The server's names are in camel case. `None` selects the default."""
-    return {
-        re.sub(r"_(\w)", lambda match: match[1].upper(), name): value
-        for name, value in given.items()
-        if value is not None
-    }
-
-
 def _start_server(config: pytest.Config) -> str:
     """Starts a server that ends with this process, and returns its URL."""
     node = shutil.which("node")
@@ -151,6 +55,10 @@ def _start_server(config: pytest.Config) -> str:
         raise pytest.UsageError(f"{_NODE_REQUIRED}. To disable it, pass -p no:snowglobe.")
     launcher = Path(__file__).with_name("server") / "launch.mjs"
     options = ["--port=0", "--memory", "--control", "--private", "--max-forks=10000"]
+    if account := config.getini("snowglobe_account"):
+        if not re.fullmatch(r"[0-9]{12}", str(account)):
+            raise pytest.UsageError(f"snowglobe_account must have 12 digits, but is {account!r}")
+        options.append(f"--account={account}")
     with tempfile.TemporaryFile() as log:
         # The server exits when its standard input closes, which SIGKILL causes too. In its own
         # session it is spared by Ctrl-C, so that fixtures can still be torn down.
@@ -243,65 +151,6 @@ class _Places:
         return own or libraries[: self._FRAMES_MAX]
 
 
-class _Seeds:
-    """Keeps the data of each definition of `snowglobe_seed` apart.
-
-    A module or a directory may override or extend the fixture. pytest runs each definition once,
-    so the data of those that are not in use is parked in other forks.
-    """
-
-    def __init__(self, db: Snowglobe) -> None:
-        self._db = db
-        # False once the data between tests may differ from the server's kept state.
-        self.is_kept = False
-        self._numbers = itertools.count(1)
-        self._active: object = None
-        # For each seed that is set up; `None` stands for the state before any seed.
-        self._parked: dict[object, Snowglobe] = {None: self._new_fork()}
-
-    def select(self, definitions: Sequence[pytest.FixtureDef[object]]) -> None:
-        """Activates the data of a test's seed, or that on which the seed is about to build."""
-        for definition in reversed(definitions):
-            if definition in self._parked:
-                return self._activate(definition)
-            if _SEED not in definition.argnames:
-                break
-        return self._activate(None)
-
-    def set_up(
-        self, definition: pytest.FixtureDef[object], request: pytest.FixtureRequest
-    ) -> Generator[None, object, object]:
-        """Wraps the execution of a seed."""
-        parent = self._active
-        self._park()
-        self._parked[definition] = self._new_fork()
-        self._active = definition
-
-        def discard() -> None:
-            self._activate(parent if parent in self._parked else None)
-            self._parked.pop(definition).call("close")
-
-        # Finalizers run in reverse order, so the seed's own teardown runs between these two.
-        request.addfinalizer(discard)
-        result = yield
-        request.addfinalizer(lambda: self._activate(definition))
-        self._db.call("keep")
-        return result
-
-    def _new_fork(self) -> Snowglobe:
-        return Snowglobe(f"{self._db.endpoint}.seed{next(self._numbers)}")
-
-    def _park(self) -> None:
-        self._parked[self._active].call("reset", self._db._name)
-
-    def _activate(self, seed: object) -> None:
-        if seed is not self._active:
-            self._park()
-            self._db.call("reset", self._parked[seed]._name)
-            self._active = seed
-            self.is_kept = False
-
-
 class _Plugin:
     """The state of one pytest session."""
 
@@ -311,13 +160,19 @@ class _Plugin:
         worker = quote(os.environ.get("PYTEST_XDIST_WORKER", "main"))
         self.db = Snowglobe(outer or f"{_start_server(config)}/db/{worker}")
         self.is_nested = bool(outer)
-        self.seeds = _Seeds(self.db)
+        self.isolation = Isolation(self.db)
+        self.router = Router(config, self.db, self.isolation.record)
         self.places = _Places(config, self.db.endpoint)
-        self.places.is_enabled = self.is_nested
-        if not self.is_nested:
-            # Creates the fork, which seeds copy by name.
-            self.db.call("reset")
+        self.places.is_enabled = self.router.is_shaking = self.is_nested
+        self._has_environment = False
+
+    def set_environment(self, config: pytest.Config) -> None:
+        if self._has_environment:
+            return
+        self._has_environment = True
         _set_environment(config, self.db.endpoint)
+        if config.getini("snowglobe_separate_regions"):
+            self.db._regions[os.environ["AWS_DEFAULT_REGION"]] = self.db
 
     def shake(self, body: Callable[[], None], mark: pytest.Mark) -> None:
         """Runs a test's body until the server has a verdict."""
@@ -326,7 +181,7 @@ class _Plugin:
             raise TypeError("shake takes only keyword arguments, such as faults=['staleRead']")
         failure: BaseException | None = None
         step = self.db.call("shake", {"faults": "extended", **_options(mark.kwargs)})
-        self.places.is_enabled = True
+        self.places.is_enabled = self.router.is_shaking = True
         try:
             while "run" in step:
                 error = _attempt(body)
@@ -334,7 +189,7 @@ class _Plugin:
                 text = None if error is None else f"{type(error).__name__}: {error}"
                 step = self.db.call("ran", text)
         finally:
-            self.places.is_enabled = False
+            self.places.is_enabled = self.router.is_shaking = False
             if "run" in step:
                 self.db.call("cancel")
         if not step["passed"]:
@@ -380,10 +235,33 @@ def _plugin(config: pytest.Config) -> _Plugin:
     return config.stash[_PLUGIN]
 
 
+def _runs_tests(config: pytest.Config) -> bool:
+    return not (config.known_args_namespace.help or config.known_args_namespace.version)
+
+
+class _EarlyStart:
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_load_initial_conftests(self, early_config: pytest.Config) -> None:
+        """Redirects requests before a plugin such as pytest-django imports the application."""
+        if _runs_tests(early_config):
+            _plugin(early_config)
+
+
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    pluginmanager.register(_EarlyStart())
+    parser.addini("snowglobe_account", "the account ID in DynamoDB's ARNs")
+    for name, description in {
+        "snowglobe_undo_fixtures": "undo a fixture's DynamoDB writes when its scope ends",
+        "snowglobe_separate_regions": "give each region its own DynamoDB tables",
+        "snowglobe_allow_aws": _ALLOW_AWS,
+    }.items():
+        parser.addini(name, description, type="bool", default=False)
+
+
 def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
-    """Starts the server before `conftest.py` can import an application that creates clients."""
-    if not (early_config.known_args_namespace.help or early_config.known_args_namespace.version):
-        _plugin(early_config)
+    """Sets the variables after pytest-env, and before `conftest.py` can create clients."""
+    if _runs_tests(early_config):
+        _plugin(early_config).set_environment(early_config)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -392,11 +270,13 @@ def pytest_configure(config: pytest.Config) -> None:
         "shake(faults='extended', seeds=None, seed=1, plan=None, timeout_ms=60000): "
         "rerun the test's body with faults that can occur on AWS",
     )
+    config.addinivalue_line("markers", f"snowglobe_allow_aws: {_ALLOW_AWS}")
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_sessionstart(session: pytest.Session) -> None:
     """Starts the server if `pytest_plugins` has loaded the plugin too late for the first hook."""
-    _plugin(session.config)
+    _plugin(session.config).set_environment(session.config)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -405,7 +285,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     # pytest has no public way to tell which definition of a fixture a test uses.
     info = getattr(item, "_fixtureinfo", None)
     if info is not None and not plugin.is_nested:
-        plugin.seeds.select(info.name2fixturedefs.get(_SEED, ()))
+        plugin.isolation.select(info.name2fixturedefs.get(SEED, ()))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -413,18 +293,21 @@ def pytest_fixture_setup(
     fixturedef: pytest.FixtureDef[object], request: pytest.FixtureRequest
 ) -> Generator[None, object, object]:
     plugin = _plugin(request.config)
-    if fixturedef.scope != "function":
-        plugin.seeds.is_kept = False
-    if fixturedef.argname != _SEED or fixturedef.scope == "function" or plugin.is_nested:
+    if fixturedef.scope == "function" or plugin.is_nested:
         return (yield)
-    return (yield from plugin.seeds.set_up(fixturedef, request))
+    plugin.isolation.is_kept = False
+    if fixturedef.argname == SEED:
+        return (yield from plugin.isolation.set_up_seed(fixturedef, request))
+    if request.config.getini("snowglobe_undo_fixtures"):
+        return (yield from plugin.isolation.set_up_fixture(request))
+    return (yield)
 
 
 def pytest_fixture_post_finalizer(
     fixturedef: pytest.FixtureDef[object], request: pytest.FixtureRequest
 ) -> None:
     if fixturedef.scope != "function":
-        _plugin(request.config).seeds.is_kept = False
+        _plugin(request.config).isolation.is_kept = False
 
 
 @pytest.hookimpl(wrapper=True)
@@ -460,19 +343,17 @@ def snowglobe_seed() -> None:
 
 
 @pytest.fixture(autouse=True)
-def _snowglobe_copy(pytestconfig: pytest.Config) -> Iterator[None]:
-    """Undoes the writes of a test and its function-scoped fixtures. Those of wider scopes stay."""
-    plugin = _plugin(pytestconfig)
-    if plugin.is_nested:
-        yield
-        return
-    if not plugin.seeds.is_kept:
-        plugin.db.call("keep")
-        # Restarts the clock at the real time, after fixtures that may have been slow.
-        plugin.db.call("reset")
-        plugin.seeds.is_kept = True
-    yield
-    plugin.db.call("reset")
+def _snowglobe_copy(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Undoes the writes of a test and its function-scoped fixtures, and applies its marker."""
+    plugin = _plugin(request.config)
+    with pytest.MonkeyPatch.context() as patch:
+        # Wider fixtures stay redirected, because tests without the marker share them.
+        if request.node.get_closest_marker("snowglobe_allow_aws"):
+            patch.setattr(plugin.router, "allows_aws", True)
+        if plugin.is_nested:
+            yield
+        else:
+            yield from plugin.isolation.run_test()
 
 
 @pytest.fixture(autouse=True)

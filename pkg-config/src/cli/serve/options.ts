@@ -33,6 +33,7 @@ Serve a database and its console over HTTP.
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
+  --account ID            account in ARNs, 12 digits
   --regions A,B           serve multiple regions; requests are routed by the region in their signature
   --region-latency A-B    simulated latency between regions, in milliseconds: 80 or 60-90
   --separate-databases    serve a separate database for each access key and region
@@ -143,6 +144,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       'no-compression': { type: 'boolean' },
       memory: { type: 'boolean', default: false },
       region: { type: 'string' },
+      account: { type: 'string' },
       regions: { type: 'string' },
       'region-latency': { type: 'string' },
       'separate-databases': { type: 'boolean', default: false },
@@ -187,6 +189,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
   if (values['max-forks'] !== undefined && !values.control) throw new UsageError('--max-forks requires --control');
   const open: OpenOptions = {
     region: values.region ?? 'local-1',
+    ...(values.account !== undefined && { account: values.account }),
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
   if (values['read-only']) open.readOnly = true;
