@@ -4,12 +4,14 @@ import { withLine, withoutComments } from './json-file.js';
 import { JsonSplitter } from './json-splitter.js';
 import { findSyntaxError } from './json-syntax.js';
 import { stripCodeFence } from './text.js';
-import { parseYaml, YAML_CHARACTERS_MAX } from './yaml.js';
+import { findJsonDuplicates, type OnDuplicate, parseYaml, YAML_CHARACTERS_MAX } from './yaml.js';
 
 /** Parses YAML documents, or one or more JSON values with optional comments. @throws FileError */
-export function parseDocuments(source: string): unknown[] {
+export function parseDocuments(source: string, onDuplicate?: OnDuplicate): unknown[] {
   const text = stripCodeFence(source);
-  if (!/^\s*(?:[{[]|\/[/*])/.test(text)) return parseYaml(text);
+  if (!/^\s*(?:[{[]|\/[/*])/.test(text)) return parseYaml(text, onDuplicate);
+  // A longer file was written by a program.
+  if (onDuplicate !== undefined && text.length <= YAML_CHARACTERS_MAX) findJsonDuplicates(withoutComments(text), onDuplicate);
   try {
     const value: unknown = JSON.parse(text);
     return [value];

@@ -69,17 +69,59 @@ const ALIAS_CHARACTERS_MAX = 4 * 2 ** 20;
 const VALUE_CHARACTERS = 8;
 
 /** Returns all documents in the text. Of duplicate keys the last one counts, as in CloudFormation. @throws FileError */
-export function parseYaml(text: string): unknown[] {
+export function parseYaml(text: string, onDuplicate?: OnDuplicate): unknown[] {
   if (text.length > YAML_CHARACTERS_MAX) throw new FileError(undefined, 'the file exceeds the limit of 4 MB for YAML');
   try {
     const spaced = text.replace(LINE_PREFIX, (prefix) => prefix.replaceAll('\u00A0', ' '));
     const [source, events] = parseLeniently(spaced);
     checkAliases(source, events);
+    if (onDuplicate !== undefined) findDuplicates(source, events, onDuplicate);
     // Merge keys need aliases to repeat anything, so they need no limit of their own.
     return constructFromEvents(events, { source, schema, json: true, maxTotalMergeKeys: -1 });
   } catch (error) {
     if (!(error instanceof YAMLException) || error.mark === undefined || error.mark === null) throw error;
     throw new FileError(error.mark.line + 1, `invalid JSON or YAML: ${error.reason}`);
+  }
+}
+
+/** Receives a repeated key, and the text of the value that it replaces. Counting lines is slow, so it is done on demand. */
+export type OnDuplicate = (key: string, line: () => number, lost: string) => void;
+
+/** Bounds the time and the output for a file that consists of duplicates. */
+const DUPLICATES_MAX = 1_000;
+
+function findDuplicates(source: string, events: readonly Event[], onDuplicate: OnDuplicate): void {
+  type Span = { start: number; end?: number };
+  const open: { values: Map<string, Span> | undefined; nodes: number; last?: Span }[] = [];
+  let found = 0;
+  for (const event of events) {
+    if (event.type === EVENT_ID.POP) {
+      open.pop();
+      continue;
+    }
+    const parent = open.at(-1);
+    if (parent?.values !== undefined && parent.nodes++ % 2 === 0 && event.type === EVENT_ID.SCALAR) {
+      const { valueStart, valueEnd } = event;
+      const key = source.slice(valueStart, valueEnd);
+      if (parent.last !== undefined) parent.last.end = valueStart;
+      const lost = key === '<<' ? undefined : parent.values.get(key);
+      if (lost !== undefined && found++ < DUPLICATES_MAX)
+        onDuplicate(key, () => 1 + countNewlines(source.slice(0, valueStart)), source.slice(lost.start, lost.end));
+      parent.last = { start: valueEnd };
+      parent.values.set(key, parent.last);
+    }
+    if (event.type !== EVENT_ID.SCALAR && event.type !== EVENT_ID.ALIAS)
+      open.push({ values: event.type === EVENT_ID.MAPPING ? new Map() : undefined, nodes: 0 });
+  }
+}
+
+/** `JSON.parse` does not report them. */
+export function findJsonDuplicates(text: string, onDuplicate: OnDuplicate): void {
+  try {
+    findDuplicates(text, parseEvents(text, {}), onDuplicate);
+  } catch (error) {
+    // YAML has a lower limit for nesting, and forbids consecutive values.
+    if (!(error instanceof YAMLException)) throw error;
   }
 }
 

@@ -10,13 +10,23 @@ import {
   tableDefinition,
   tableMembers,
 } from './definition.js';
+import { canHideTable, warnOfOtherSections, warnSkipped } from './hidden-tables.js';
+import { withIncludes } from './includes.js';
 import { isTable, Resolver, type Surroundings } from './intrinsics.js';
 import { warnOf } from './lint.js';
 import { lintResource } from './lint-resource.js';
 
+/** The files that a template references, by their path relative to it. */
+export interface Directory {
+  /** The first document of a JSON or YAML file, or the text of any other; undefined if there is no such file. */
+  read(file: string): unknown;
+}
+
 /** A template, and where the files that it names are found. */
 export interface Stack {
   readonly template: Document;
+  /** Only a template that was read from a file can reference other files. */
+  readonly directory?: Directory | undefined;
   /** The stack's name, where the CDK says it. */
   readonly name?: string | undefined;
   /** Reads the template of a stack inside this one; undefined if there is no such file. */
@@ -42,12 +52,27 @@ export async function stackTables(stacks: readonly Stack[], around: Surroundings
     }
     return undefined;
   };
-  for (const { template, name } of stacks) {
+  for (const stack of stacks) {
+    const template = expanded(stack, around);
     around.open.allow(Object.keys(section(template, 'Parameters')), template);
-    resolvers.push(new Resolver(template, { ...around, imported, stack: name }));
+    resolvers.push(new Resolver(template, { ...around, imported, stack: stack.name }));
   }
   const tables = await Promise.all(stacks.map((stack, at) => tablesOf(resolvers[at]!, stack, { ...around, imported })));
   return tables.flat();
+}
+
+function expanded(stack: Stack, { budget }: Surroundings): Document {
+  const template = withIncludes(stack, budget, isRelevantType);
+  warnOfOtherSections(template);
+  return template;
+}
+
+/** Warns if a resource that is neither a table nor a nested stack can create tables. */
+export function skipResource(id: string, resource: unknown): void {
+  if (!canHideTable(resource)) return;
+  const type = isRecord(resource) ? resource['Type'] : undefined;
+  const reason = typeof type === 'string' ? `the type ${type} is not supported` : 'its Type is missing or unresolved';
+  warnSkipped(`${id} and any tables or indexes that it creates`, reason);
 }
 
 /** Stacks within stacks go no deeper: one that contains itself would never end. */
@@ -57,7 +82,10 @@ async function tablesOf(resolver: Resolver, stack: Stack, around: Surroundings, 
   const tables: TableDefinition[] = [];
   for (const [id, resource] of Object.entries(resolver.resources)) {
     around.budget.spend(1);
-    if (!isRecord(resource) || !isRelevantType(resource['Type'])) continue;
+    if (!isRecord(resource) || !isRelevantType(resource['Type'])) {
+      skipResource(id, resource);
+      continue;
+    }
     if (!resolver.holds(resolver.resolve(resource['Condition']))) continue;
     const type = String(resource['Type']);
     if (isTable(resource)) tables.push(definition(resolver, id, resource, around.region));
@@ -85,7 +113,7 @@ async function nestedTables(
   const isFile = typeof path === 'string' && !/^\w+:\/\//.test(path);
   const inner = isFile ? await stack.nested?.(path) : undefined;
   if (inner === undefined) {
-    console.warn(`snowglobe: skipping the nested stack ${id} and its tables: its template is not a local file`);
+    warnSkipped(`the nested stack ${id} and its tables`, 'its template is not a local file');
     return [];
   }
   if (depth > NESTED_MAX)
@@ -93,7 +121,7 @@ async function nestedTables(
   around.budget.spend(100);
   const parameters = section(properties, 'Parameters');
   const passed = (name: string): unknown => resolver.resolve(parameters[name]);
-  return tablesOf(new Resolver(inner.template, { ...around, passed }), inner, around, depth);
+  return tablesOf(new Resolver(expanded(inner, around), { ...around, passed }), inner, around, depth);
 }
 
 /** The members of a table's properties that are not members of CreateTable as well. */
@@ -173,7 +201,7 @@ function replicaOf(properties: Document, region: string): Document {
     const limits = { ...section(table, 'WriteOnDemandThroughputSettings'), ...section(own, 'ReadOnDemandThroughputSettings') };
     return isOnDemand ? { OnDemandThroughput: limits } : { ProvisionedThroughput: provisioned };
   };
-  const indexes = documents(properties['GlobalSecondaryIndexes']).map((index) => {
+  const indexes = documents([properties['GlobalSecondaryIndexes']].flat()).map((index) => {
     const own = documents(replica['GlobalSecondaryIndexes']).find(({ IndexName }) => IndexName === index['IndexName']);
     return { ...index, ...capacity(index, own ?? replica) };
   });

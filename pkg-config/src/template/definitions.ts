@@ -2,6 +2,7 @@
 import { isTemplate, type Stack, stackTables } from './cloudformation.js';
 import type { TableDefinition } from './definition.js';
 import { Budget, checkStructure } from './limits.js';
+import { warnOf } from './lint.js';
 import type { OpenNames } from './open-names.js';
 import { savedTables } from './saved.js';
 import { isTerraform, terraformTables } from './terraform.js';
@@ -35,7 +36,19 @@ export async function definitionsOf(
   const definitions = [...others, ...(await stackTables(stacks, { ...environment, open, budget }))];
   open.check();
   if (definitions.length === 0) throw new Error(`The template contains no DynamoDB tables${open.notes}`);
+  warnOfSharedNames(definitions, sources);
   return definitions;
+}
+
+/** Tables of different stacks or regions can share a name, and so can unnamed ones with one logical ID. */
+function warnOfSharedNames(definitions: readonly TableDefinition[], sources: readonly Stack[]): void {
+  // `lintTemplate` reports those of plain definitions.
+  if (sources.every(({ template }) => savedTables(template) !== undefined)) return;
+  const names = new Set<unknown>();
+  for (const { create } of definitions) {
+    if (names.has(create.TableName)) warnOf([`${create.TableName} is defined twice`]);
+    names.add(create.TableName);
+  }
 }
 
 function rejectUnknownFormat(template: object): never {

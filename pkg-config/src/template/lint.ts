@@ -16,10 +16,11 @@ export const REQUEST = {
   PointInTimeRecoverySpecification: anyOf('PointInTimeRecoveryEnabled RecoveryPeriodInDays'),
 };
 
-/** The paths of the fields that a shape lacks. */
+/** The paths of the fields that a shape lacks, or that should be objects. */
 function unknownFields(value: unknown, shape: Shape, prefix = ''): string[] {
   if (typeof shape === 'string') return [];
   if (Array.isArray(shape)) return [value].flat().flatMap((element) => unknownFields(element, shape[0], prefix));
+  if (value && !isRecord(value)) return [prefix.slice(0, -1)];
   return Object.entries(isRecord(value) ? value : {}).flatMap(([name, field]) => {
     if (field === undefined) return [];
     if (!Object.hasOwn(shape, name)) return [prefix + name];
@@ -37,15 +38,16 @@ export function warnOf(mistakes: readonly string[]): void {
 
 /** Returns a message for each mistake in plain table definitions. */
 export function lintTemplate(template: unknown): string[] {
-  const tables = isRecord(template) ? (template['Tables'] ?? template['tables'] ?? [template]) : template;
-  if (!Array.isArray(tables)) return [];
+  if (typeof template !== 'object') return [];
+  const tables = [template].flat().flatMap((part) => (isRecord(part) ? (part['Tables'] ?? part['tables'] ?? part) : [part]));
   const names = new Set<unknown>();
   return tables.flatMap((table: unknown, at) => {
     if (!isRecord(table)) return [`table ${at + 1} is ${String(table)}`];
-    // Other formats, and saved DescribeTable responses, have further fields.
-    if (!('KeySchema' in table) || 'TableStatus' in table || 'TableArn' in table) return [];
-    const { TableName } = table;
-    const messages = ignoredFields(TableName, table, REQUEST);
+    const { TableName, KeySchema } = isRecord(table['Table']) ? table['Table'] : table;
+    if (KeySchema === undefined) return [];
+    // Saved DescribeTable responses have further fields.
+    const messages =
+      'Table' in table || 'TableStatus' in table || 'TableArn' in table ? [] : ignoredFields(TableName, table, REQUEST);
     if (names.has(TableName)) messages.push(`${TableName} is defined twice`);
     names.add(TableName);
     return messages;

@@ -1,5 +1,4 @@
 // The tables of saved requests for CreateTable, and of saved answers to DescribeTable: one, or a list of them.
-import { isRecord } from '../base/checks.js';
 import { type Document, documents, isTrue, recoveryOf, section, type TableDefinition, tableDefinition } from './definition.js';
 
 /** The members under which answers and configurations have tables. */
@@ -8,12 +7,11 @@ const AROUND = ['Table', 'TableDescription', 'Tables', 'tables', 'CreateTable'];
 /** The tables of a document; undefined if it is neither a request nor an answer. */
 export function savedTables(document: Document): TableDefinition[] | undefined {
   if (Array.isArray(document['KeySchema'])) return [describedTable(document)];
-  for (const name of AROUND) {
-    const inner = document[name];
-    const tables = isRecord(inner) ? [inner] : documents(inner);
-    if (tables.length > 0 && tables.every((table) => Array.isArray(table['KeySchema']))) return tables.map(describedTable);
-  }
-  return undefined;
+  const found = AROUND.flatMap((name) => {
+    const tables = documents([document[name]].flat());
+    return tables.some((table) => Array.isArray(table['KeySchema'])) ? tables : [];
+  });
+  return found.length > 0 && found.every((table) => Array.isArray(table['KeySchema'])) ? found.map(describedTable) : undefined;
 }
 
 /** The definition by which a table is made that DescribeTable describes so; a request for CreateTable is a description, too. */
@@ -43,5 +41,5 @@ export function describedTable(table: Document): TableDefinition {
 }
 
 function withoutWarmth(table: Document): Document[] {
-  return documents(table['GlobalSecondaryIndexes']).map(({ WarmThroughput: _, ...index }) => index);
+  return documents([table['GlobalSecondaryIndexes']].flat()).map(({ WarmThroughput: _, ...index }) => index);
 }

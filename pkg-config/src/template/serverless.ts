@@ -1,11 +1,11 @@
 // Converts a Serverless Framework configuration (serverless.yml) into the CloudFormation stack of its tables.
 import { isRecord } from '../base/checks.js';
-import { isRelevantType, isTemplate, type Stack } from './cloudformation.js';
-import type { Document } from './definition.js';
+import { isRelevantType, isTemplate, type Stack, skipResource } from './cloudformation.js';
+import { type Document, section } from './definition.js';
+import { containsTable, definitionsIn, warnOfOtherSections, warnSkipped } from './hidden-tables.js';
 import { type Budget, checkStructure, DEPTH_MAX, tooDeep } from './limits.js';
 import type { OpenNames } from './open-names.js';
 import { savedTables } from './saved.js';
-import type { Source } from './source.js';
 import { isFile, Unresolved, Variables } from './variables.js';
 
 export function isServerless(document: Document): boolean {
@@ -14,7 +14,7 @@ export function isServerless(document: Document): boolean {
 }
 
 /** Variables that no table depends on need no value. */
-export function serverlessStack(source: Source, account: string, open: OpenNames, budget: Budget): Stack {
+export function serverlessStack(source: Stack, account: string, open: OpenNames, budget: Budget): Stack {
   const { template: config, directory, nested } = source;
   checkStructure(config, budget.subject);
   open.allow(['stage', 'region'], config);
@@ -25,15 +25,25 @@ export function serverlessStack(source: Source, account: string, open: OpenNames
     if (depth === DEPTH_MAX) throw tooDeep(budget.subject);
     const value = variables.at(node);
     if (Array.isArray(value)) return value.flatMap((element) => fragments(element, depth + 1));
-    if (!(value instanceof Unresolved)) return isRecord(value) ? [value] : [];
+    if (!(value instanceof Unresolved)) return definitionsIn(value, 'resources');
     for (const name of value.names) {
       // With its value, the resources may be found. Nobody can supply the content of a file.
-      if (isFile(name)) console.warn(`snowglobe: skipping \${${name}} and its tables: it cannot be resolved`);
+      if (isFile(name)) warnSkipped(`\${${name}} and its tables`, 'it cannot be resolved');
       else open.ask(name);
     }
     return [];
   };
   const resources = fragments(config['resources']);
+  for (const fragment of resources) warnOfOtherSections(fragment);
+  // The sections of the plugins Lift and serverless-plugin-additional-stacks.
+  for (const path of [['constructs'], ['custom', 'additionalStacks']]) {
+    const text = JSON.stringify(variables.at(config, ...path)) ?? '';
+    if (/database\/dynamodb|AWS::DynamoDB::|\$\{file\(/.test(text))
+      warnSkipped(`any tables in ${path.join('.')}`, 'plugins are not run');
+  }
+  for (const [name, value] of Object.entries(config))
+    if (name !== 'resources' && containsTable(section(value, 'Resources')) && name !== 'custom')
+      warnSkipped(`the tables in ${name}`, 'they are not under resources');
 
   /** Each entry of a section, with its definitions in all fragments. */
   const entries = (section: string): Map<string, unknown[]> => {
@@ -54,14 +64,18 @@ export function serverlessStack(source: Source, account: string, open: OpenNames
   }
   const extensions = entries('extensions');
   const tables = [...entries('Resources')].flatMap(([id, definitions]) => {
-    const parts = definitions.flatMap((definition) => fragments(definition));
-    const isRelevant = id.startsWith('Fn::ForEach::') || parts.some((part) => isRelevantType(variables.at(part, 'Type')));
+    const parts = id.startsWith('Fn::') ? [] : definitions.flatMap((definition) => fragments(definition));
+    const isRelevant = id.startsWith('Fn::') || parts.some((part) => isRelevantType(variables.at(part, 'Type')));
+    // A resource without a type overrides one that the framework generates.
+    for (const part of isRelevant ? [] : parts)
+      if ('Type' in part || 'Fn::Transform' in part || containsTable(part))
+        skipResource(id, { ...part, Type: variables.at(part, 'Type') });
     return isRelevant ? [[id, combine([...definitions, ...(extensions.get(id) ?? [])])] as const] : [];
   });
   template['Resources'] = Object.fromEntries(tables);
 
   const name = variables.at(config, 'provider', 'stackName') ?? `${variables.service}-${variables.stage}`;
-  return { template, name: String(name), nested };
+  return { template, name: String(name), nested, directory };
 }
 
 /** Merges objects field by field. Other values replace earlier ones. */

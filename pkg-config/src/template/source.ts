@@ -6,18 +6,8 @@ import { parseDocuments } from '../formats/documents.js';
 import { decodeText } from '../formats/text.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, section } from './definition.js';
+import { warnSkipped } from './hidden-tables.js';
 import { type Budget, checkStructure } from './limits.js';
-
-/** The files that a template references, by their path relative to it. */
-export interface Directory {
-  /** The first document of a JSON or YAML file, or the text of any other; undefined if there is no such file. */
-  read(file: string): unknown;
-}
-
-/** A parsed template. Only one that was read from a file can reference other files. */
-export interface Source extends Stack {
-  readonly directory?: Directory;
-}
 
 const FILE_BYTES_MAX = 128 * 2 ** 20;
 const SERVERLESS_FILES = ['serverless.yml', 'serverless.yaml', 'serverless.json'];
@@ -34,7 +24,7 @@ export function isPath(source: unknown): source is string | URL {
 }
 
 /** @throws Error that names the file, the line and the cause */
-export async function stacksOf(source: unknown, budget: Budget): Promise<Source[]> {
+export async function stacksOf(source: unknown, budget: Budget): Promise<Stack[]> {
   if (isPath(source)) {
     const [fs, paths, url] = await Promise.all([nodeModule('node:fs'), nodeModule('node:path'), nodeModule('node:url')]);
     return new TemplateFiles(fs, paths, budget).stacksAt(typeof source === 'string' ? source : url.fileURLToPath(source));
@@ -55,7 +45,7 @@ class TemplateFiles {
     private readonly budget: Budget,
   ) {}
 
-  stacksAt(path: string): Source[] {
+  stacksAt(path: string): Stack[] {
     const found = this.stat(path);
     if (found === undefined) throw new Error(`Template not found: ${path}`);
     if (!found.isDirectory()) return this.fileStacks(path);
@@ -63,19 +53,21 @@ class TemplateFiles {
     return config === undefined ? this.assembly(path, new Set()) : this.fileStacks(config);
   }
 
-  private fileStacks(path: string, name?: string): Source[] {
+  private fileStacks(path: string, name?: string): Stack[] {
     const templates = this.parse(path, parseTemplates);
     return templates.map((template) => this.source(template, path, name));
   }
 
-  private source(template: Document, path: string, name?: string): Source {
+  private source(template: Document, path: string, name?: string): Stack {
     const beside = (file: string): string => this.paths.resolve(this.paths.dirname(path), file);
     const nested = async (file: string): Promise<Stack | undefined> => {
       const inner = this.reference(beside(file), (text) => parseTemplates(text)[0]);
       return isRecord(inner) ? this.source(inner, beside(file)) : undefined;
     };
     const read = (file: string): unknown =>
-      this.reference(beside(file), (text) => (/\.(?:ya?ml|json|tfstate)$/i.test(file) ? parseDocuments(text)[0] : text));
+      this.reference(beside(file), (text) =>
+        /\.(?:ya?ml|json|tfstate)$/i.test(file) ? parseDocuments(text, warnOfDuplicate)[0] : text,
+      );
     return { template, name, nested, directory: { read } };
   }
 
@@ -92,7 +84,7 @@ class TemplateFiles {
   }
 
   /** The stacks in the directory that `cdk synth` has written. */
-  private assembly(folder: string, visited: Set<string>): Source[] {
+  private assembly(folder: string, visited: Set<string>): Stack[] {
     const { join } = this.paths;
     const manifest = this.reference(join(folder, 'manifest.json'), (text) => parseDocuments(text)[0]);
     if (manifest === undefined) {
@@ -154,8 +146,13 @@ class TemplateFiles {
   }
 }
 
+function warnOfDuplicate(key: string, line: () => number, lost: string): void {
+  if (/DynamoDB::|SimpleTable|::Stack\b|::Application\b|AWS::Include|IndexName|KeySchema|KeyAttributes|\$\{file\(/.test(lost))
+    warnSkipped(`the first ${key} and its tables or indexes`, `line ${line()} has the same key`);
+}
+
 function parseTemplates(text: string): Document[] {
-  const templates = documents(parseDocuments(text).flat());
+  const templates = documents(parseDocuments(text, warnOfDuplicate).flat());
   if (templates.length === 0) throw new Error('it contains no tables');
   return templates;
 }

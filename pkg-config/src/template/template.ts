@@ -53,6 +53,6 @@ export async function readDefinitions(
     (stack): Stack => (isServerless(stack.template) ? serverlessStack(stack, environment.account, open, budget) : stack),
   );
   // Callers check a template that is an object themselves.
-  if (typeof source === 'string' || source instanceof URL) warnOf(stacks.flatMap(({ template }) => lintTemplate(template)));
+  if (typeof source === 'string' || source instanceof URL) warnOf(lintTemplate(stacks.map(({ template }) => template)));
   return definitionsOf(environment, stacks, open, budget);
 }

@@ -1,9 +1,9 @@
 // Resolves the variables of a serverless.yml on demand. It never runs code and never calls AWS: the user supplies such values.
 import { isRecord } from '../base/checks.js';
+import type { Directory } from './cloudformation.js';
 import { type Document, isTrue } from './definition.js';
 import { type Budget, DEPTH_MAX, tooDeep } from './limits.js';
 import type { OpenNames } from './open-names.js';
-import type { Directory } from './source.js';
 import { type Parts, parseVariables, type Reference, type Variable } from './variable-syntax.js';
 
 /** A value that depends on variables without a value. */

@@ -1,5 +1,6 @@
 // The tables of a NoSQL Workbench data model.
 import { type Document, documents, section, type TableDefinition, tableDefinition } from './definition.js';
+import { definitionsIn, warnOfOtherIndexes } from './hidden-tables.js';
 import type { OpenNames } from './open-names.js';
 
 export function isWorkbenchModel(document: Document): boolean {
@@ -7,7 +8,7 @@ export function isWorkbenchModel(document: Document): boolean {
 }
 
 export function workbenchTables(model: Document, open: OpenNames): TableDefinition[] {
-  return documents(model['DataModel']).map((table) => definition(table, open));
+  return definitionsIn(model['DataModel'], 'DataModel').map((table) => definition(table, open));
 }
 
 /** The key attributes of a table or index, with their types. A GSI can have several per key. */
@@ -30,8 +31,9 @@ function projectionOf(index: Document): Document {
 
 function definition(table: Document, open: OpenNames): TableDefinition {
   const name = String(table['TableName'] ?? '');
-  const globals = documents(table['GlobalSecondaryIndexes']);
-  const locals = documents(table['LocalSecondaryIndexes']);
+  const globals = definitionsIn(table['GlobalSecondaryIndexes'], name);
+  const locals = definitionsIn(table['LocalSecondaryIndexes'], name);
+  warnOfOtherIndexes(name, table, ['GlobalSecondaryIndexes', 'LocalSecondaryIndexes']);
   // Models of version 1.0 have no capacity settings. Indexes share those of their table.
   const throughputOf = (owner: Document): unknown => section(owner, 'ProvisionedCapacitySettings')['ProvisionedThroughput'];
   const isOnDemand = table['BillingMode'] === 'PAY_PER_REQUEST' || throughputOf(table) === undefined;
