@@ -260,7 +260,13 @@ function acceptance({ filters, filterCriteria }: SubscribeOptions): (record: Str
 
 function parsedPattern(filter: { Pattern?: string }, at: number): unknown {
   try {
-    return JSON.parse(filter.Pattern as string);
+    return JSON.parse(filter.Pattern as string, (name, rules) => {
+      if (/^[NS]S?$/.test(name) && Array.isArray(rules) && rules.some((rule) => rule?.numeric))
+        console.warn(
+          `snowglobe: filterCriteria.Filters[${at}]: in Lambda, numeric never matches an item's numbers, which are strings`,
+        );
+      return rules;
+    });
   } catch {
     throw new TypeError(`filterCriteria.Filters[${at}].Pattern must be a JSON string`);
   }

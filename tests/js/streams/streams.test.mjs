@@ -409,6 +409,16 @@ describe('subscriptions', () => {
     }
   });
 
+  test("filterCriteria warns of a numeric rule on an item's number", (t) => {
+    const { mock } = t.mock.method(console, 'warn', () => {});
+    const rules = [{ numeric: ['>', 5] }];
+    const filters = [{ dynamodb: { SizeBytes: rules } }, { dynamodb: { NewImage: { price: { N: ['1', ...rules] } } } }];
+    const Filters = filters.map((pattern) => ({ Pattern: JSON.stringify(pattern) }));
+    db.streams.subscribe('Things', () => {}, { filters, filterCriteria: { Filters } }).close();
+    assert.equal(mock.callCount(), 1);
+    assert.match(mock.calls[0].arguments[0], /Filters\[1\]: in Lambda, numeric never matches/);
+  });
+
   test('what makes no sense is refused with a word on it', async () => {
     const { StreamSpecification: _, ...still } = definition('Still');
     await db.createTable(still);
