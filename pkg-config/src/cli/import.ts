@@ -109,6 +109,7 @@ function flagsFor(remedy: Remedy, column = 'NAME'): string {
     decimal: `--decimal , or --decimal . or --types ${column}=S`,
     types: `--types ${column}=TYPE sets the type`,
     nullText: '--null null imports it as NULL',
+    spaces: `--types ${column}=S keeps them`,
     encoding: '--encoding windows-1252',
   }[remedy];
 }
@@ -182,11 +183,11 @@ function checkTypes(file: string, { columns, header }: CsvLayout, { types = {} }
   }
 }
 
-/** Prints the numeric columns and the warnings. */
+/** Prints the numeric columns, the warnings and the changed cells. */
 function reportColumns(file: string, columns: Columns): void {
   const numeric = columns.all.flatMap((column) => (column?.type === 'N' ? [column.name] : []));
   if (numeric.length > 0) console.log(visible(`numeric columns: ${numeric.join(', ')}`));
-  for (const { line, column, reason, remedy } of columns.warnings)
+  for (const { line, column, reason, remedy } of [...columns.warnings, ...columns.changes])
     console.error(visible(`${file}: line ${line}: ${reason}${remedy === undefined ? '' : ` (${flagsFor(remedy, column)})`}`));
 }
 

@@ -1,5 +1,6 @@
 // Converts the cells of a CSV file by the declared or inferred types of their columns.
 import { isBoolean, parseJsonCell, parseSetCell, parseStringCell, startsLikeJson, typedValue } from './csv-cells.js';
+import { type Change, ChangeTally, summarize } from './csv-changes.js';
 import { type Cell, ColumnStatistics, type InferredType } from './csv-inference.js';
 import type { CsvLayout } from './csv-layout.js';
 import type { Row } from './csv-parser.js';
@@ -31,7 +32,11 @@ export interface Column {
   /** Whether it is a key attribute of the table or an index. */
   readonly isKey: boolean;
   type: AttributeType | InferredType;
+  /** Whether the spaces around unquoted cells belong to the value. */
+  readonly keepsSpaces: boolean;
   readonly statistics: ColumnStatistics;
+  /** The cells that may change, depending on the type. */
+  readonly changes: ChangeTally;
 }
 
 /** A cell or row whose interpretation the user should check. */
@@ -56,6 +61,9 @@ const NOUNS: Readonly<Record<Column['type'], string>> = {
   JSON: 'JSON value',
 };
 
+/** Saves parsing plain JSON twice. */
+const TYPE_DESCRIPTOR = /"[A-Z]{1,4}"\s*:/;
+
 /** The columns of a file. Call `sample` with all rows, then `resolve`, then `parse` for each cell. */
 export class Columns {
   /** By position; undefined for a column without a name. */
@@ -68,6 +76,7 @@ export class Columns {
   /** The number of rows with fewer cells than the header, and the line of the last row if it is one of them. */
   private shortRows = 0;
   private shortLastLine: number | undefined;
+  private readonly skipped = new ChangeTally();
 
   constructor(
     readonly layout: CsvLayout,
@@ -79,22 +88,61 @@ export class Columns {
     this.candidates = layout.delimiter === ',' && options.decimal !== ',' ? ['.'] : ['.', ','];
     this.all = layout.columns.map((name, index) => {
       if (name === undefined) return undefined;
-      const type =
-        specified.get(name) ?? specified.get(layout.header[index]!) ?? definitions.get(name) ?? layout.types?.[index];
-      const statistics = new ColumnStatistics(type === 'N' ? ['.', ','] : this.candidates);
-      return { name, type: type ?? 'S', isDeclared: type !== undefined, isKey: definitions.has(name), statistics };
+      const given = specified.get(name) ?? specified.get(layout.header[index]!);
+      const type = given ?? definitions.get(name) ?? layout.types?.[index];
+      const changes = new ChangeTally(name);
+      const statistics = new ColumnStatistics(type === 'N' ? ['.', ','] : this.candidates, changes);
+      const keepsSpaces = given === 'S' && !layout.isPadded;
+      return {
+        name,
+        type: type ?? 'S',
+        isDeclared: type !== undefined,
+        isKey: definitions.has(name),
+        keepsSpaces,
+        statistics,
+        changes,
+      };
     });
   }
 
-  sample({ line, cells }: Row): void {
+  /** The text that `parse` takes. Spaces mean nothing in a column that is declared with another type than S. */
+  cellAt({ cells, padded }: Row, index: number): string {
+    const column = this.all[index];
+    const cell = cells[index]!;
+    if (column?.keepsSpaces) return padded?.[index] ?? cell;
+    return column?.isDeclared && column.type !== 'S' && cell !== this.options.nullText ? cell.trim() : cell;
+  }
+
+  skip({ line, cells }: Row): void {
+    this.skipped.add('row', line, cells.join(this.layout.delimiter));
+  }
+
+  sample(row: Row): void {
+    const { line, cells, padded, escaped } = row;
     this.shortLastLine = cells.length < this.all.length ? line : undefined;
     if (this.shortLastLine !== undefined) this.shortRows += 1;
     for (let index = 0; index < cells.length; index += 1) {
       const column = this.all[index];
-      const cell = cells[index]!;
-      if (column === undefined || cell === '' || cell === this.options.nullText) continue;
+      const cell = this.cellAt(row, index);
+      if (column === undefined) {
+        if (index === 0 && /^\s*\d+\s*$/.test(cell)) this.skipped.add('rowNumber', line, cell);
+        continue;
+      }
+      const { changes } = column;
+      if (padded?.[index] !== undefined && !column.keepsSpaces) changes.add('spaces', line, padded[index]);
+      if (escaped?.[index] !== undefined) changes.add('backslashes', line, escaped[index]);
+      if (cell === '' || cell === this.options.nullText) continue;
+      if (startsLikeJson(cell) && this.isEncoded(cell, column)) changes.add('json', line, cell);
       if (!column.isDeclared || column.type === 'N') column.statistics.add(line, cell);
     }
+  }
+
+  /** Whether a column of strings would decode the cell. */
+  private isEncoded(cell: string, { isDeclared, type }: Column): boolean {
+    if (cell.startsWith('"')) return this.layout.types === undefined && parseStringCell(cell) !== cell;
+    if (!TYPE_DESCRIPTOR.test(cell)) return false;
+    const json = parseJsonCell(cell);
+    return (isDeclared ? declaredValue(json, type) : typedValue(json)) !== undefined;
   }
 
   /** Sets the types and the file's decimal separator. @throws FileError if no separator is specified and the numbers are ambiguous */
@@ -124,6 +172,38 @@ export class Columns {
         reason: 'the last row has fewer cells than the header, so the file may be truncated',
       });
     return warnings;
+  }
+
+  /** Describes the names and cells that are not imported as they are written. Call `resolve` first. */
+  get changes(): ColumnWarning[] {
+    const { header, headerLine, types, isPadded } = this.layout;
+    const renamed = this.all.flatMap((column, index) => {
+      const written = types?.[index] === undefined ? header[index]! : header[index]!.replace(/ \(\w+\)\s*$/, '');
+      return column === undefined || column.name === written ? [] : [`'${written}' to ${column.name}`];
+    });
+    const changes = [
+      ...this.skipped.all,
+      ...this.all.flatMap((column) => (column === undefined ? [] : this.changesOf(column))),
+    ];
+    return [
+      ...(renamed.length === 0 ? [] : [{ line: headerLine, reason: `renamed ${excerpt(renamed.join(', '), 200)}` }]),
+      ...summarize(changes).map(
+        ({ kind, line, column, reason }): ColumnWarning =>
+          kind === 'spaces' && !isPadded ? { line, reason, column: column!, remedy: 'spaces' } : { line, reason },
+      ),
+    ];
+  }
+
+  private changesOf({ name, type, isDeclared, changes, statistics }: Column): Change[] {
+    const { all } = changes;
+    const { first, count } = statistics.pointed;
+    if (this.decimal === ',' && first !== undefined) all.push({ kind: 'number', column: name, ...first, count });
+    const hasStrings = type === 'S' || (!isDeclared && statistics.mismatches(statistics.type, true).count > 0);
+    return all.flatMap((change) => {
+      if (change.kind === 'number')
+        return type === 'N' ? [{ ...change, result: normalizeNumber(numberText(change.text)!, this.decimal) }] : [];
+      return hasStrings || (change.kind !== 'spaces' && !isDeclared) ? [change] : [];
+    });
   }
 
   /** Returns undefined for an empty cell and in a column without a name. @throws FileError */

@@ -1,5 +1,6 @@
 // Infers the type of a CSV column. Only the whole column shows whether 1,234 is a thousand, and whether 123 is an identifier like 00123.
 import { isBoolean, parseJsonCell, parseStringCell, typedValue } from './csv-cells.js';
+import type { ChangeTally } from './csv-changes.js';
 import {
   type DecimalSeparator,
   fitsNumberType,
@@ -53,9 +54,14 @@ export class ColumnStatistics {
   readonly separators = new Map<DecimalSeparator, Cell>();
   /** The first number whose value depends on the decimal separator. */
   firstAmbiguous: Cell | undefined;
+  /** Numbers such as 1.200, which change only if the decimal separator is a comma. */
+  readonly pointed = new Tally();
 
   /** @param candidates the decimal separators that are plausible in this column */
-  constructor(private readonly candidates: readonly DecimalSeparator[]) {}
+  constructor(
+    private readonly candidates: readonly DecimalSeparator[],
+    private readonly changes: ChangeTally,
+  ) {}
 
   add(line: number, cell: string): void {
     const { cells } = this;
@@ -83,6 +89,8 @@ export class ColumnStatistics {
     else if (separators.length === 0 && CODE_NUMBER.test(text)) this.codeNumbers += 1;
     else if (separators.length === 2 && this.firstAmbiguous === undefined && /[.,]/.test(text))
       this.firstAmbiguous = { line, text };
+    if (!isJsonNumber(cell.trim())) this.changes.add('number', line, cell);
+    else if (separators.length === 2 && text.includes('.')) this.pointed.add(line, cell);
     // Accounting formats do not count: a column of only (1) and (2) is not numeric.
     if (!cell.endsWith(')') && !cell.endsWith('-')) this.cells.N.add(line, cell);
     return true;

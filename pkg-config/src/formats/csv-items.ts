@@ -17,12 +17,19 @@ const RULE = /^(?::?-[-+]+:?)?$/;
 export class DataRowParser {
   private readonly parser: CsvParser;
 
-  constructor(private readonly layout: CsvLayout) {
+  /** @param onSkip receives the skipped rows that have content, except the header */
+  constructor(
+    private readonly layout: CsvLayout,
+    private readonly onSkip?: (row: Row) => void,
+  ) {
     this.parser = new CsvParser(layout);
   }
 
   *parse(chunk: string, isLast = false): Generator<Row> {
-    for (const row of this.parser.parse(chunk, isLast)) if (this.isData(row)) yield row;
+    for (const row of this.parser.parse(chunk, isLast)) {
+      if (this.isData(row)) yield row;
+      else if (row.line !== this.layout.headerLine && row.cells.some((cell) => cell.trim() !== '')) this.onSkip?.(row);
+    }
   }
 
   private isData({ line, cells }: Row): boolean {
@@ -65,12 +72,13 @@ export class CsvItemReader implements ItemReader {
     }
   }
 
-  private toItem({ line, cells }: Row): Item {
+  private toItem(row: Row): Item {
+    const { line, cells } = row;
     const { columns: names, types } = this.columns.layout;
     let item: Record<string, AttributeValue> = {};
     for (let index = 0; index < cells.length; index += 1) {
       const name = names[index];
-      const cell = cells[index]!;
+      const cell = this.columns.cellAt(row, index);
       if (name === undefined) {
         if (cell.trim() === '' || (index === 0 && names.length > 1 && ROW_NUMBER.test(cell))) continue;
         const cause =

@@ -16,6 +16,8 @@ export interface CsvLayout extends CsvDialect {
   readonly header: readonly string[];
   /** The line of the header row; 0 if there is none. */
   readonly headerLine: number;
+  /** Whether the header has spaces around its cells, as in a file with aligned columns. */
+  readonly isPadded?: boolean;
 }
 
 /** In order of preference. */
@@ -25,7 +27,7 @@ const DIALECTS = ['"', "'"].flatMap((quote) => [',', ';', '\t', '|'].map((delimi
 const SAMPLE_ROWS = 50;
 
 /** A header cell of AWS's older console, such as `id (S)`. */
-const TYPE_SUFFIX = new RegExp(` \\((${ATTRIBUTE_TYPES.join('|')})\\)$`);
+const TYPE_SUFFIX = new RegExp(` \\((${ATTRIBUTE_TYPES.join('|')})\\)\\s*$`);
 
 interface Sample {
   readonly dialect: CsvDialect;
@@ -96,8 +98,8 @@ function findHeader(samples: readonly Sample[], { keys, known = [] }: TableKeys)
   const candidates = samples
     .flatMap(({ dialect, rows }) => rows.map((row) => ({ dialect, ...row })))
     .sort((one, other) => one.line - other.line || Number(one.cells.length === 1) - Number(other.cells.length === 1));
-  for (const { dialect, line, cells } of candidates) {
-    const position = { ...dialect, header: cells, headerLine: line };
+  for (const { dialect, line, cells, padded } of candidates) {
+    const position = { ...dialect, header: cells, headerLine: line, isPadded: padded !== undefined };
     const columns = columnsOf(cells.map(parseStringCell));
     // Suffixes are types only if the key has one. Elsewhere, `Volume (L)` is a name with a unit.
     if (columns !== undefined) return { ...position, columns };

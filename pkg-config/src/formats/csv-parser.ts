@@ -7,14 +7,18 @@ export interface Row {
   /** The line in which the row starts. */
   readonly line: number;
   readonly cells: readonly string[];
+  /** By position, the text of the unquoted cells that were trimmed. */
+  readonly padded?: readonly string[] | undefined;
+  /** By position, the text of the quoted cells that had backslash escapes. */
+  readonly escaped?: readonly string[] | undefined;
 }
 
 export interface CsvDialect {
   readonly delimiter: string;
   readonly quote: string;
   /**
-   * Follow RFC 4180 and preserve every character of a cell. By default, the parser trims spaces around cells, accepts quotes that are escaped
-   * with a backslash, and normalises line breaks in cells.
+   * Follow RFC 4180 and preserve every character of a cell. By default, the parser trims unquoted cells, and accepts quotes that are escaped
+   * with a backslash.
    */
   readonly isStrict?: boolean;
 }
@@ -44,6 +48,8 @@ export class CsvParser {
   private retryAt = 0;
   /** The line breaks in the cells of the current row. */
   private breaks = 0;
+  private padded: string[] | undefined;
+  private escaped: string[] | undefined;
   /** Whether the current row ends inside quotes. */
   private isInQuotes = false;
   /** Whether the last quoted cell had a quote escaped with a backslash. */
@@ -71,7 +77,7 @@ export class CsvParser {
         throw recordTooLong(this.line, this.isInQuotes ? 'a quote in this row is not closed, or the row' : 'this row');
       if (end === undefined && isLast) throw new FileError(this.line, 'a quote in this row is not closed');
       if (end === undefined) break;
-      yield { line: this.line, cells };
+      yield { line: this.line, cells, padded: this.padded, escaped: this.escaped };
       this.line += 1 + this.breaks;
       offset = this.skipEmptyLines(end);
     }
@@ -101,6 +107,8 @@ export class CsvParser {
   private parseRow(start: number, cells: string[], isLast: boolean): number | undefined {
     const { text } = this;
     this.breaks = 0;
+    this.padded = undefined;
+    this.escaped = undefined;
     this.isInQuotes = false;
     for (let offset = start; ; ) {
       const end = this.parseCell(offset, cells, isLast);
@@ -132,6 +140,10 @@ export class CsvParser {
       const content = text.slice(first + 1, closing);
       const rest = text.slice(closing + 1, end);
       if ((isStrict ? rest : rest.trim()) === '') {
+        if (this.hasBackslashes) {
+          this.escaped ??= [];
+          this.escaped[cells.length] = content;
+        }
         cells.push(this.unescape(content));
         return end;
       }
@@ -143,7 +155,13 @@ export class CsvParser {
       this.forgetCellEnds();
     }
     const end = this.findCellEnd(first, isLast);
-    if (end !== undefined) cells.push(isStrict ? text.slice(first, end) : trimmed(text, first, end));
+    if (end === undefined) return undefined;
+    const cell = isStrict ? text.slice(first, end) : trimmed(text, first, end);
+    if (cell.length < end - start) {
+      this.padded ??= [];
+      this.padded[cells.length] = text.slice(start, end);
+    }
+    cells.push(cell);
     return end;
   }
 
@@ -173,7 +191,7 @@ export class CsvParser {
   }
 
   private unescape(content: string): string {
-    const { quote, isStrict } = this.dialect;
+    const { quote } = this.dialect;
     // No item needs this many, and replacing them would take seconds.
     if (content.length > 2 ** 20 && (countCharacter(content, '\r') > 2 ** 20 || countCharacter(content, quote) > 2 ** 22))
       throw new FileError(this.line, VALUE_TOO_LARGE);
@@ -181,9 +199,7 @@ export class CsvParser {
     // A backslash before any other character escapes nothing, and is part of the value.
     if (this.hasBackslashes) cell = cell.replace(quote === '"' ? /\\(["\\])|"(")/g : /\\(['\\])|'(')/g, '$1$2');
     else if (cell.includes(quote)) cell = cell.split(quote + quote).join(quote);
-    // A literal carriage return belongs to the file's line endings. The writer escapes one that belongs to the value.
-    if (!isStrict && cell.includes('\r')) cell = cell.replace(/\r\n?/g, '\n');
-    this.breaks += countNewlines(cell);
+    this.breaks += countNewlines(cell.includes('\r') ? cell.replace(/\r\n?/g, '\n') : cell);
     return cell;
   }
 }

@@ -35,7 +35,10 @@ export class StrictCsvReader {
       const attributes = header.flatMap((name, index) =>
         cells[index] ? [[name, { [this.types.get(name) ?? 'S']: cells[index] }] as const] : [],
       );
-      yield Object.fromEntries(attributes);
+      const item = Object.fromEntries(attributes);
+      const lost = attributes.find(([name, value]) => item[name] !== value);
+      if (lost !== undefined) throw new FileError(line, `${lost[0].slice(0, 60)} has values in two columns`);
+      yield item;
     }
   }
 }

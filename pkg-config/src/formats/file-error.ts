@@ -1,5 +1,5 @@
 /** The option of `readItems` that resolves an ambiguous file. */
-export type Remedy = 'columns' | 'decimal' | 'types' | 'nullText' | 'encoding';
+export type Remedy = 'columns' | 'decimal' | 'types' | 'nullText' | 'spaces' | 'encoding';
 
 /** Invalid input in a file. The message has the line (if there is one), the cause and, if known, the fix. */
 export class FileError extends Error {

@@ -64,7 +64,7 @@ async function createReader(open: () => AsyncIterable<string>, table: TableKeys,
     throw failure ?? error;
   }
   options.onLayout?.(columns.layout);
-  const parser = new DataRowParser(columns.layout);
+  const parser = new DataRowParser(columns.layout, (row) => columns.skip(row));
   await readAhead(open(), (chunk, isLast) => {
     for (const row of parser.parse(chunk, isLast)) columns.sample(row);
     return true;

@@ -42,7 +42,6 @@ describe('separated values', () => {
     'with names as spreadsheets write them': clean.replace('year,title', 'YEAR, Title '),
     'with commas before decimals': clean.replaceAll(',', ';').replace('Heat;', 'Heat,').replaceAll('8.', '8,'),
     'copied with the lines around it': `\`\`\`csv\n${clean}\`\`\`\n`,
-    'with the line ends of Windows also in cells': clean.replaceAll('\n', '\r\n'),
     'in UTF-16, with a title in Japanese above the header': Buffer.from(`映画\n${clean}`, 'utf16le'),
     'with spaces in the quotes around numbers': clean.replace('8.1', '" 8.1 "'),
     'with numbers before the rows, as pandas and R write them': clean

@@ -38,7 +38,7 @@ export interface Survey {
   /** A number that could be meant in two ways, in a sentence, where nothing in the file tells which one it is. */
   readonly doubt: string | undefined;
   /** What may be a mistake in it, in sentences. */
-  readonly notes: readonly string[];
+  readonly notes: (decimal: DecimalSeparator | undefined) => readonly string[];
   readonly encoding: string;
   readonly table: TableDescription;
   /** `decimal` is the sign before decimals, if somebody has said it. */
@@ -115,7 +115,7 @@ function countingSurvey(kind: string, createReader: () => ItemReader): Looking {
     },
     end: () => {
       count += [...reader.end()].length;
-      return { kind, count, doubt: undefined, notes: [], reader: createReader };
+      return { kind, count, doubt: undefined, notes: () => [], reader: createReader };
     },
   };
 }
@@ -133,7 +133,7 @@ function csvLayout(head: string, isComplete: boolean, table: TableKeys): CsvLayo
 
 function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
   const columns = new Columns(layout, types);
-  const rows = new DataRowParser(layout);
+  const rows = new DataRowParser(layout, (row) => columns.skip(row));
   let count = 0;
   const take = (text: string, isLast = false) => {
     for (const row of rows.parse(text, isLast)) {
@@ -149,8 +149,12 @@ function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
         columns.resolve(decimal);
         return new CsvItemReader(columns);
       };
-      const notes = columns.warnings.map(({ line, reason }) => visible(`Line ${line}: ${reason}.`));
-      return { kind: 'CSV', count, doubt: doubtIn(columns), notes, reader };
+      const doubt = doubtIn(columns);
+      const notes = (decimal: DecimalSeparator | undefined) => {
+        columns.resolve(decimal ?? (doubt === undefined ? undefined : '.'));
+        return [...columns.warnings, ...columns.changes].map(({ line, reason }) => visible(`Line ${line}: ${reason}.`));
+      };
+      return { kind: 'CSV', count, doubt, notes, reader };
     },
   };
 }
