@@ -216,10 +216,11 @@ describe('Snowglobe.lazy()', () => {
     await assert.rejects(put(db, 'a'), full.InternalServerError);
   });
 
-  test('flush() during close() resolves, as on a database from open()', async (t) => {
+  test('flush() and ready() reject once close() was called', async (t) => {
     const db = lazy(t, { storage: new MemoryStorage(), durability: 'relaxed' });
     await put(db, 'a');
-    await assert.doesNotReject(Promise.all([db.close(), db.flush()]));
+    await db.ready();
+    await Promise.all([db.close(), assert.rejects(db.flush(), full.DatabaseClosedError)]);
     await assert.rejects(db.ready(), full.DatabaseClosedError);
   });
 
