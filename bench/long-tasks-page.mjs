@@ -3,6 +3,8 @@
 import { paginateQuery, paginateScan, Snowglobe } from '/pkg/dist/entries/browser.js';
 
 const COUNT = 30_000;
+/** The requests of a loop. */
+const REQUESTS = 5_000;
 const BURST = 1_000;
 const TableName = 'Mail';
 const keySchema = (partitionKey) => [
@@ -60,7 +62,7 @@ const scanInParallel = (doc) =>
   Promise.all(range(30, (Segment) => doc.scan({ TableName, Segment: Segment % 3, TotalSegments: 3 })));
 
 async function inBursts(request) {
-  for (let from = 0; from < COUNT; from += BURST) await Promise.all(range(BURST, (at) => request(from + at)));
+  for (let from = 0; from < REQUESTS; from += BURST) await Promise.all(range(BURST, (at) => request(from + at)));
 }
 
 async function workload(name, work) {
@@ -81,7 +83,7 @@ export async function run(storage) {
     doc.batchWrite({ RequestItems: { [TableName]: range(25, (n) => ({ PutRequest: { Item: item(at * 25 + n) } })) } });
 
   await workload('Import in batches', async () => {
-    for (let at = 0; at < COUNT / 25; at++) await putBatch(at);
+    for (let at = 0; at < COUNT / 25; at += 10) await Promise.all(range(10, (n) => putBatch(at + n)));
   });
   await workload('Puts, 1,000 at once', () => inBursts(put));
   if (storage !== 'memory') {
@@ -92,7 +94,7 @@ export async function run(storage) {
     doc = db.documentClient();
   }
   await workload('Loop of relaxed puts', async () => {
-    for (let id = 0; id < COUNT; id++) await put(id);
+    for (let id = 0; id < REQUESTS; id++) await put(id);
   });
   await workload('Paginated scan, twice', async () => {
     await readPages(paginateScan({ client: doc }, fromSender), COUNT / 100);
@@ -101,7 +103,7 @@ export async function run(storage) {
   await workload('Paginated query', () => readPages(paginateQuery({ client: doc }, inFolder), COUNT / 3));
   await workload('30 pages at once', () => scanInParallel(doc));
   await workload('Loop of gets', async () => {
-    for (let id = 0; id < COUNT; id++) await get(id);
+    for (let id = 0; id < REQUESTS; id++) await get(id);
   });
   await workload('Gets, 1,000 at once', () => inBursts(get));
   await workload('Live scan with a filter', () => firstResult(doc, fromSender, COUNT / 100));
@@ -130,7 +132,7 @@ async function useInWorker(options) {
   const db = await Snowglobe.open(options);
   const doc = db.documentClient();
   await scanInParallel(doc);
-  await Promise.all(range(5 * BURST, (id) => doc.put({ TableName, Item: item(id) })));
+  await Promise.all(range(REQUESTS, (id) => doc.put({ TableName, Item: item(id) })));
   await firstResult(doc, inFolder, COUNT / 3);
 }
 
