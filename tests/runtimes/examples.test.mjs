@@ -12,6 +12,8 @@ import { AxeBuilder } from '@axe-core/playwright';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { openTable } from '../support/console-panel.mjs';
+import { startProxy } from '../support/console-proxy.mjs';
 import { packedProject } from '../support/packed.mjs';
 
 /** What running an example in the checkout leaves behind. */
@@ -47,6 +49,7 @@ describe('examples/cloudflare', () => {
     app = await cloudflareProject();
     await copyExample('cloudflare', app.project);
     const flags = ['--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0', '--var', 'KEEP_DONE_SECONDS:5'];
+    flags.push('--var', 'ADMIN_SECRET:local');
     server = await serve('npm', ['run', 'dev', '--', ...flags], app.project, app.environment);
     browser = await launchChromium();
     // TTL alarms can be 30 seconds apart.
@@ -99,6 +102,18 @@ describe('examples/cloudflare', () => {
     await second.reload();
     await shows(second, 'activity', [`Deleted ${markup}`, `Added ${markup}`, 'Added Buy figs']);
     assert.deepEqual((await new AxeBuilder({ page: second }).analyze()).violations, []);
+  });
+
+  test('the console shows a board through its endpoint, which requires the key', async (t) => {
+    const page = await open();
+    await add(page, 'Inspect figs');
+    const endpoint = `${server.origin.replace('127.0.0.1', 'localhost')}/admin/${page.url().split('#')[1]}`;
+    await page.goto((await startProxy(t, endpoint, ['--access-key', 'admin:local'])).url);
+    await openTable(page, 'Tasks');
+    await page.getByRole('grid').getByText('Inspect figs').waitFor();
+    await page.getByRole('link', { name: 'Health' }).waitFor();
+    await page.goto((await startProxy(t, endpoint, ['--access-key', 'admin:wrong'])).url);
+    await page.getByText('The endpoint rejected the credentials').waitFor();
   });
 
   test('TTL deletes a completed task, and the stream handler reports it', async () => {

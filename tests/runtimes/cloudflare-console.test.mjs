@@ -1,0 +1,68 @@
+// `snowglobe console` on a Durable Object in workerd, through the signed endpoint of docs/cloudflare.md.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'snowglobe/cloudflare/client';
+import { launchChromium } from '../support/chromium.mjs';
+import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { openTable, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
+import { startProxy } from '../support/console-proxy.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
+
+let app;
+let browser;
+let modules;
+before(async () => {
+  [app, browser] = await Promise.all([cloudflareProject(), launchChromium()]);
+  browser.context.setDefaultTimeout(Number(process.env.T ?? 120_000));
+  const guide = await readFile(new URL('../../docs/cloudflare.md', import.meta.url), 'utf8');
+  await app.write({
+    ...Object.fromEntries([...guide.matchAll(/^```ts (\S+)\n([\s\S]*?)^```$/gm)].map((block) => block.slice(1))),
+    'both.js': `
+      import { Shop } from './src/endpoint';
+      export { default, Shop as Single } from './src/endpoint';
+      export class Spread extends Shop { static spread = { binding: 'SHOP', splitBytes: 8_000 } }`,
+  });
+  modules = await bundleWorker(join(app.project, 'both.js'), app.project);
+});
+after(() => Promise.all([browser?.close(), app?.remove()]));
+
+for (const className of ['Single', 'Spread']) {
+  test(`shows the items and health of a ${className.toLowerCase()} database`, { timeout: 300_000 }, async (t) => {
+    const durableObjects = { SHOP: { className, useSQLite: true } };
+    const worker = new Miniflare({
+      modules,
+      durableObjects,
+      bindings: { KEY_acme: 'secret' },
+      compatibilityDate: '2026-04-26',
+      cf: false,
+    });
+    t.after(() => worker.dispose());
+    const db = connect(await worker.getDurableObjectNamespace('SHOP'), 'acme');
+    const orders = Array.from({ length: 20 }, (_, n) => ({ id: `${n}`, customer: `Ada ${n}`, note: 'x'.repeat(300) }));
+    await db.documentClient().batchWrite({ RequestItems: { Orders: orders.map((Item) => ({ PutRequest: { Item } })) } });
+    while (className === 'Spread' && (await db.status()).shards.length < 2) await sleep(100, undefined, { signal: t.signal });
+
+    const proxy = await startProxy(t, `${(await worker.ready).origin}/acme`, ['--access-key', 'admin:secret']);
+    const page = await browser.context.newPage();
+    t.after(() => page.close());
+    const errors = [];
+    page.on('pageerror', (error) => errors.push(error.stack));
+    await page.goto(proxy.url);
+    await openTable(page, 'Orders');
+    await page.locator('[role=grid][aria-rowcount="21"]').waitFor();
+    await saveScreenshots(page, `proxy-${className}-items`);
+
+    page.on('response', (response) => response.status() >= 400 && errors.push(response.request().headers()['x-amz-target']));
+    const views = await visitAllViews(page, 'Orders');
+    const optional = views.filter((name) => /region|metrics|requests|buckets|stream|backups|health/.test(name));
+    assert.deepEqual(optional.sort(), [...(className === 'Single' ? ['backups'] : []), 'health', 'stream']);
+    await page.getByRole('link', { name: 'Health' }).click();
+    await page.getByRole('main').getByText('acme').first().waitFor();
+    await saveScreenshots(page, `proxy-${className}-health`);
+    assert.deepEqual(errors, []);
+  });
+}
