@@ -90,7 +90,7 @@ describe('the panel and its application', () => {
   const errors = [];
   before(async () => {
     browser = await launchChromium({ viewport: { width: 1280, height: 860 } });
-    browser.context.setDefaultTimeout(Number(process.env.T ?? 120_000));
+    browser.context.setDefaultTimeout(120_000);
   });
   after(async () => {
     await browser?.close();

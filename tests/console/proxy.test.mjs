@@ -16,7 +16,7 @@ let browser;
 const errors = [];
 before(async () => {
   browser = await launchChromium({ viewport: { width: 1280, height: 720 } });
-  browser.context.setDefaultTimeout(Number(process.env.T ?? 120_000));
+  browser.context.setDefaultTimeout(120_000);
   browser.context.on('weberror', (event) => errors.push(event.error().stack));
   await browser.context.clock.install();
 });
@@ -30,10 +30,12 @@ async function start(t, ...args) {
   const db = await Snowglobe.open({ storage: 'memory', template: NOTES, credentials: { admin: 'secret' } });
   const doc = db.documentClient();
   await doc.put({ TableName: 'Note', Item: { id: 'a', text: 'first' } });
-  const endpoint = { isDown: false, received: [] };
+  const endpoint = { isDown: false, hasOnlyStatus: false, received: [] };
   const server = createServer(async (request, response) => {
     const { method, url: path, headers } = request;
     const operation = headers['x-amz-target']?.split('.')[1];
+    if (endpoint.hasOnlyStatus && path.endsWith('/status')) return response.end(JSON.stringify(await db.status()));
+    if (endpoint.hasOnlyStatus) return response.writeHead(503).end('{"__type":"service#ServiceUnavailable"}');
     if (endpoint.isDown) return response.destroy();
     if (operation) endpoint.received.push(operation);
     if (!OPERATIONS.includes(operation)) return response.writeHead(400).end('{"__type":"service#UnknownOperationException"}');
@@ -107,4 +109,13 @@ test('explains an unreachable endpoint and rejected credentials, and never asks 
   await page.getByRole('main').getByRole('button', { name: 'Retry' }).click();
   await reports(page, 'The endpoint rejected the credentials');
   assert.equal(await page.locator('main input').count(), 0);
+});
+
+test('offers the Health view of a database that rejects all requests', async (t) => {
+  const { page, proxy, endpoint } = await start(t, ...KEY);
+  endpoint.hasOnlyStatus = true;
+  await page.goto(proxy.url);
+  await page.getByRole('main').getByText('ServiceUnavailable').waitFor();
+  await page.locator('.side').getByRole('link', { name: 'Health' }).click();
+  await page.getByRole('heading', { name: 'Health', exact: true }).waitFor();
 });

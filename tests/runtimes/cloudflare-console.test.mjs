@@ -17,7 +17,7 @@ let browser;
 let modules;
 before(async () => {
   [app, browser] = await Promise.all([cloudflareProject(), launchChromium()]);
-  browser.context.setDefaultTimeout(Number(process.env.T ?? 120_000));
+  browser.context.setDefaultTimeout(120_000);
   const guide = await readFile(new URL('../../docs/cloudflare.md', import.meta.url), 'utf8');
   await app.write({
     ...Object.fromEntries([...guide.matchAll(/^```ts (\S+)\n([\s\S]*?)^```$/gm)].map((block) => block.slice(1))),

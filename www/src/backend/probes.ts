@@ -6,8 +6,24 @@ const MISSING_TABLE = 'snowglobe-console-probe.missing';
 /** Errors that only a known operation returns. */
 const KNOWN = ['ResourceNotFoundException', 'ThrottlingException', 'LimitExceededException'];
 
-/** @throws the error of ListTables, without which the console can show nothing */
+/** @throws the error of ListTables, unless the target reports its health */
 export async function probeFeatures(target: Pick<Backend, 'call' | 'status'>): Promise<Features> {
+  const reporting = target.status().then(
+    ({ shards }) => shards,
+    () => undefined,
+  );
+  const found = await probeOperations(target).catch(async (error: unknown) => {
+    if ((await reporting) === undefined) throw error;
+    // A Snowglobe database in an outage, which the Health view explains.
+    return { streams: true, backups: true, partiql: true, vectorIndexes: true, ttl: true, tags: true };
+  });
+  const shards = await reporting;
+  // A spread database without an archive lists backups, but cannot create any.
+  const needsArchive = shards !== undefined && shards.length > 1 && !shards.some(({ archive }) => archive);
+  return { ...NO_FEATURES, ...found, status: shards !== undefined, backups: found.backups && !needsArchive };
+}
+
+async function probeOperations(target: Pick<Backend, 'call'>) {
   const supports = (operation: string, input: Document, ...accepted: string[]) =>
     target.call(operation, input).then(
       () => true,
@@ -21,8 +37,7 @@ export async function probeFeatures(target: Pick<Backend, 'call' | 'status'>): P
   const search = { TableName: MISSING_TABLE, IndexName: 'missing', SearchVector: [{ N: '1' }], TopK: 1 };
   // A policy that denies an operation on one table may allow it on others.
   const denied = 'AccessDeniedException';
-  const [status, streams, backups, partiql, vectorIndexes, ttl, tags] = await Promise.all([
-    target.status().catch(() => undefined),
+  const [streams, backups, partiql, vectorIndexes, ttl, tags] = await Promise.all([
     supports('ListStreams', { Limit: 1 }),
     supports('ListBackups', { Limit: 1 }),
     supports('ExecuteStatement', { Statement: `SELECT * FROM "${MISSING_TABLE}"` }, denied),
@@ -30,17 +45,5 @@ export async function probeFeatures(target: Pick<Backend, 'call' | 'status'>): P
     supports('DescribeTimeToLive', { TableName }, denied),
     described === undefined || supports('ListTagsOfResource', { ResourceArn }, denied),
   ]);
-  const shards = status?.shards;
-  // A spread database without an archive lists backups, but cannot create any.
-  const needsArchive = shards !== undefined && shards.length > 1 && !shards.some(({ archive }) => archive);
-  return {
-    ...NO_FEATURES,
-    status: shards !== undefined,
-    streams,
-    backups: backups && !needsArchive,
-    partiql,
-    vectorIndexes,
-    ttl,
-    tags,
-  };
+  return { streams, backups, partiql, vectorIndexes, ttl, tags };
 }

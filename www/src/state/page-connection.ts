@@ -31,8 +31,10 @@ export async function attach(source: unknown): Promise<void> {
     stopPolling = repeatWhileVisible(POLL_MS, () => poll(opened));
   } catch (error) {
     if (own !== generation) return;
-    if (isClosed(error)) reportClosed();
-    else failure.value = { title: 'The database could not be opened', cause: sentenceOf(error), retry: () => attach(source) };
+    if (isClosed(error)) return reportClosed();
+    // A rejected promise stays rejected.
+    const retry = 'then' in Object(source) ? {} : { retry: () => attach(source) };
+    failure.value = { title: 'The database could not be opened', cause: sentenceOf(error), ...retry };
   }
 }
 
