@@ -66,7 +66,8 @@ async function failThenCrash(world, first) {
     await work(world, instance, true, failing);
     const last = hold(world, instance, ['root', 'root', 'segment', 'cleanup', 'any']);
     failing.release(true);
-    await Promise.race([last.reached, host.sleep(50).then(() => world.flush(instance))]);
+    // The timer may outlast this step.
+    await Promise.race([last.reached, host.sleep(50).then(() => instance?.isClosing === false && world.flush(instance))]);
     await Promise.race([work(world, instance, world.chance(0.5)), host.sleep(200)]);
     world.crash(instance);
     // The model learns of the last responses before the next process opens.
