@@ -154,6 +154,15 @@ test('it has a bounded copy of the names, values and parameters, also of invalid
     ':long': `{"S":"${'x'.repeat(1_018)}…`,
     ':bad': '{"NULL":false}',
   });
+  const S = 'é'.repeat(150_000);
+  assert.deepEqual(
+    await scan({ ExpressionAttributeValues: { ':s': { S }, ':l': { L: [{ S }] }, ':m': { M: { a: { S } } } } }),
+    {
+      ':s': `{"S":"${'é'.repeat(509)}…`,
+      ':l': '{"L":[…',
+      ':m': '{"M":{…',
+    },
+  );
   const Parameters = Array.from({ length: 150 }, (_, n) => ({ N: String(n) }));
   const parameters = await placeholdersOf(db.executeStatement({ ...select('WHERE sk = ?'), Parameters }));
   assert.deepEqual([parameters['?1'], Object.keys(parameters).length], ['{"N":"0"}', 100]);
