@@ -171,6 +171,12 @@ fn random_faults_break_no_invariant() {
 }
 
 #[test]
+fn undoing_an_undetectable_restore_after_a_commit_is_a_rollback() {
+    let coverage = check_all([scenario(8745)].into_iter());
+    assert!(coverage.count("second rollback") > 0, "the seed must reach this case");
+}
+
+#[test]
 fn repeating_every_message_breaks_no_invariant() {
     check_all(seeds(0..12).map(|seed| scenario(REPETITION_SEEDS + seed)));
 }

@@ -69,7 +69,8 @@ pub async fn verify(client: &mut Client<'_, '_>) -> Checked {
     Ok(())
 }
 
-/// After one shard is restored, a read returns the current item or names that shard. Undoing the restore repairs the database.
+/// After one shard is restored, a read returns the current item or names that shard. Undoing the restore repairs the database,
+/// unless that is a second rollback.
 pub async fn check_rollback(mut client: Client<'_, '_>) -> Checked {
     let read_all = async |client: &mut Client<'_, '_>| {
         let mut responses = Vec::new();
@@ -80,12 +81,14 @@ pub async fn check_rollback(mut client: Client<'_, '_>) -> Checked {
         Checked::Ok(responses)
     };
     let expected = read_all(&mut client).await?;
+    let before = client.world.host.borrow().bookmarked_revisions();
     let Some(shard) = client.world.host.borrow_mut().restore_bookmark() else {
         return Ok(());
     };
-    for (found, expected) in read_all(&mut client).await?.iter().zip(&expected) {
-        let message = found.as_ref().err().map(ToString::to_string).unwrap_or_default();
-        if message.contains(&format!("Shard {shard} ")) && message.contains("rolled back") {
+    let names_shard = |message: String| message.contains(&format!("Shard {shard} ")) && message.contains("rolled back");
+    let restored = read_all(&mut client).await?;
+    for (found, expected) in restored.iter().zip(&expected) {
+        if found.as_ref().is_err_and(|error| names_shard(error.to_string())) {
             client.hit("rollback detected");
         } else {
             ensure!(
@@ -96,14 +99,36 @@ pub async fn check_rollback(mut client: Client<'_, '_>) -> Checked {
         }
     }
     client.sleep(Span::from_ms(DELAY_MS_MAX)).await;
+    let after = client.world.host.borrow().bookmarked_revisions();
+    // No shard had seen a lost revision, so none could detect the restore. One has since seen a revision that undoing it loses.
+    let is_second_rollback = restored == expected
+        && (before.zip(after))
+            .is_some_and(|(before, after)| before.seen <= after.loaded && after.seen > before.current);
     client.world.host.borrow_mut().restore_bookmark();
     let found = read_all(&mut client).await?;
-    ensure!(
-        found == expected,
-        "undoing a restore does not help",
-        "shard {shard}: {found:?}"
-    );
-    verify(&mut client).await
+    for (found, expected) in found.iter().zip(&expected) {
+        ensure!(
+            found == expected
+                || is_second_rollback && found.as_ref().is_err_and(|error| names_shard(error.to_string())),
+            "undoing a restore does not help",
+            "shard {shard}, {before:?}, then {after:?}: {found:?}"
+        );
+    }
+    if !is_second_rollback {
+        return verify(&mut client).await;
+    }
+    let reply = client.call(Call::Verify, || "Verify".to_owned()).await?;
+    let bytes = reply.map_err(|error| finding!("a request fails", "Verify: {error}"))?;
+    let findings: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+    for problem in list(&findings["problems"]) {
+        ensure!(
+            names_shard(problem.to_string()),
+            "a verification reports a problem",
+            "{findings}"
+        );
+        client.hit("second rollback");
+    }
+    Ok(())
 }
 
 /// The shards are idle, cover all hashes and have one catalog, and no other object has storage.

@@ -15,6 +15,7 @@ use crate::sim::database::storage::{Recording, Storage};
 use crate::store::records::{self, Record, RecordWriter};
 use crate::store::value::Encoding;
 use crate::time::{Span, Time};
+use serde::de::DeserializeOwned;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -88,18 +89,33 @@ pub fn parse_hash(text: &str) -> Option<u64> {
 type AppliedChanges = BTreeMap<Vec<u8>, u64>;
 
 fn applied_changes(shard: &Shard) -> AppliedChanges {
-    let (mut out, mut numbers) = (RecordWriter::new(), AppliedChanges::new());
+    state_entries(shard, b"s")
+}
+
+/// The entries of a shard's stored state whose keys start with `prefix`.
+fn state_entries<T: DeserializeOwned + Default>(shard: &Shard, prefix: &[u8]) -> BTreeMap<Vec<u8>, T> {
+    let (mut out, mut entries) = (RecordWriter::new(), BTreeMap::new());
     shard.state().write_all(&mut out);
     let read = records::read(&out.into_bytes(), Encoding::Tagged, &mut |record| {
         if let Record::ShardState(key, value) = record
-            && key.starts_with(b"s")
+            && key.starts_with(prefix)
         {
-            numbers.insert(key, postcard::from_bytes(&value).unwrap_or(0));
+            entries.insert(key, postcard::from_bytes(&value).unwrap_or_default());
         }
         Ok(())
     });
     assert!(read.is_ok(), "the records of a shard's state can be read");
-    numbers
+    entries
+}
+
+/// What the loaded shards know of one shard's revisions.
+#[derive(Clone, Copy, Debug)]
+pub struct Revisions {
+    pub current: u64,
+    /// Its revision at the last load after which it changed.
+    pub loaded: u64,
+    /// The highest that another shard has seen.
+    pub seen: u64,
 }
 
 pub struct Host<'a> {
@@ -186,6 +202,22 @@ impl<'a> Host<'a> {
         self.network.log(|| format!("shard {number} is restored"));
         self.unload(number, false);
         Some(number)
+    }
+
+    /// `None` unless the shard of the bookmark is loaded.
+    pub fn bookmarked_revisions(&self) -> Option<Revisions> {
+        let (number, _) = self.bookmark.as_ref()?;
+        let shard = self.objects.get(number)?.shard()?;
+        let gaps: Vec<(u64, u64)> = state_entries(shard, b"g").into_values().next()?;
+        let key = [&b"w"[..], &u64::from(*number).to_be_bytes()].concat();
+        let others = self.objects.iter().filter(|(other, _)| *other != number);
+        let others = others.filter_map(|(_, object)| object.shard());
+        let seen = others.flat_map(|other| state_entries::<u64>(other, &key).into_values());
+        Some(Revisions {
+            current: state_entries(shard, b"e").into_values().next()?,
+            loaded: gaps.first()?.0,
+            seen: seen.max().unwrap_or(0),
+        })
     }
 
     /// Processes events until a client has a response.
