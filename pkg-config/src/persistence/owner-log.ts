@@ -38,6 +38,7 @@ export class OwnerLog implements CommitLog {
   observer: LogObserver | undefined;
   readonly #journal: Journal;
   readonly #reserve: Reserve;
+  #hasFailedRelease = false;
   /** The keys to delete, last first. */
   #garbage: string[] = [];
   /** Whether the storage may hold values of formats 2 to 9. */
@@ -91,9 +92,20 @@ export class OwnerLog implements CommitLog {
   }
 
   reserve(bytes: number): Promise<number> {
-    const resized = Promise.resolve(this.fencing.isNeeded && this.fencing.verify()).then(() => this.#reserve.resize(bytes));
-    this.whenReserved = Promise.allSettled([resized]);
+    this.#hasFailedRelease = false;
+    const resized = Promise.resolve(this.whenReserved)
+      .then(() => (this.fencing.isNeeded ? this.fencing.verify() : undefined))
+      .then(() => this.#reserve.resize(bytes));
+    const settled = resized.catch(() => {
+      this.#hasFailedRelease = bytes === 0 && this.whenReserved === settled;
+    });
+    this.whenReserved = settled;
     return resized;
+  }
+
+  /** The engine releases the reserve only once for each reclamation, and no checkpoint fits until that has succeeded. */
+  #retryRelease(): Promise<unknown> {
+    return Promise.allSettled([this.reserve(0)]);
   }
 
   listLeftovers({ checkpoint }: ActionOf<'listLeftovers'>): Promise<ListedSegment[]> {
@@ -101,6 +113,7 @@ export class OwnerLog implements CommitLog {
   }
 
   async writeSegment(location: Location, value: Uint8Array): Promise<void> {
+    if (this.#hasFailedRelease) await this.#retryRelease();
     const write = (): Promise<void> => this.segments.write(location, value);
     // Discards a custom adapter's return value, which the driver would interpret as an outcome.
     await (this.segments.keys(location).length > 1 ? this.#batches.run(write) : write());
@@ -108,6 +121,7 @@ export class OwnerLog implements CommitLog {
 
   async commitRoot(root: ActionOf<'commitRoot'>): Promise<void> {
     const { generation, batch, value } = root;
+    if (this.#hasFailedRelease) await this.#retryRelease();
     if (!isCore && root.commits) this.observer?.beforeWrite(batch);
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
     this.#roots.add(key);

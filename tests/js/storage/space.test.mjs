@@ -287,3 +287,19 @@ test('the reserve follows the size of the database', async (t) => {
   await db.close();
   assert.ok(storage.bytes() < 2_000, `${[...storage.entries.keys()]}`);
 });
+
+test('a release of the reserve that an outage interrupts is repeated', async (t) => {
+  const storage = new QuotaStorage();
+  const { db, create, put, remove, ids } = await openOn(t, storage);
+  await create('Things');
+  for (const id of range(40)) await put('Things', id);
+  await db.compact();
+  storage.quota = storage.bytes();
+  const outage = t.mock.method(storage, 'delete', () => Promise.reject(new Error('offline')));
+  await assert.rejects(remove('Things', 0));
+  outage.mock.restore();
+  await db.flush();
+  for (const id of range(20)) await remove('Things', id);
+  await put('Things', 40);
+  assert.deepEqual(await ids('Things'), range(21, 20));
+});
