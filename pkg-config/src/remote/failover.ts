@@ -112,9 +112,13 @@ class FencedPersistence implements SessionPersistence {
     const loss = await this.save().then(
       () => undefined,
       (cause) => {
-        if (this.#acknowledgedAt === undefined || !this.local.ownership.storedNothingAfter(this.#acknowledgedAt))
-          return undefined;
-        return new StorageError('taken', `${TAKEN} before the last writes with durability 'relaxed' were stored`, { cause });
+        const { ownership } = this.local;
+        if (this.#acknowledgedAt === undefined) return undefined;
+        const lost = "before the last writes with durability 'relaxed' were stored";
+        if (ownership.isUnfenced) return new StorageError('failed', `The storage was closed ${lost}`, { cause });
+        return ownership.storedNothingAfter(this.#acknowledgedAt)
+          ? new StorageError('taken', `${TAKEN} ${lost}`, { cause })
+          : undefined;
       },
     );
     await this.abandon(new StorageError('taken', TAKEN));

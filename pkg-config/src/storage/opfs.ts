@@ -37,6 +37,7 @@ export class OpfsStorage implements StorageAdapter {
   /** The handle excludes other owners, so there is nothing to confirm. */
   readonly ownership = {
     onLost: (): void => {},
+    isUnfenced: true,
     writes: 0,
     storedNothingAfter: (count: number): boolean => this.ownership.writes <= count,
     whenConfirmed: (): undefined => undefined,

@@ -4,6 +4,8 @@
 export interface Ownership {
   /** Called as soon as a transaction finds that there is a later owner. */
   onLost: () => void;
+  /** Set if there is no fence. A failed write then has an unknown outcome, and counts as lost. */
+  readonly isUnfenced?: boolean;
   /** Counts the writes that were started. */
   readonly writes: number;
   /** Whether it is certain that no write after the first `count` has stored a value. */

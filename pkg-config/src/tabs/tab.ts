@@ -552,11 +552,18 @@ export class Tab {
   /** Leaves the storage to the other tabs, which could not take it from a frozen worker. */
   async #freeze(): Promise<void> {
     this.#frozenHeartbeats = 0;
+    this.#scheduleHeartbeat();
     this.#isHidden = true;
     this.#lockRequest.abort();
     this.#dropFollowers();
     const term = this.#term;
     for (let turn = 0; turn < DRAIN_TURNS_MAX && this.backend.session?.hasWaitingRequests; turn += 1) await delay(0);
+    try {
+      if (this.#options['durability'] === 'relaxed') await this.backend.local?.persistence.save();
+    } catch {
+      // Only this engine has the last acknowledged writes.
+      return this.#thaw();
+    }
     if (term !== undefined) await this.#resign(term);
   }
 

@@ -536,6 +536,30 @@ describe('on OPFS', () => {
     assert.deepEqual([events, await browser.until(open(browser.tab('last'), OPFS).then(read))], [[null, null], 1]);
   });
 
+  test('a handle that the browser closes is reopened, and lost relaxed writes are reported', async () => {
+    const { browser, pages } = await openAll(1, 1, { ...OPFS, durability: 'relaxed' });
+    const [{ tab, db, add }] = pages;
+    db.on('storage', () => {});
+    await browser.pass(1_000);
+    await browser.until(add('n'));
+    browser.files.get('shop').handle.close();
+    await browser.pass(1_000);
+    await assert.rejects(browser.until(tab.run(() => db.flush())), { reason: 'failed', message: /'relaxed'/ });
+    assert.equal(await browser.until(add('n')), 1);
+  });
+
+  test('a leader that cannot store its relaxed writes keeps them through a freeze', async () => {
+    const { browser, pages } = await openAll(1, 1, { ...OPFS, durability: 'relaxed' });
+    const [{ tab, db, add }] = pages;
+    db.on('storage', () => {});
+    await browser.until(add('n'));
+    browser.isStorageDown = () => true;
+    tab.run(() => db.opened.setFrozen(true));
+    await browser.pass(1_000);
+    browser.isStorageDown = () => false;
+    assert.equal(await browser.until(add('n')), 2);
+  });
+
   test('a deletion is committed before any handler runs', async () => {
     const { browser, pages } = await openAll(1, 2, OPFS);
     for (const { db } of pages) db.on('versionchange', () => pages.map(({ tab }) => tab.kill()));

@@ -29,16 +29,18 @@ export default class Opfs extends Tabs {
   }
 
   loseConnection(tab) {
-    if (this.stored?.owner !== tab) return;
+    // Relaxed writes would be lost, which the model expects only at the end of an instance.
+    if (this.stored?.owner !== tab || this.world.has.relaxed) return;
     this.world.disturb();
     this.stored.handle.close();
   }
 
   async pauseTab(instance, how) {
     const [{ world }, tab] = [this, this.tabOf(instance)];
-    if (world.chance(0.7)) {
+    // A blocked worker gets no notice. That of a cached page may come too late.
+    if (world.chance(0.7) || how === 'hide') {
       tab.run(() => this.withDatabase(instance, (db) => db.opened.setFrozen(true)));
-      await host.sleep(world.random.pick([5, 150, 150]));
+      await host.sleep(world.random.pick([0, 150, 150]));
     }
     await super.pauseTab(instance, how);
     // Requests may fail only if it has kept the file for long.
