@@ -37,6 +37,7 @@ async function readFile(content, decimal, into = table) {
     faults: entries.flatMap(({ line, fault }) => (fault === undefined ? [] : [`${line}: ${fault}`])),
     doubt: survey.doubt,
     notes: survey.notes,
+    changes: survey.changes,
     kind: survey.kind,
   };
 }
@@ -237,6 +238,14 @@ test('a text among numbers leaves them numbers, and is told of', async () => {
     assert.match(notes.join(), /^Line 3: total is 'n\/a', a string in a column of numbers(, the first of 3)?\.$/);
   }
   assert.deepEqual((await readFile('year,title,total\n1,a,5\n2,b,null\n')).notes, []);
+});
+
+test('changed cells are reported for the chosen decimal separator', async () => {
+  const { changes } = await readFile('year;title;total\n1;a ;1,250\n');
+  assert.deepEqual(changes(','), [
+    "Line 2: removed the spaces around 'a ' in title.",
+    "Line 2: converted the number format of '1,250' (to 1.250) in total.",
+  ]);
 });
 
 test('codes keep their zeros, and texts stay texts', async () => {

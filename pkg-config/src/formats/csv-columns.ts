@@ -129,8 +129,8 @@ export class Columns {
         continue;
       }
       const { changes } = column;
-      if (padded?.[index] !== undefined && !column.keepsSpaces) changes.add('spaces', line, padded[index]);
-      if (escaped?.[index] !== undefined) changes.add('backslashes', line, escaped[index]);
+      if (padded?.[index] !== undefined && !column.keepsSpaces) changes.add('spaces', line, padded[index]!);
+      if (escaped?.[index] !== undefined) changes.add('backslashes', line, escaped[index]!);
       if (cell === '' || cell === this.options.nullText) continue;
       if (startsLikeJson(cell) && this.isEncoded(cell, column)) changes.add('json', line, cell);
       if (!column.isDeclared || column.type === 'N') column.statistics.add(line, cell);

@@ -40,6 +40,6 @@ export async function lookAt(
     entries.push(...part.entries.slice(0, CHECKED - entries.length));
     if (entries.length === CHECKED) break;
   }
-  const notes = [...survey.notes(decimal), ...differing(entries, items)];
+  const notes = [...survey.notes, ...survey.changes(decimal), ...differing(entries, items)];
   return { survey, decimal, entries, fates: await fatesOf(table, entries), notes };
 }

@@ -38,7 +38,9 @@ export interface Survey {
   /** A number that could be meant in two ways, in a sentence, where nothing in the file tells which one it is. */
   readonly doubt: string | undefined;
   /** What may be a mistake in it, in sentences. */
-  readonly notes: (decimal: DecimalSeparator | undefined) => readonly string[];
+  readonly notes: readonly string[];
+  /** The cells that are not imported as they are written. */
+  readonly changes: (decimal: DecimalSeparator | undefined) => readonly string[];
   readonly encoding: string;
   readonly table: TableDescription;
   /** `decimal` is the sign before decimals, if somebody has said it. */
@@ -115,7 +117,7 @@ function countingSurvey(kind: string, createReader: () => ItemReader): Looking {
     },
     end: () => {
       count += [...reader.end()].length;
-      return { kind, count, doubt: undefined, notes: () => [], reader: createReader };
+      return { kind, count, doubt: undefined, notes: [], changes: () => [], reader: createReader };
     },
   };
 }
@@ -150,11 +152,12 @@ function csvSurvey({ types }: TableKeys, layout: CsvLayout): Looking {
         return new CsvItemReader(columns);
       };
       const doubt = doubtIn(columns);
-      const notes = (decimal: DecimalSeparator | undefined) => {
+      const format = (warnings: Columns['warnings']) => warnings.map(({ line, reason }) => visible(`Line ${line}: ${reason}.`));
+      const changes = (decimal: DecimalSeparator | undefined) => {
         columns.resolve(decimal ?? (doubt === undefined ? undefined : '.'));
-        return [...columns.warnings, ...columns.changes].map(({ line, reason }) => visible(`Line ${line}: ${reason}.`));
+        return format(columns.changes);
       };
-      return { kind: 'CSV', count, doubt, notes, reader };
+      return { kind: 'CSV', count, doubt, notes: format(columns.warnings), changes, reader };
     },
   };
 }
