@@ -184,6 +184,13 @@ describe('the guides for browsers', () => {
     }
 
     if (browser.name !== 'Chromium') return;
+    browser.test('a worker in Vite 7, with the documented setting', async (t) => {
+      await project.write({ 'opfs/es.config.js': "export default { worker: { format: 'es' } };" });
+      await project.run('node_modules/vite-7/bin/vite.js', ['build', '-c', 'es.config.js', '--outDir', '../es'], {}, 'opfs');
+      const { address } = await serveSite(t, {}, inProject('es'));
+      await shareBetweenTabs(browser, `${address}/index.html`, APPS.opfs);
+      assert.doesNotMatch((await readdir(inProject('es/assets'))).join(), /console|embedded/);
+    });
     for (const name of ['kit', 'kitWorker']) {
       browser.test(`${APPS[name].title}: hot reloads of db.js leave one client`, async (t) => {
         const tab = await develop(t, name);
