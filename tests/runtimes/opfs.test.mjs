@@ -1,6 +1,7 @@
 // `storage: 'opfs'` through the life cycle of pages and workers. WebKitGTK has no OPFS, so it tests only the error.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { Tab } from '../support/browsers/tab.mjs';
@@ -90,6 +91,24 @@ inEachBrowser('OPFS', (browser) => {
   });
 
   if (browser.name === 'WebKit') return;
+
+  browser.test('a released file with an instance key opens, and fails over', async (t) => {
+    const site = await siteOf(t);
+    const [owner, follower] = [await browser.open(site), await browser.open(site)];
+    const released = readFileSync(new URL('../released/opfs-instance.bin', import.meta.url));
+    assert.ok(released.includes('\0instance'));
+    const install = async (bytes) => {
+      const folder = await (await navigator.storage.getDirectory()).getDirectoryHandle('snowglobe', { create: true });
+      const handle = await (await folder.getFileHandle('snowglobe', { create: true })).createSyncAccessHandle();
+      handle.write(Uint8Array.from(bytes, (character) => character.charCodeAt(0)));
+      handle.close();
+    };
+    await inWorker(owner, install, released.toString('latin1'));
+    for (const tab of [owner, follower]) await open(tab);
+    await close(owner);
+    await put(follower, 'new');
+    assert.deepEqual(await ids(follower), ['new', 'released']);
+  });
 
   browser.test('the adapter passes the conformance suite, and shrinks its file in the background', async (t) => {
     const tab = await browser.open(await siteOf(t, compiled));
