@@ -3,6 +3,7 @@
 
 import { breather } from '../base/breather.js';
 import { hostMicrotask } from '../base/host-timers.js';
+import { hasSlices, nextSlice } from '../base/time-slice.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {
@@ -28,6 +29,8 @@ export interface SegmentSource {
 const READ_FIGURES = 7;
 /** The assumed size of a round. */
 const ROUND_BYTES = 32 * 1024;
+/** Many rounds may end in one task. Each waits for a time slice with room, but only so often, so that none starves. */
+const SLICE_WAITS_MAX = 16;
 const NO_BYTES = new Uint8Array(0);
 
 interface Waiter {
@@ -126,6 +129,7 @@ export class Loader {
       // A storage that reads synchronously must not block the event loop for a long scan.
       await this.#breathe(ROUND_BYTES);
       const results = await settled;
+      for (let waits = 0; hasSlices && waits < SLICE_WAITS_MAX && nextSlice() !== undefined; waits++) await nextSlice();
       if (this.#stopped !== undefined) throw this.#stopped;
       let outage = results.find((result) => result.status === 'rejected');
       let failure: unknown;
