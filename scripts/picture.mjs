@@ -21,7 +21,7 @@ try {
     const page = await browser.newPage({ viewport: { width: 1440, height: 820 }, colorScheme: 'dark' });
     const query = new URLSearchParams({ q: 'genre = Action imdbRating >= 7.5', sort: '-imdbRating' });
     await page.goto(`${endpoint}/#/table/Movie/items?${query}`);
-    await page.getByRole('gridcell', { name: 'The Matrix', exact: true }).click();
+    await page.getByRole('rowheader', { name: 'The Matrix', exact: true }).click();
     await page.getByText('No changes').waitFor();
     await page.screenshot({ path: inRoot('www', 'items.png'), animations: 'disabled' });
     await page.goto(`${endpoint}/#/region`);

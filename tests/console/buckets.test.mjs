@@ -116,11 +116,11 @@ test('a bulk put tells what it replaces, and creates a backup only if that is ch
 test('a region without buckets says how to get one', async () => {
   for (const [kind, text] of [
     ['endpoint', 'Start the server with a bucket directory:'],
-    ['browser', 'Buckets require a server:'],
+    ['browser', 'This page is not available'],
   ]) {
     const page = await open('/buckets', { kind });
     await page.getByText(text).waitFor();
-    await page.getByText('npx snowglobe serve --buckets buckets').waitFor();
+    if (kind === 'endpoint') await page.getByText('npx snowglobe serve --buckets buckets').waitFor();
     assert.equal(await page.getByRole('button', { name: /^Export/ }).count(), 0);
     await shot(page, `no-buckets-${kind}`);
     await page.close();

@@ -174,6 +174,7 @@ test('a large table is compared in pieces, and only what differs is kept', async
     };
   const [now, past] = [scan('1'), scan('2')];
   const comparing = new Comparing(table, 5, {
+    features: { unmeteredReads: true },
     scanUnmetered: async (input) => (await now('Scan', input)).Items,
     callThen: (_, ...request) => past(...request),
   });

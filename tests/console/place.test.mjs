@@ -160,7 +160,7 @@ test('C13: one of sixty tables is found by its name, counts follow an applicatio
   for (let n = 10; n < 70; n++) await client.createTable({ ...order, TableName: `Table${n}` });
   const page = await visit(`${busy.endpoint}/#/create`);
   await page.getByRole('searchbox', { name: 'Find a table' }).fill('table42');
-  assert.deepEqual(await page.getByRole('link', { name: /^Table/ }).allInnerTexts(), ['Table42\n0']);
+  assert.deepEqual(await page.getByRole('link', { name: /^Table\d/ }).allInnerTexts(), ['Table42\n0']);
   await client.putItem({ TableName: 'Table42', Item: { id: { S: 'a' } } });
   await page.getByRole('link', { name: 'Table42 1' }).waitFor();
   await page.getByRole('searchbox', { name: 'Find a table' }).fill('nowhere');
@@ -173,8 +173,8 @@ test('C13: one of sixty tables is found by its name, counts follow an applicatio
   await heading.waitFor();
   assert.ok((await heading.boundingBox()).y < 100);
   await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Tables' }).click();
-  await page.getByRole('searchbox', { name: 'Find a table' }).fill('table43');
-  await page.getByRole('link', { name: 'Table43 0' }).click();
+  await page.getByRole('searchbox', { name: 'Filter tables' }).fill('table43');
+  await page.getByRole('link', { name: 'Table43' }).click();
   await page.getByRole('heading', { name: 'Table43' }).waitFor();
   await page.close();
 });

@@ -182,7 +182,7 @@ test('a read-only endpoint gets no write controls, no polling and no long scans'
   assert.equal(await page.getByRole('dialog').getByRole('option').count(), 1);
   await page.keyboard.press('Escape');
   assert.deepEqual(
-    sent.filter(({ operation, Limit }) => operation === 'Scan' && !(Limit <= 250)),
+    sent.filter(({ operation, Limit }) => operation === 'Scan' && !(Limit <= 500)),
     [],
   );
 

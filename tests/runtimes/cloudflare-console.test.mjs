@@ -63,6 +63,9 @@ for (const className of ['Single', 'Spread']) {
     await page.getByRole('link', { name: 'Health' }).click();
     await page.getByRole('main').getByText('acme').first().waitFor();
     await saveScreenshots(page, `proxy-${className}-health`);
+    await page.goto(`${proxy.origin}/#/table/Orders/stream`);
+    await page.getByText('Newest first').waitFor();
+    assert.equal(await page.locator('.records > li').count(), orders.length);
     assert.deepEqual(errors, []);
   });
 }

@@ -137,7 +137,7 @@ function remove(session: Session, reader: string): void {
   if (session.isOpen) session.use((engine) => session.module.requestLog?.closeRequestLog(engine));
 }
 
-function requestOf({ at, operation, tables, expressions, placeholders = [], error, isPartial, usage }: Entry): LoggedRequest {
+function requestOf({ at, operation, tables, expressions, placeholders, error, isPartial, usage }: Entry): LoggedRequest {
   return {
     at,
     operation,

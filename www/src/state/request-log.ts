@@ -5,7 +5,7 @@ import type { Backend } from '../backend/backend.js';
 import { amount } from '../data/words.js';
 import { backend, keysWanted } from './connection.js';
 import { sentenceOf } from './notices.js';
-import { tables, tablesProblem } from './tables.js';
+import { tables } from './tables.js';
 
 const POLL_MS = 500;
 const RETRY_MS = 2_000;
@@ -31,8 +31,8 @@ let lastId = 0;
 /** It outlasts a pause, so that the database reports the gap and repeats no request. */
 let cursor: string | undefined;
 
-/** The first response shows whether the endpoint requires an access key. */
-const isReady = computed(() => (tables.value ?? tablesProblem.value) !== undefined && keysWanted.value === undefined);
+/** Once the tables are listed, the endpoint has accepted the access key or needs none. */
+const isReady = computed(() => tables.value !== undefined && keysWanted.value === undefined);
 
 export function clear(): void {
   entries.value = [];

@@ -1,16 +1,18 @@
 // What the connected database supports. The console offers nothing else.
 import type { Features } from '../backend/features.js';
 import { backend } from './connection.js';
+import { isEmbedded, isProxied } from './host.js';
 import { mayControl } from './region.js';
 
 /** `samples` is sample data and the set-up guide, which do not belong in an application's database. */
 export type Capability = keyof Features | 'writes' | 'faults' | 'samples';
 
-/** No capability is supported until the console has connected. `undefined` requires nothing. */
+/** `undefined` requires nothing. */
 export function supports(capability: Capability | undefined): boolean {
   if (capability === undefined) return true;
   const target = backend.value;
-  if (target === undefined) return false;
+  // A server and the console's own database are known in advance, so their views work while the console connects.
+  if (target === undefined) return !isEmbedded && !isProxied && capability !== 'faults';
   switch (capability) {
     case 'writes':
       return !target.isReadOnly;

@@ -4,8 +4,6 @@ import type { Backend, Document, Item } from '../backend/backend.js';
 import { keyNamesOf, keyOf, type TableDescription } from '../data/table.js';
 import { backend } from './connection.js';
 import { once } from './once.js';
-import { call } from './requests.js';
-import { isMetered } from './target.js';
 
 const PAGE_BYTES = 1_000_000;
 const PAGE_ITEMS_MAX = 2_000;
@@ -24,8 +22,8 @@ export async function scanPage(
   chosen: Backend | undefined = backend.value,
 ): Promise<UnmeteredPage> {
   const region = chosen ?? (await once(() => backend.value));
-  if (isMetered(region)) {
-    const page = await call('Scan', { TableName: table.TableName, Limit: limit, ...parameters }, region);
+  if (!region.features.unmeteredReads) {
+    const page = await region.call('Scan', { TableName: table.TableName, Limit: limit, ...parameters });
     return { items: page['Items'] as Item[], lastKey: page['LastEvaluatedKey'] as Item | undefined };
   }
   // A live query has no 1 MB limit, so the average item size sets the page size.

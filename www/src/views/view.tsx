@@ -24,7 +24,8 @@ export function View() {
   const view = currentView.value;
   const [, name = '', page = 'items'] = path;
   if (hasObstacle()) return <Obstacle />;
-  if (view === undefined || backend.value === undefined) return <p class="empty">Connecting…</p>;
+  if (view === undefined || (backend.value === undefined && !supports(VIEW_NEEDS[view])))
+    return <p class="empty">Connecting…</p>;
   if (!supports(VIEW_NEEDS[view])) return <Unsupported needs={VIEW_NEEDS[view]} />;
   const isFirstRun = tables.value?.length === 0 && supports('samples');
   switch (view) {

@@ -1,7 +1,6 @@
 // Exports to buckets and imports from them: forms, and what became of each job.
 import { Code } from '../../parts/code.js';
 import { Segments } from '../../parts/segments.js';
-import { backend } from '../../state/connection.js';
 import { note, route } from '../../state/route.js';
 import { ExportForm } from './export-form.js';
 import type { FormProps } from './form-parts.js';
@@ -59,13 +58,12 @@ export function BucketsPage() {
 
 /** Create a bucket, and what works without one. */
 function NoBuckets({ folder, onLook }: { folder: string | undefined; onLook: () => void }) {
-  const isServed = backend.value?.kind === 'endpoint';
   return (
     <section class="card">
       <h2>{folder === undefined ? 'This region has no buckets' : `No buckets in ${folder}`}</h2>
       <p class="answer">
         DynamoDB exports tables to S3 buckets and imports them from there. Snowglobe uses a directory as a bucket.{' '}
-        {folder === undefined && (isServed ? 'Start the server with a bucket directory:' : 'Buckets require a server:')}
+        {folder === undefined && 'Start the server with a bucket directory:'}
         {folder !== undefined && 'Create one:'}
       </p>
       <Code

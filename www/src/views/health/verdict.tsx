@@ -17,7 +17,7 @@ export function Verdict({ status: { state, problems, shards } }: { status: Datab
   const scope = shards.length > 1 ? ` in ${affected} of ${amount(shards.length, 'shard')}` : '';
   const summary = groups.size === 0 ? 'No problems found.' : `${amount(groups.size, 'problem')}${scope}.`;
   return (
-    <section class="card verdict" data-tone={TONES[state]} aria-label="Verdict">
+    <section class="card health-verdict" data-tone={TONES[state]} aria-label="Verdict">
       <div role="status">
         <Icon name={state === 'ok' ? 'check' : 'warning'} />
         <h2>{shards.length === 0 ? 'No database' : TITLES[state]}</h2>

@@ -7,6 +7,7 @@ import { Dialog } from '../../../parts/dialog.js';
 import { Segments } from '../../../parts/segments.js';
 import { copy } from '../../../state/copy.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
+import { isMetered } from '../../../state/target.js';
 import type { Source } from './export.js';
 import { ENDINGS, FORMATS, type Format, writerOf } from './writers.js';
 import './transfer.css';
@@ -124,7 +125,8 @@ async function firstOf(items: Source): Promise<readonly Item[]> {
   const first: Item[] = [];
   for await (const page of pagesOf(items)) {
     first.push(...page.slice(0, PREVIEWED - first.length));
-    if (first.length === PREVIEWED) break;
+    // With a selective filter, a full preview could take a scan of the whole table.
+    if (first.length === PREVIEWED || isMetered()) break;
   }
   return first;
 }
