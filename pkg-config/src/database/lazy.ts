@@ -6,6 +6,7 @@ import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer } from '../base/host-timers.js';
 import { Handle, queuedMethods, withOwnBytes } from '../client/handle.js';
 import { isReadinessCheck, readinessResponse } from '../client/readiness.js';
+import { withStatusRoute } from '../client/status-route.js';
 import { type Around, worldOf } from '../engine/test-hook.js';
 import type { Port } from '../remote/transport.js';
 import type { StreamSubscription } from '../streams/subscription.js';
@@ -63,6 +64,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
           ? channel.invoke((db) => db.httpEndpoint().exchange(request)).catch(() => readinessResponse(false))
           : endpoint.exchange(request, signal),
     };
+    if (!isCore) this.endpoint = withStatusRoute(this.endpoint, { status: () => channel.invoke((db) => db.status()) });
   }
 
   /** For the methods that have a synchronous result. */

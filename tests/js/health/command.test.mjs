@@ -34,7 +34,7 @@ test('it needs the key, and fails once the server needs action', async (t) => {
 });
 
 test('fetch() serves it below any path, to signed requests only', async (t) => {
-  const db = await Snowglobe.open({ storage: 'memory', credentials: { operator: 'secret' } });
+  const db = Snowglobe.lazy({ storage: 'memory', credentials: { operator: 'secret' } });
   const server = await serveDatabase(db);
   t.after(() => server.stop().then(() => db.close()));
   const tenant = { endpoint: `${server.endpoint}/acme` };
