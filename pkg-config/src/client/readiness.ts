@@ -11,8 +11,9 @@ const PROBE_WAIT_MS = 500;
 
 const probedAt = /* @__PURE__ */ new WeakMap<Backend, number>();
 
+/** Matches below every path, because an application may select the database by a prefix. */
 export const isReadinessCheck = ({ method, path }: { readonly method: string; readonly path: string }): boolean =>
-  (method === 'GET' || method === 'HEAD') && path.split('?')[0] === readinessPath;
+  (method === 'GET' || method === 'HEAD') && path.split('?')[0]!.endsWith(readinessPath);
 
 export const readinessResponse = (isReady: boolean) => ({
   status: isReady ? 200 : 503,

@@ -27,7 +27,8 @@ for (const deployment of Object.keys(DEPLOYMENTS)) {
       hooks.before = hook;
       await assert.rejects(doc.put({ Item: { id: 1 } }));
       assert.deepEqual(await visit(opened), [200, 503]);
-      assert.equal(await (await db.fetch('http://localhost/ready?full')).text(), 'not ready');
+      for (const path of ['/ready?full', '/acme/ready'])
+        assert.equal(await (await db.fetch(`http://localhost${path}`)).text(), 'not ready');
       hooks.before = undefined;
       assert.deepEqual(await visit(opened), [200, 200]);
       assert.deepEqual(states.slice(1), ['saved']);
