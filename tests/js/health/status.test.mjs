@@ -96,6 +96,7 @@ for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a sha
     await create('Items');
     await fill('Items');
     assert.deepEqual(await codes(db), ['storageFull']);
+    assert.match((await db.status()).problems[0].action, /no backup, PITR or stream retains/);
     assert.ok((await shardOf(db)).storedBytes > MB);
   });
 

@@ -23,7 +23,7 @@ import type { DatabaseStatus, ResourceUsage } from './types.js';
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
 const AMPLE_BYTES = 2 ** 28;
-const FREE_SPACE = 'Delete data, or provide more space';
+const FREE_SPACE = 'Provide more space, or delete data that no backup, PITR or stream retains';
 
 export interface StatusSource {
   readonly opened: OpenDatabase;
