@@ -54,6 +54,22 @@ test('does nothing during server rendering', () => {
 });
 
 inEachBrowser('the panel', (browser) => {
+  browser.test('lets the end of the page scroll into view, and takes no space when collapsed', async (t) => {
+    const tab = await browser.open((await serveSite(t, PAGES)).address);
+    const result = await tab.evaluate(() => {
+      document.querySelector('h1').style.height = '3000px';
+      const height = document.documentElement.scrollHeight;
+      openConsole(sources.lazy());
+      const { shadowRoot } = document.querySelector('snowglobe-console');
+      scrollTo(0, 10_000);
+      const isVisible =
+        document.body.getBoundingClientRect().bottom <= shadowRoot.querySelector('section').getBoundingClientRect().top;
+      shadowRoot.querySelector('[aria-expanded]').click();
+      return { isVisible, added: document.documentElement.scrollHeight - height };
+    });
+    assert.deepEqual(result, { isVisible: true, added: 0 });
+  });
+
   for (const source of browser.name === 'Chromium' ? ['lazy', 'handle', 'connected', 'signed'] : ['lazy', 'handle']) {
     browser.test(`follows the writes of a ${source} database under a strict CSP, until it closes`, async (t) => {
       const tab = await browser.open(`${(await serveSite(t, PAGES)).address}/strict`);
@@ -233,6 +249,25 @@ describe('the panel and its application', () => {
     await saveScreenshots(page, 'panel-error');
     await page.evaluate(() => void openConsole(Promise.reject(new Error('rejected promise'))));
     await view.getByRole('alert').getByText('rejected promise').waitFor();
+  });
+
+  test('stays collapsed or expanded after a reload, unless session storage is blocked', async (t) => {
+    const { page } = await open(t);
+    const toggle = page.locator('snowglobe-console [aria-expanded]');
+    async function reloadAndToggle(collapsed) {
+      await page.reload();
+      await page.evaluate((collapsed) => void openConsole(new Promise(() => {}), { collapsed }), collapsed);
+      const expanded = await toggle.getAttribute('aria-expanded');
+      await toggle.click();
+      return expanded;
+    }
+    assert.equal(await reloadAndToggle(false), 'true');
+    assert.equal(await reloadAndToggle(false), 'false');
+    assert.equal(await reloadAndToggle(true), 'true');
+    await page.addInitScript(
+      `if (window === top) Object.defineProperty(window, 'sessionStorage', { get() { throw new Error('blocked') } })`,
+    );
+    assert.equal(await reloadAndToggle(false), 'true');
   });
 
   test('an embedding page of another origin cannot reach it', async (t) => {

@@ -9,7 +9,10 @@ export interface ConsoleDatabase {
 
 /** The options of {@link openConsole}. */
 export interface ConsoleOptions {
-  /** Starts as a button. Until it is pressed, the console is not loaded and does not use the database. Default: false. */
+  /**
+   * Starts as a button. Until it is pressed, the console is not loaded and does not use the database. Once the user has collapsed or
+   * expanded it, that choice holds for the tab. Default: false.
+   */
   collapsed?: boolean;
 }
 

@@ -2,10 +2,13 @@
 // gets the database by reference, so there is no message listener that another origin could reach.
 import type { EmbeddedConsole } from './embedded.js';
 
+// The host lies after the body, out of flow. Its spacer lets the end of the page scroll above the panel.
 const STYLES = `
-:host { all: initial !important; position: fixed !important; z-index: 2147483647 !important; }
+:host { all: initial !important; position: absolute !important; z-index: 2147483647 !important; }
 @media print { section { visibility: hidden; } }
-section { position: fixed; inset: auto 0 0; display: flex; flex-direction: column; height: max(55%, min(440px, 100%));
+@media screen { section:not(.collapsed) + span { display: block; width: 1px; } }
+section, span { height: max(55dvh, min(440px, 100dvh)); }
+section { position: fixed; inset: auto 0 0; display: flex; flex-direction: column;
   background: #14222a; color: #e6eef1; box-shadow: 0 0 0 1px #5b7280, 0 0 16px #0004; font: 13px system-ui, sans-serif; direction: ltr; }
 div { display: flex; align-items: center; }
 b { flex: 1; padding: 0 14px; }
@@ -26,6 +29,17 @@ function element<Tag extends keyof HTMLElementTagNameMap>(
 }
 
 const TITLE = 'Snowglobe console';
+/** Holds the user's choice, because a development server reloads the page after many edits. */
+const COLLAPSED_KEY = 'snowglobe.console.collapsed';
+
+function withSessionStorage<Result>(use: (storage: Storage) => Result): Result | undefined {
+  try {
+    return use(sessionStorage);
+  } catch {
+    // The storage is blocked or full.
+    return undefined;
+  }
+}
 
 export class Panel {
   /** The argument of `openConsole()`. */
@@ -45,13 +59,17 @@ export class Panel {
     resize.onclick = () => {
       resize.textContent = this.#section.classList.toggle('maximized') ? 'Restore size' : 'Maximize';
     };
-    this.#toggle.onclick = () => this.#setCollapsed(!this.#isCollapsed);
+    this.#toggle.onclick = () => {
+      this.#setCollapsed(!this.#isCollapsed);
+      withSessionStorage((storage) => storage.setItem(COLLAPSED_KEY, String(this.#isCollapsed)));
+    };
     const sheet = new CSSStyleSheet();
     sheet.replaceSync(STYLES);
     const root = this.#host.attachShadow({ mode: 'open' });
     root.adoptedStyleSheets = [sheet];
-    root.append(this.#section);
-    this.#setCollapsed(isCollapsed);
+    root.append(this.#section, element('span'));
+    const saved = withSessionStorage((storage) => storage.getItem(COLLAPSED_KEY));
+    this.#setCollapsed(saved ? saved === 'true' : isCollapsed);
   }
 
   show(source: unknown): void {
