@@ -25,9 +25,15 @@ const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' }
 const PAGES = {
   '/': PAGE,
   '/worker.js': script(`${CORE} Snowglobe.serve(Snowglobe.open(${OPTIONS}), globalThis);`),
+  // Its timers are so late that only a flush stores its relaxed writes.
+  '/slow-timers.js': script('const set = setTimeout; globalThis.setTimeout = (run, ms) => set(run, ms > 0 ? 60_000 : 0);'),
+  '/slow-worker.js': script("import '/slow-timers.js'; import '/worker.js';"),
+  '/slow-cipher.js': script(`${CORE} const encrypt = crypto.subtle.encrypt.bind(crypto.subtle);
+    crypto.subtle.encrypt = (...args) => encrypt(...args).then((bytes) => new Promise((resolve) => setTimeout(resolve, 150, bytes)));
+    Snowglobe.serve(Snowglobe.open({ ...${OPTIONS}, encryptionKey: new Uint8Array(32) }), globalThis);`),
   '/lazy.js': script(`${CORE} globalThis.create = () => Snowglobe.lazy(${OPTIONS});`),
   '/connect.js': script(`import { connect } from '/dist/connect.js';
-    globalThis.create = () => connect(() => new Worker('/worker.js', { type: 'module' }));`),
+    globalThis.create = (file = '/worker.js') => connect(() => new Worker(file, { type: 'module' }));`),
 };
 
 /** Runs in a page. */
@@ -89,6 +95,38 @@ inEachBrowser('handles', (browser) => {
       assert.equal(stored, 4);
     });
   }
+
+  browser.test("closing the owner's worker loses no relaxed write of another tab", async (t) => {
+    const tab = await open(t, '/connect.js');
+    const [acknowledged, stored] = await tab.evaluate(async () => {
+      const owner = await create('/slow-worker.js').ready();
+      await db.ready();
+      let [acknowledged, isClosed] = [0, false];
+      void owner.putItem({ TableName: 'Note', Item: { id: { S: '0' } } });
+      void owner.close().then(() => (isClosed = true));
+      while (!isClosed) if ((await put(`${acknowledged}`)) === 'stored') acknowledged += 1;
+      return [acknowledged, await count()];
+    });
+    assert.equal(stored, acknowledged);
+  });
+
+  browser.test('a worker stores its relaxed writes before its page hears of an upgrade', async (t) => {
+    const tab = await open(t, '/connect.js');
+    const [acknowledged, stored] = await tab.evaluate(async (options) => {
+      const { Snowglobe } = await import('/dist/core/entries/browser.js');
+      db = await create('/slow-cipher.js').ready();
+      // Like a reload, this terminates the worker.
+      db.on('versionchange', () => db.close());
+      await put('0');
+      const upgraded = Snowglobe.open({ ...options, version: 2, encryptionKey: new Uint8Array(32) });
+      let acknowledged = 1;
+      while ((await put(`${acknowledged}`)) === 'stored') acknowledged += 1;
+      db = await upgraded;
+      return [acknowledged, await count()];
+    }, JSON.parse(OPTIONS));
+    // The write that failed may have been applied.
+    assert.ok(stored >= acknowledged, `${stored} of ${acknowledged}`);
+  });
 
   browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', async (t) => {
     const tab = await open(t, '/connect.js');

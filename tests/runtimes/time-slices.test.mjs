@@ -169,6 +169,43 @@ inEachBrowser('time slices', (browser) => {
     assert.deepEqual(await follower.evaluate((count) => page.burst(count).then(() => page.seen), COUNT), sequence);
   });
 
+  browser.test('an owner that is fenced amid its own burst resends what it has not stored', async (t) => {
+    const { address } = await serveSite(t);
+    const tab = await browser.open(address);
+    await tab.evaluate(setUp, { template: NOTES }, true);
+    const seen = await tab.evaluate(async (count) => {
+      // The successor gets another lock, so only the fence stops the owner.
+      const takeOver = () => {
+        const { request } = navigator.locks;
+        navigator.locks.request = (name, ...rest) =>
+          request.call(navigator.locks, name.includes(' in tab ') ? name : `other ${name}`, ...rest);
+        return page.Snowglobe.open();
+      };
+      await Promise.all([page.add().then(takeOver), page.burst(count - 1)]);
+      return page.seen;
+    }, 10 * COUNT);
+    assert.deepEqual(
+      seen,
+      Array.from({ length: 10 * COUNT }, (_, at) => at + 1),
+    );
+  });
+
+  browser.test('a stream subscription starts and drains after the waiting requests', async (t) => {
+    const StreamSpecification = { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' };
+    const tab = await open(t, { template: { ...NOTES, StreamSpecification } });
+    const received = await tab.evaluate(async (count) => {
+      const received = [];
+      void page.burst(count);
+      const subscription = page.db.streams.subscribe('Notes', ({ Records }) => {
+        for (const { dynamodb } of Records) received.push(dynamodb.NewImage.n.N - count);
+      });
+      void page.burst(count);
+      await subscription.drained();
+      return [...received];
+    }, COUNT);
+    assert.deepEqual(received, sequence);
+  });
+
   browser.test("a follower's opening reports the backfill that the owner runs", async (t) => {
     const { address } = await serveSite(t);
     const [owner, follower] = [await browser.open(address), await browser.open(address)];

@@ -32,6 +32,7 @@ export interface OpenDatabase {
   readonly isUpgradeInterrupted?: boolean;
   /** Set where other tabs may use the database: they are served from now on. */
   serve?(served: Served): void;
+  stopServing?(): void;
   /** Set likewise. Handles the request to close for an upgrade, or with null for a deletion. */
   outdate?(newVersion: number | null): Promise<void>;
   /** Set if the storage must be released while this worker's page is frozen. */

@@ -176,7 +176,10 @@ export class Snowglobe {
   private served(): Served {
     const { backend, cluster, metrics } = this;
     const database: Controls['database'] = {
-      flush: () => this.flush(),
+      flush: (isLast?: boolean) => {
+        if (isLast === true) this.opened.stopServing?.();
+        return this.flush();
+      },
       flushArchive: (options: { restart?: boolean }) => this.flushArchive(options),
       snapshot: () => this.snapshot(),
       at: async (ms: number) => {
@@ -474,6 +477,7 @@ export class Snowglobe {
   private forkForTests(around: Around, jointClock?: Clock): Snowglobe {
     if (isCore) throw missingFeature('shake()');
     const { session } = this;
+    session.runQueue();
     const engine = around(session.use(forkEngine));
     shareStorage(session, engine);
     engine.setNetwork({});

@@ -332,8 +332,10 @@ export class Session extends Backend implements EncodedResponse {
     request: EncodedRequest,
     reader: ResponseReader<Result>,
     startedAt = this.startTime(),
+    onStart?: () => void,
   ): Result | Pending<Result> {
-    if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt));
+    if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
+    onStart?.();
     const { operation: name, bytes, id } = request;
     if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
     const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);

@@ -205,11 +205,11 @@ export abstract class SwitchingBackend extends Backend {
   }
 
   /** Runs a task. If the session is superseded first, the task stays pending and `interrupted` decides what becomes of it. */
-  protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void): void {
+  protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void, onStart?: () => void): void {
     task.pending.adopt(
       () =>
         task.kind === 'request'
-          ? session.execute(task.request, task.reader, task.startedAt)
+          ? session.execute(task.request, task.reader, task.startedAt, onStart)
           : session.control(task.name, task.args, task.run),
       (error) => {
         if (!session.isSuperseded) return false;

@@ -32,7 +32,7 @@ export class VersionChangeSignal {
     };
   }
 
-  /** Delays notifications until a deletion has ended: a handler may reload the page, or end the worker or the process that performs it. */
+  /** Delays notifications until a deletion or a flush has ended: a handler may reload the page, or end the worker or the process that performs it. */
   hold(): void {
     this.#held ??= [];
   }

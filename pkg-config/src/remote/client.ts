@@ -275,11 +275,11 @@ export class RemoteBackend extends SwitchingBackend {
     this.#isPaused = isPaused;
   }
 
-  /** Like {@link flush}, after {@link drain}. An owner that has left stores its writes itself. */
+  /** The last flush of a worker, after {@link drain}: it also stops serving other tabs. An owner that has left stores its writes itself. */
   async flushDrained(): Promise<void> {
     const pending = new Pending<unknown>();
     const number = ++this.lastNumber;
-    this.dispatch({ kind: 'control', number, name: 'database.flush', args: [], run() {}, onProgress: undefined, pending });
+    this.dispatch({ kind: 'control', number, name: 'database.flush', args: [true], run() {}, onProgress: undefined, pending });
     await pending.promise().catch((error) => this.hasOwner && Promise.reject(error));
   }
 

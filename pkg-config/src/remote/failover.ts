@@ -4,7 +4,7 @@ import { withCause } from '../base/cause.js';
 import { delay } from '../base/host-timers.js';
 import { isFull, StorageError } from '../base/storage-error.js';
 import type { EncodedRequest, StorageState } from '../engine/backend.js';
-import type { ResponseKind, SessionPersistence } from '../engine/session.js';
+import type { ResponseKind, SessionPersistence, SupersededError } from '../engine/session.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
@@ -218,13 +218,15 @@ export class FailoverBackend extends RemoteBackend {
       return;
     }
     const { ownership } = local!;
-    const writesBefore = ownership.writes;
+    let writesBefore = ownership.writes;
     // The leader's own requests are not in the deduplication cache. If no storage write that began after one has succeeded, it had no effect.
-    this.runTask(session, task, async (error) => {
+    const interrupted = async (error: SupersededError): Promise<void> => {
       await this.#retired;
       if (!error.mayHaveWritten || ownership.storedNothingAfter(writesBefore)) this.redispatch(task);
       else this.giveUp(task, error);
-    });
+    };
+    // It may have to wait for a time slice.
+    this.runTask(session, task, interrupted, () => (writesBefore = ownership.writes));
   }
 
   protected override openLiveQuery(query: LiveQuery): void {

@@ -105,6 +105,7 @@ export class Streams {
     const delivery = lambdaDelivery(handler, options);
     const own = (feeds: readonly Feed[]): Feed[] => feeds.filter((feed) => feed.table === table && feed.kinesis === undefined);
     const isNamed = options.name !== undefined;
+    this.backend.session?.runQueue();
     const feed = own(this.backend.feeds()).at(-1);
     // A named subscription may have changes left in a stream that is disabled.
     if (feed === undefined || !(feed.isRecording || isNamed)) {
@@ -135,6 +136,7 @@ export class Streams {
     if (typeof streamArn !== 'string') throw new TypeError('streams.kinesis() expects a data stream ARN');
     if (typeof handler !== 'function') throw new TypeError('streams.kinesis() expects a handler function');
     checkOptions(options, deliveryNames);
+    this.backend.session?.runQueue();
     return this.start(streamArn, options, {
       ...batching(handler, handler.name, options),
       select: (feeds) => feeds.filter((feed) => feed.kinesis === streamArn),

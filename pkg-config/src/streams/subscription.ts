@@ -171,6 +171,7 @@ export class StreamSubscription {
    * @throws the error that ended the subscription, if reading the stream failed
    */
   async drained(): Promise<void> {
+    this.reach.backend.session?.runQueue();
     for (;;) {
       if (this.failure !== undefined) throw this.failure;
       if (this.stopped) return;

@@ -98,6 +98,7 @@ export class Tab {
   /** The data key of an encrypted database, as the last leader has stored it. */
   wrappedKey: Uint8Array | undefined;
   readonly #site: Site;
+  readonly #isRelaxed: boolean;
   readonly #database: string;
   /** For the leader's ownership checks. */
   readonly #deadline: ReadDeadline;
@@ -167,6 +168,7 @@ export class Tab {
     this.#version = settings.version;
     this.#name = site.name;
     this.#site = site;
+    this.#isRelaxed = settings.durability === 'relaxed';
     this.setFrozen = site.exclusive && ((isFrozen) => void (isFrozen ? this.#freeze() : this.#thaw()));
     this.#openLocal = openLocal;
     this.#broadcast = new PortTransport(this.#channel(this.#name), (message) => this.#onAnnouncement(message));
@@ -225,6 +227,12 @@ export class Tab {
     this.#served = served;
     this.#isUpgrading = false;
     if (this.#isLeader) this.#broadcast.send({ kind: 'here' });
+  }
+
+  /** This worker is about to be terminated, so it must acknowledge no more writes. The followers resend them to the next leader. */
+  stopServing(): void {
+    this.#served = undefined;
+    this.#dropFollowers();
   }
 
   get encryption() {
@@ -347,6 +355,13 @@ export class Tab {
     this.#disconnect();
     // Requests in flight must not complete on an engine whose data is deleted.
     if (newVersion === null && this.#term !== undefined) void this.#resign(this.#term);
+    const { session } = this.backend;
+    // A page that hears of an upgrade reloads, which ends its worker without notice.
+    if (newVersion !== null && this.#isRelaxed && session?.isOpen && this.versionChange.event === undefined && !isPage()) {
+      const release = () => this.versionChange.release();
+      this.versionChange.hold();
+      session.flush().then(release, release);
+    }
     this.versionChange.fire({ oldVersion: this.#identity.version, newVersion });
   }
 
