@@ -51,7 +51,6 @@ export type {
   TypedGetInput,
   TypedQueryInput,
 } from './client/typed-client.js';
-export { defineTemplate, type TablesOf, type TableTemplate } from './client/typed-template.js';
 export type { ShakeClusterOptions } from './cluster/chaos.js';
 export { Cluster, type CutOptions } from './cluster/cluster.js';
 export type { ClusterEvent, ClusterEventHandler, ClusterEventName } from './cluster/events.js';

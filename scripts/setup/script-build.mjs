@@ -21,6 +21,7 @@ const ENTRIES = [
 const BUNDLES = {
   'index.js': 'index.js',
   'cli.js': 'cli/main.js',
+  'schema.js': 'client/typed-template.js',
   'console.js': 'console/console.js',
   'testing.js': 'testing/testing.js',
   'react.js': 'react/react.js',
@@ -42,7 +43,7 @@ const CHUNKS = {
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
 /** The entries whose declarations package.json names. */
-const DECLARED = ['console.js', 'testing.js', 'react.js', 'live.js'];
+const DECLARED = ['console.js', 'schema.js', 'testing.js', 'react.js', 'live.js'];
 
 /** Compiles the TypeScript sources. The folder is complete: its modules run as the package's do, one by one. */
 async function compile() {

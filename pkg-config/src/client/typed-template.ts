@@ -1,4 +1,5 @@
-// Templates that the compiler checks, and the table types that follow from them.
+// `snowglobe/schema`: templates that the compiler checks, and the table types that follow from them. It imports only types, so that a page
+// can share its template with a worker without bundling the engine.
 import type { NumberValue } from '../codec/number-value.js';
 import type * as api from '../types/api.js';
 import type { Attributes } from '../types/document.js';

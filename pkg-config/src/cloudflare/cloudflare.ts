@@ -1,6 +1,5 @@
 // The bundle behind both entries of `snowglobe/cloudflare`.
 
-export { defineTemplate, type TablesOf } from '../client/typed-template.js';
 export type * from '../database/status/types.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';

@@ -4,7 +4,6 @@ export {
   type ConnectionOptions,
   connect,
   type DatabaseStatus,
-  defineTemplate,
   type ObjectConnection,
   type ObjectNamespace,
   type RequestEvent,
@@ -12,5 +11,4 @@ export {
   type Shard,
   type ShardStatus,
   type StatusProblem,
-  type TablesOf,
 } from '../cloudflare/cloudflare.js';

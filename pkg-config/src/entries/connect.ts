@@ -15,7 +15,6 @@ export { DocumentClient } from '../client/document-client.js';
 export type { LiveItem, LiveItems } from '../client/live-query.js';
 export { paginatedBatchGet, paginateListTables, paginateQuery, paginateScan } from '../client/paginators.js';
 export type { ItemOf, KeyOf, TypedDocumentClient } from '../client/typed-client.js';
-export { defineTemplate, type TablesOf } from '../client/typed-template.js';
 export { NumberValue } from '../codec/number-value.js';
 export { connect, type SnowglobeConnection } from '../database/connected.js';
 export type { ConnectOptions } from '../remote/connection.js';

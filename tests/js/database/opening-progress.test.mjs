@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { defineTemplate, MemoryStorage, Snowglobe } from 'snowglobe';
+import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { defineTemplate } from 'snowglobe/schema';
 import { indexedNotes, NOTES, put } from '../../support/life-cycle.mjs';
 
 const [index] = indexedNotes().GlobalSecondaryIndexes;

@@ -28,6 +28,7 @@ test('an entry and the index are all that an import reads', () => {
       'index.js',
       'live.js',
       'react.js',
+      'schema.js',
       'testing.js',
       ...later,
     ].sort(),

@@ -1,16 +1,9 @@
 // Checked by `tsc` alone, never run: table types that are inferred from a template.
-import {
-  type Attributes,
-  defineTemplate,
-  paginatedBatchGet,
-  paginateQuery,
-  paginateScan,
-  Snowglobe,
-  type TablesOf,
-} from 'snowglobe';
+import { type Attributes, paginatedBatchGet, paginateQuery, paginateScan, Snowglobe } from 'snowglobe';
 import type { ObjectConnection } from 'snowglobe/cloudflare/client';
 import { connect } from 'snowglobe/connect';
 import { useItem, useQuery } from 'snowglobe/react';
+import { defineTemplate, type TablesOf } from 'snowglobe/schema';
 
 const file = defineTemplate({
   TableName: 'File',
