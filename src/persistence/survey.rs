@@ -16,6 +16,8 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The segments that are read concurrently.
 const CONCURRENT_SEGMENTS: usize = 4;
+/// A verification lets other work run after so many rows, because cached ones never make it wait.
+const SLICE_ROWS: usize = 1_024;
 
 /// One stored tree or log.
 #[derive(Clone, Debug)]
@@ -264,13 +266,21 @@ impl Verification {
             digest: Digest::default(),
         });
         let rows = TableSnapshot::on(Some(base), [PartitionHash(0)]);
-        rows.scan(rest, true, &mut |row| {
+        let mut budget = SLICE_ROWS;
+        let is_paused = rows.scan(rest, true, &mut |row| {
             digest.add(row);
             for (index, expected) in self.expected.iter_mut().filter(|_| derivation.is_none()) {
                 index.entry(row).iter().for_each(|entry| expected.add(entry));
             }
-            ControlFlow::Continue(())
+            budget -= 1;
+            match budget {
+                0 => ControlFlow::Break(()),
+                _ => ControlFlow::Continue(()),
+            }
         })?;
+        if is_paused {
+            return Err(Unread::Miss);
+        }
         let expected = self
             .expected
             .iter()

@@ -117,8 +117,10 @@ impl Admin {
             build.is_background.update(|is_set| is_set || is_hidden);
         }
         if !builds.is_empty() && !self.building.contains_key(&id) {
+            // A large backfill cannot complete within its call, so it would only block the thread.
+            let is_large = (builds.iter()).all(|(_, build)| build.source_rows() > UNBUDGETED_ROWS as i64);
             let building = Building {
-                unbudgeted_rows: UNBUDGETED_ROWS,
+                unbudgeted_rows: if is_large { 0 } else { UNBUDGETED_ROWS },
                 rows: 0,
                 backoff: Backoff::default(),
                 indexes: Vec::new(),

@@ -1,7 +1,7 @@
 //! What live queries are told.
 
 use super::Reply;
-use super::encode;
+use super::encode_items;
 use super::item::{projected, raw};
 use crate::error::Error;
 use crate::expression::Paths;
@@ -98,10 +98,15 @@ impl LiveView {
                 items,
             })
         });
-        encode(&LiveAnswer {
+        // A result has no page limit, so growing its buffer would copy megabytes.
+        let whole_items = shown.iter().filter(|_| self.paths.is_none());
+        let rows = whole_items.flat_map(|change| &change.rows);
+        let item_bytes = rows.map(|row| row.bytes().len() + 1).sum();
+        let answer = LiveAnswer {
             is_whole,
             count,
             changes: changes.collect::<Result<_, Error>>()?,
-        })
+        };
+        encode_items(item_bytes, &answer)
     }
 }
