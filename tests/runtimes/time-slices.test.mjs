@@ -86,6 +86,32 @@ inEachBrowser('time slices', (browser) => {
     });
   }
 
+  browser.test('large responses are posted one by one, in order, and before the server leaves', async (t) => {
+    const tab = await open(t, { clock: 'virtual' });
+    const { inFirstTask, order } = await tab.evaluate(async () => {
+      const { Snowglobe, db, doc, endOfTask } = page;
+      await doc.put({ TableName: 'Notes', Item: { id: '0', text: 'x'.repeat(200_000) } });
+      const { port1, port2 } = new MessageChannel();
+      const stop = db.serve(port1);
+      const remote = (await Snowglobe.connect(port2)).documentClient();
+      let [posted, inFirstTask] = [0, undefined];
+      port1.postMessage = (message) => {
+        MessagePort.prototype.postMessage.call(port1, message);
+        if (!(message.snowglobe.value?.length > 200_000) || posted++ > 0) return;
+        void endOfTask().then(() => {
+          inFirstTask = posted;
+          stop();
+        });
+      };
+      const order = [];
+      const get = (_, at) => remote.get({ TableName: 'Notes', Key: { id: String(at % 2) } }).then(() => order.push(at + 1));
+      await Promise.all(Array.from({ length: 60 }, get));
+      return { inFirstTask, order };
+    });
+    assert.ok(inFirstTask <= 12, `${inFirstTask} responses`);
+    assert.deepEqual(order, sequence.slice(0, 60));
+  });
+
   browser.test('flush(), an injected fault and close() come after the waiting requests', async (t) => {
     const tab = await open(t);
     const counts = await tab.evaluate(async (count) => {

@@ -1,4 +1,4 @@
-// The calls of a session that wait for a time slice, in their order of arrival. Each has a waiting caller, which bounds the queue.
+// The calls that wait for a time slice, in their order of arrival. Each has a waiting caller, which bounds the queue.
 import { isFakeTimer } from '../base/host-timers.js';
 import { backlogs, nextSlice } from '../base/time-slice.js';
 import { Pending } from './pending.js';
@@ -6,6 +6,10 @@ import { Pending } from './pending.js';
 export class SliceQueue {
   readonly #calls = new Map<Pending<unknown>, () => unknown>();
   #isRunning = false;
+
+  get isEmpty(): boolean {
+    return this.#calls.size === 0;
+  }
 
   /** Whether a new call must be added instead of run. A test with fake timers advances them without waiting for a slice. */
   get isBlocked(): boolean {

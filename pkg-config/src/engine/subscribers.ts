@@ -23,6 +23,8 @@ interface Query {
 export class Subscribers {
   readonly #session: Session;
   readonly #queries = new Set<Query>();
+  /** The queries whose first result is still in the engine. */
+  readonly #opening = new Set<Query>();
   readonly #byId = new Map<number, Query>();
   #unwatch: (() => void) | undefined;
   #isDue = false;
@@ -44,9 +46,8 @@ export class Subscribers {
     this.#openInEngine(query, request);
     this.#queries.add(query);
     this.#unwatch ??= session.onChange(() => this.#deliverSoon());
-    // Reading a large result may have used the time slice.
-    if (session.queue === undefined || nextSlice() === undefined) this.#deliverSoon();
-    else session.queue.add(() => this.#deliverSoon());
+    this.#opening.add(query);
+    this.#deliverSoon();
     // A shard that has just loaded has a message for its witness.
     if (session.hasShardWork) session.tickInBackground();
     return () => this.#close(query);
@@ -112,6 +113,7 @@ export class Subscribers {
   /** Returns false if the query had ended already. */
   #close(query: Query): boolean {
     if (!this.#queries.delete(query)) return false;
+    this.#opening.delete(query);
     this.#closeInEngine(query);
     if (this.#queries.size === 0) {
       this.#unwatch?.();
@@ -128,14 +130,21 @@ export class Subscribers {
     if (this.#isDue) return;
     this.#isDue = true;
     hostMicrotask(() => {
-      const session = this.#session;
-      if (!session.isOpen) return;
-      this.#isDue = false;
-      if (session.isStorageFailing) this.#reopen();
-      while (session.isOpen && session.use((engine) => engine.nextLive()) !== 0) this.#dispatch();
-      // A query that is waiting for stored rows continues with the tick after they are loaded.
-      if (session.isOpen) session.loadBlocks();
+      // A first result has no page limit, so reading it may have used the time slice.
+      const turn = this.#opening.size > 0 && this.#session.queue?.isBlocked && nextSlice();
+      if (turn) void turn.then(() => this.#dispatchAll());
+      else this.#dispatchAll();
     });
+  }
+
+  #dispatchAll(): void {
+    const session = this.#session;
+    if (!session.isOpen) return;
+    this.#isDue = false;
+    if (session.isStorageFailing) this.#reopen();
+    while (session.isOpen && session.use((engine) => engine.nextLive()) !== 0) this.#dispatch();
+    // A query that is waiting for stored rows continues with the tick after they are loaded.
+    if (session.isOpen) session.loadBlocks();
   }
 
   /** Delivers or holds the update that the registers describe. */
@@ -144,6 +153,7 @@ export class Subscribers {
     const id = session.ticket;
     const query = this.#byId.get(id);
     if (query === undefined) return;
+    this.#opening.delete(query);
     const stored = session.whenStored('state');
     let deliver: () => void;
     if (session.status === Status.Done) {

@@ -5,6 +5,7 @@ import { isCore } from '../base/edition.js';
 import { DynamoDBServiceException } from '../base/errors.js';
 import { clearHostTimeout, hostMicrotask, hostTimeout } from '../base/host-timers.js';
 import { failureOf, summaryOf } from '../base/serialized-error.js';
+import { hasSlices } from '../base/time-slice.js';
 import type { ClusterWatch } from '../cluster/watch.js';
 import { type Backend, copyOf } from '../engine/backend.js';
 import { type Controls, invokeControl } from '../engine/control.js';
@@ -22,6 +23,7 @@ import {
   type SharedOptions,
   type Status,
 } from './protocol.js';
+import { SlicedTransport } from './sliced-transport.js';
 import { isCurrent, statusOf } from './status.js';
 import { type Port, PortTransport } from './transport.js';
 
@@ -80,7 +82,7 @@ export class DatabaseServer {
     this.#served = served;
     this.#options = options;
     this.#presence = options.hasFailover ? undefined : claimPort(port);
-    this.#transport = new PortTransport(
+    this.#transport = new (hasSlices ? SlicedTransport : PortTransport<OwnerMessage>)(
       port,
       (message) => this.#receive(message),
       () => this.#end(),
