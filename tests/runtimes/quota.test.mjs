@@ -35,6 +35,8 @@ async function callWorker(...message) {
 
 const PAGES = {
   '/worker.js': script(`(${workerMain})()`),
+  '/served.js': script(`import { Snowglobe } from '/dist/entries/browser.js';
+    Snowglobe.serve(Snowglobe.open({ storage: 'opfs', clock: Date.now }), globalThis);`),
   '/steps.js': script(readFileSync(new URL('../support/full-storage.mjs', import.meta.url))),
 };
 
@@ -87,6 +89,26 @@ function defineTests(browser) {
       await run('delete', storage);
     });
   }
+
+  browser.test('a tab that joins a full database gets the storage event', async (t) => {
+    const { address } = await serveSite(t, PAGES);
+    const owner = await browser.open(address);
+    await owner.evaluate(callWorker, 'open', 'opfs');
+    await owner.evaluate(callWorker, 'fill');
+    const event = await (await browser.open(address)).evaluate(async () => {
+      const { connect } = await import('/dist/connect.js');
+      const [db, events] = [connect(() => new Worker('/served.js', { type: 'module' })), []];
+      db.on('storage', ({ state, reason }) => events.push([state, reason]));
+      // A merge may have freed space meanwhile.
+      const put = (id) =>
+        db.documentClient().put({ TableName: 'Kept', Item: { id, data: crypto.getRandomValues(new Uint8Array(20_000)) } });
+      for (let id = -1; await put(id).catch(() => false); ) id -= 1;
+      await db.listTables();
+      return events.find(([state]) => state === 'failing');
+    });
+    await owner.evaluate(callWorker, 'delete', 'opfs');
+    assert.deepEqual(event, ['failing', 'full']);
+  });
 
   browser.test('IndexedDB without a free byte opens, fences its former owner, and deletes', async (t) => {
     const tab = await browser.open((await serveSite(t, {}, compiled)).address);

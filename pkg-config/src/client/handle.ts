@@ -1,13 +1,14 @@
 // What `Snowglobe.lazy()` and `connect()` share: the members of a database, on a channel that opens it on first use.
+import { hostMicrotask } from '../base/host-timers.js';
 import { isTransient } from '../base/transient.js';
 import { binaryBytes } from '../codec/binary.js';
 import type { DatabaseOptions } from '../options/options.js';
-import { checkHandler } from '../persistence/storage-events.js';
+import { checkHandler, type StorageEventHandler } from '../persistence/storage-events.js';
 import { type Caller, jsonCaller } from './caller.js';
 import type { DocumentClientOptions } from './client-options.js';
 import { DocumentClient } from './document-client.js';
 import { answerFetch, HttpChannel, type SdkRequestHandler, sdkRequestHandler } from './http.js';
-import { LazyChannel, type Opener } from './lazy-channel.js';
+import { LazyChannel, type Opened, type Opener } from './lazy-channel.js';
 import { type LiveErrorHandler, type LiveHandler, openLive } from './live-query.js';
 import { type SdkClientConfig, sdkClientConfig } from './sdk-config.js';
 
@@ -51,7 +52,7 @@ export class Handle<Database extends HandleTarget> {
   protected endpoint: Pick<HttpChannel, 'exchange'>;
   protected readonly json: Caller;
   /** The registrations of event handlers that wait for the database. */
-  private readonly registrations = new Set<(db: Database) => void>();
+  private readonly registrations = new Set<(opened: Opened<Database>) => void>();
   private db: Database | undefined;
   private opening: Promise<this> | undefined;
 
@@ -66,7 +67,7 @@ export class Handle<Database extends HandleTarget> {
         throw error;
       });
       this.db = opened.db;
-      for (const register of this.registrations) register(opened.db);
+      for (const register of this.registrations) register(opened);
       return opened;
     });
     this.channel = channel;
@@ -114,8 +115,10 @@ export class Handle<Database extends HandleTarget> {
     if (this.db !== undefined) return this.db.on(event, handler);
     checkHandler(event, handler);
     let stop: (() => void) | undefined;
-    const register = (db: Database): void => {
+    const register = ({ db, events: { latest } }: Opened<Database>): void => {
       stop = db.on(event, handler);
+      // The outage began before the database was open here.
+      if (event === 'storage' && latest.state !== 'saved') hostMicrotask(() => (handler as StorageEventHandler)(latest));
     };
     this.registrations.add(register);
     return () => {

@@ -1,5 +1,6 @@
 // The request channel of a handle. It opens the database on first use, and queues all work in order until then. Requests are queued
 // encoded, so that later changes to their arguments have no effect. See docs/internals/handles.md.
+
 import { DatabaseClosedError, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { delay, isFake } from '../base/host-timers.js';
 import { responseMetadata } from '../base/metadata.js';
@@ -8,10 +9,12 @@ import { isTransient } from '../base/transient.js';
 import { BUFFER_BYTES_KEPT, REQUEST_BYTES_MAX, RequestBuffer } from '../codec/host-buffers.js';
 import type { Backend, RequestChannel, ResponseReader, Subscriber } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
+import type { StorageEvents } from '../persistence/storage-events.js';
 
 export interface Opened<Database> {
   readonly db: Database;
   readonly backend: Backend;
+  readonly events: StorageEvents;
 }
 
 /** `signal` is aborted if the handle is closed and no call waits for the database. */

@@ -66,7 +66,7 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
         event === 'versionchange' ? versionChange.on(handler) : events.on(event, handler),
       close: () => disconnect().finally(() => worker?.terminate?.()),
     };
-    return { db, backend };
+    return { db, backend, events };
   };
   const handle = new ConnectionHandle(open, () => shared);
   // A running worker reports a failed start only once.

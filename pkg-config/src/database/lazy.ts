@@ -30,7 +30,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
     super(
       async () => {
         const db = await statics.open(options);
-        return { db, backend: db['backend'] };
+        return { db, backend: db['backend'], events: db['opened'].events };
       },
       () => options,
     );

@@ -32,8 +32,11 @@ export async function outdate({ db, opened, versionChange }: DatabaseHandle, new
   if (opened.outdate !== undefined) return opened.outdate(newVersion);
   const oldVersion = await db.version().catch(() => undefined);
   if (newVersion !== null && oldVersion !== undefined && oldVersion >= newVersion) return;
+  // A deletion holds the notifications itself, for longer.
+  if (newVersion !== null) versionChange.hold();
   if (oldVersion !== undefined) versionChange.fire({ oldVersion, newVersion });
   await db.close().catch(() => {});
+  if (newVersion !== null) versionChange.release();
 }
 
 export class Location {

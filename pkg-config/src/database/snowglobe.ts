@@ -643,14 +643,23 @@ export class Snowglobe {
   private async shutDown(): Promise<void> {
     this.streams.close();
     const { versionChange } = this.handle;
-    for (const server of [...this.servers]) versionChange.notify(() => server.leave(versionChange.event));
-    await this.backend.drain(typeof this.settings.clock !== 'function');
-    this.cluster.close();
-    await this.streams.finish();
-    await this.opened.close().catch((error) => {
-      // A deleted database has no writes to lose.
-      if (versionChange.event?.newVersion !== null) throw error;
-    });
+    const leave = (): void => {
+      for (const server of [...this.servers]) versionChange.notify(() => server.leave(versionChange.event));
+    };
+    // A client may terminate this worker as soon as it is notified. An upgrade holds its notifications itself.
+    const mustFlush = this.settings.durability === 'relaxed' && this.backend.session !== undefined && !versionChange.event;
+    if (!mustFlush) leave();
+    try {
+      await this.backend.drain(typeof this.settings.clock !== 'function');
+      this.cluster.close();
+      await this.streams.finish();
+      await this.opened.close().catch((error) => {
+        // A deleted database has no writes to lose.
+        if (versionChange.event?.newVersion !== null) throw error;
+      });
+    } finally {
+      if (mustFlush) leave();
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -31,12 +31,16 @@ export function checkHandler(event: string, handler: unknown): void {
 }
 
 export class StorageEvents {
-  /** The latest state, apart from warnings. */
-  state: StorageEvent['state'] = 'saved';
+  /** The latest event, apart from warnings. */
+  latest: StorageEvent = { state: 'saved' };
   /** Why checkpoints are failing, if they are. */
   growth: Error | undefined;
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
+
+  get state(): StorageEvent['state'] {
+    return this.latest.state;
+  }
 
   /** @throws TypeError for another event, or for anything but a function */
   on(event: 'storage', handler: StorageEventHandler): () => void {
@@ -59,7 +63,7 @@ export class StorageEvents {
 
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
-    if (!isWarning(event)) this.state = event.state;
+    if (!isWarning(event)) this.latest = event;
     if (event.state === 'growing' || event.state === 'saved') this.growth = event.error;
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);

@@ -11,7 +11,7 @@ import { RemoteResult } from '../engine/control.js';
 import { Pending } from '../engine/pending.js';
 import { SupersededError } from '../engine/session.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
-import { StorageEvents } from '../persistence/storage-events.js';
+import { type StorageEvent, StorageEvents } from '../persistence/storage-events.js';
 import {
   type ClientMessage,
   type Hello,
@@ -34,6 +34,12 @@ function responseOf(value: unknown): EncodedResponse {
 
 const storageErrorOf = ({ reason = 'failed', message }: NonNullable<Status['storage']>): StorageError | undefined =>
   message === undefined ? undefined : new StorageError(reason, message);
+
+function storageEventOf(storage: NonNullable<Status['storage']>): StorageEvent {
+  const { message: _, ...event } = storage;
+  const error = storageErrorOf(storage);
+  return { ...event, ...(error && { error }) };
+}
 
 /** Returns an error if the arguments cannot be sent. The message may be posted much later, where nothing could catch it. */
 function cloneArguments(task: ControlTask): TypeError | undefined {
@@ -194,6 +200,7 @@ export class RemoteBackend extends SwitchingBackend {
       this.#unavailable = undefined;
       this.detachedState.reset(status);
       if (status.storage === undefined) this.endOutage(isNewOwner);
+      else if (status.storage.state !== this.events.state) this.events.tell(storageEventOf(status.storage), false);
       if (isNewOwner) this.switchSource(this.detachedState);
       if (this.isObserved || !this.hasFailover) this.detachedState.observe(this.isObserved);
       for (const task of this.#sortedTasks().values()) this.#transmit(task);
@@ -211,11 +218,7 @@ export class RemoteBackend extends SwitchingBackend {
 
   #update(status: Status): void {
     this.detachedState.update(status);
-    if (status.storage !== undefined) {
-      const { message: _, ...event } = status.storage;
-      const error = storageErrorOf(status.storage);
-      this.events.tell({ ...event, ...(error && { error }) });
-    }
+    if (status.storage !== undefined) this.events.tell(storageEventOf(status.storage));
     this.sourceChanged(status);
   }
 

@@ -94,10 +94,12 @@ export class DatabaseServer {
   }
 
   welcome(): void {
-    const { backend, views } = this.#served;
+    const { backend, events, views } = this.#served;
     if (!this.#isOpen) return;
     const { owner, options, setFrozen } = this.#options;
-    const { error, readError } = backend.storageState() ?? {};
+    // A full storage still commits deletes, so its state may have no error.
+    const full = events.latest.reason === 'full' ? events.latest.error : undefined;
+    const { error = full, readError } = backend.storageState() ?? {};
     const [state, cause] = [error === undefined ? 'unreadable' : 'failing', error ?? readError] as const;
     const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
     const status = { ...statusOf(backend), ...(!isCore && { network: views.network() }), ...failure };

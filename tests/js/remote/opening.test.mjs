@@ -2,9 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { MessageChannel } from 'node:worker_threads';
+import { MessageChannel, Worker } from 'node:worker_threads';
 import * as snowglobe from 'snowglobe';
+import { connect } from 'snowglobe/connect';
 import { NOTES } from '../../support/life-cycle.mjs';
 
 const { DatabaseClosedError, MemoryStorage, ModuleLoadError, Snowglobe, StorageError } = snowglobe;
@@ -15,6 +19,7 @@ function portsOf(t) {
   return [port1, port2];
 }
 
+const putNote = (db) => db.putItem({ TableName: 'Notes', Item: { id: { S: 'a' } } });
 const tablesOf = async (connecting) => (await (await connecting).listTables()).TableNames;
 
 test('it serves a promise, a database and a function, also to a client whose hello was lost', async (t) => {
@@ -101,3 +106,54 @@ test('invalid arguments are rejected', async (t) => {
   Snowglobe.serve(async () => {}, own);
   await assert.rejects(Snowglobe.connect(other), { name: 'TypeError', message: /expects a database/ });
 });
+
+test('a handle that connects during an outage gets its storage events', async (t) => {
+  const storage = new MemoryStorage();
+  const db = await Snowglobe.open({ storage, template: NOTES });
+  t.after(() => db.close());
+  db.on('storage', () => {});
+  const outage = t.mock.method(storage, 'put', () => Promise.reject(new Error('offline')));
+  await assert.rejects(putNote(db));
+  const [own, other] = portsOf(t);
+  db.serve(own);
+  const [handle, events] = [connect(other), []];
+  handle.on('storage', ({ state, reason }) => events.push([state, reason]));
+  handle.on('versionchange', (event) => events.push(event));
+  handle.on('storage', (event) => events.push(event))();
+  await handle.listTables();
+  outage.mock.restore();
+  await handle.flush();
+  assert.deepEqual(events, [
+    ['failing', 'failed'],
+    ['saved', undefined],
+  ]);
+});
+
+const ENDINGS = {
+  close: 'db.close()',
+  upgrade: 'Snowglobe.open({ ...options, version: 2 })',
+  'upgrade with a handler that exits':
+    "db.on('versionchange', () => process.exit()), Snowglobe.open({ ...options, version: 2 })",
+};
+
+for (const [name, ending] of Object.entries(ENDINGS)) {
+  test(`a worker persists relaxed writes before it announces its ${name}`, async (t) => {
+    const storage = { directory: await mkdtemp(join(tmpdir(), 'snowglobe-')) };
+    t.after(() => rm(storage.directory, { recursive: true }));
+    const source = `
+      import { parentPort, workerData as options } from 'node:worker_threads';
+      import { Snowglobe } from '${import.meta.resolve('snowglobe')}';
+      const db = await Snowglobe.open(options);
+      db.serve(parentPort);
+      parentPort.on('message', (message) => message === 'end' && (${putNote})(db).then(() => (${ending})));`;
+    const workerData = { storage, template: NOTES, version: 1, durability: 'relaxed' };
+    const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(source)}`), { workerData });
+    worker.on('message', ({ snowglobe }) => snowglobe.kind === 'leave' && worker.terminate());
+    worker.postMessage('end');
+    await once(worker, 'exit');
+    const db = await Snowglobe.open({ storage });
+    const { Count } = await db.scan({ TableName: 'Notes' });
+    await db.close();
+    assert.equal(Count, 1);
+  });
+}
