@@ -128,6 +128,25 @@ inEachBrowser('handles', (browser) => {
     assert.ok(stored >= acknowledged, `${stored} of ${acknowledged}`);
   });
 
+  browser.test('a worker that is terminated during a transaction does not block the next', async (t) => {
+    const writer = script(`${CORE} Snowglobe.open({ ...${OPTIONS}, durability: 'strict' }).then(async (db) => {
+      for (let n = 0; ; n++) {
+        await db.documentClient().put({ TableName: 'Note', Item: { id: name, n } });
+        postMessage(n);
+      }
+    });`);
+    const tab = await open(t, '/lazy.js', { ...PAGES, '/writer.js': writer });
+    const stored = await tab.evaluate(async () => {
+      for (const name of '012345') {
+        const worker = new Worker('/writer.js', { type: 'module', name });
+        await new Promise((resolve) => (worker.onmessage = () => setTimeout(resolve, Number(name))));
+        worker.terminate();
+      }
+      return count();
+    });
+    assert.equal(stored, 6);
+  });
+
   browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', async (t) => {
     const tab = await open(t, '/connect.js');
     const result = await tab.evaluate(async () => {

@@ -1,6 +1,7 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
 import { delay, elapsedMs } from '../base/host-timers.js';
+import { isPage } from '../base/page-lifecycle.js';
 import { StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
@@ -54,6 +55,8 @@ export class IndexedDbConnection {
           transaction.commit();
           transaction = database.transaction(ENTRIES, mode, { durability });
         }
+        // If WebKit terminates a worker after `commit()`, that transaction may never end, and blocks all later ones.
+        if (isWebKitWorker()) transaction.commit = () => {};
         const result = await work(transaction.objectStore(ENTRIES), transaction);
         this.#failingSince = undefined;
         return result;
@@ -197,3 +200,5 @@ export function refusalOf(database: string, cause: unknown): unknown {
     { cause },
   );
 }
+
+const isWebKitWorker = (): boolean => !isPage() && /AppleWebKit(?!.*Chrome\/)/.test(globalThis.navigator?.userAgent);
