@@ -55,9 +55,10 @@ export class IndexedDbConnection {
           transaction.commit();
           transaction = database.transaction(ENTRIES, mode, { durability });
         }
-        // If WebKit terminates a worker after `commit()`, that transaction may never end, and blocks all later ones.
-        if (isWebKitWorker()) transaction.commit = () => {};
+        const end = isWebKitWorker() && withAutoCommit(transaction);
         const result = await work(transaction.objectStore(ENTRIES), transaction);
+        // Otherwise a caller that blocks after a read would keep the transaction open.
+        if (end) await end;
         this.#failingSince = undefined;
         return result;
       } catch (error) {
@@ -199,6 +200,14 @@ export function refusalOf(database: string, cause: unknown): unknown {
     `the browser denies storage to this page, so the database "${database}" cannot be persisted: the page is in a sandboxed frame, or site data is blocked. Use storage: 'memory' to run without persistence`,
     { cause },
   );
+}
+
+/** If WebKit terminates a worker after `commit()`, that transaction may never end, and blocks all later ones. Resolves at its end. */
+function withAutoCommit(transaction: IDBTransaction): Promise<unknown> {
+  transaction.commit = () => {};
+  return new Promise((resolve) => {
+    for (const type of ['complete', 'abort']) transaction.addEventListener(type, resolve);
+  });
 }
 
 const isWebKitWorker = (): boolean => !isPage() && /AppleWebKit(?!.*Chrome\/)/.test(globalThis.navigator?.userAgent);
