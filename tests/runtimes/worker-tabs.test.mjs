@@ -77,6 +77,8 @@ inEachBrowser('a worker in each tab', (browser) => {
         };
         globalThis.writing = Promise.all([write(), write(), write()]);
       });
+      // The manual's workaround: WebKit keeps the transaction of a cached page's worker open.
+      if (browser.name === 'WebKit') await tabs[2].evaluate(() => addEventListener('pagehide', () => worker.terminate()));
       const ends = [
         (tab) => tab.evaluate(() => worker.terminate()),
         (tab) => tab.reload(),

@@ -1,4 +1,4 @@
-// What `Snowglobe.lazy()` and `connect()` share: the members of a database, on a channel that opens it on first use.
+// The base of `Snowglobe.lazy()` and `connect()`: the members of a database, on a channel that opens it on first use.
 import { hostMicrotask } from '../base/host-timers.js';
 import { isTransient } from '../base/transient.js';
 import { binaryBytes } from '../codec/binary.js';

@@ -1,4 +1,4 @@
-// What the leader election needs from a browser's storage, and its implementation for IndexedDB.
+// The leader election's interface to a browser's storage, and its implementation for IndexedDB.
 import type { StorageError } from '../base/storage-error.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
