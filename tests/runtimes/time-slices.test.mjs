@@ -99,6 +99,8 @@ inEachBrowser('time slices', (browser) => {
         MessagePort.prototype.postMessage.call(port1, message);
         if (!(message.snowglobe.value?.length > 200_000) || posted++ > 0) return;
         void endOfTask().then(() => {
+          // The response to a heartbeat must wait too.
+          for (const server of db.servers) server.welcome();
           inFirstTask = posted;
           stop();
         });

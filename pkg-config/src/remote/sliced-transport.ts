@@ -17,8 +17,8 @@ export class SlicedTransport extends PortTransport<OwnerMessage> {
   }
 
   override send(message: OwnerMessage): void {
-    this.#queue.runAll();
-    super.send(message);
+    if (this.#queue.isEmpty) super.send(message);
+    else this.#queue.add(() => super.send(message));
   }
 
   override close(): void {
