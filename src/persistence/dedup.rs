@@ -22,34 +22,72 @@ pub struct DedupCache {
     pub now: Time,
     senders: OrderedMap<Sender, ClientEntries>,
     inserts: u64,
-    /// Entries that are in no commit batch yet, each with the ticket of its request if that is pending.
-    unpersisted: Vec<(KeptAnswer, Option<Ticket>)>,
 }
 
 #[derive(Debug, Default)]
 struct ClientEntries {
-    entries: VecDeque<KeptAnswer>,
+    /// By request number. A burst may have many thousands, so an insert must not visit them all.
+    entries: VecDeque<Entry>,
+    /// Whether any entry may be unpersisted.
+    is_dirty: bool,
     /// The value of [`DedupCache::inserts`] at its last insert.
     last: u64,
     time: Time,
 }
 
+#[derive(Debug)]
+struct Entry {
+    answer: KeptAnswer,
+    is_persisted: bool,
+    /// Set if its request is pending.
+    ticket: Option<Ticket>,
+}
+
+impl ClientEntries {
+    fn position(&self, number: u64) -> Result<usize, usize> {
+        self.entries.binary_search_by_key(&number, |entry| entry.answer.number)
+    }
+}
+
 impl DedupCache {
     /// Caches a response. It replaces an earlier one to the same request, and evicts those that the client has acknowledged.
     pub fn insert(&mut self, answer: KeptAnswer, ticket: Option<Ticket>) {
-        // Rejected writes produce no batch, so this list must be bounded too.
-        self.unpersisted.retain(|(other, _)| answer.leaves(other));
-        self.unpersisted.push((answer.clone(), ticket));
-        self.load(answer);
+        self.add(Entry {
+            answer,
+            is_persisted: false,
+            ticket,
+        });
     }
 
     /// Adds an entry that is already persisted.
     pub(super) fn load(&mut self, answer: KeptAnswer) {
+        self.add(Entry {
+            answer,
+            is_persisted: true,
+            ticket: None,
+        });
+    }
+
+    fn add(&mut self, entry: Entry) {
+        let KeptAnswer {
+            sender,
+            number,
+            answered,
+            ..
+        } = entry.answer;
         self.inserts += 1;
-        let client = self.senders.get_or_insert_with(answer.sender, ClientEntries::default);
+        let client = self.senders.get_or_insert_with(sender, ClientEntries::default);
         (client.last, client.time) = (self.inserts, self.now);
-        client.entries.retain(|other| answer.leaves(other));
-        client.entries.push_back(answer);
+        client.is_dirty |= !entry.is_persisted;
+        while (client.entries.pop_front_if(|first| first.answer.number <= answered)).is_some() {}
+        match client.position(number) {
+            Ok(at) => {
+                if let Some(earlier) = client.entries.get_mut(at) {
+                    *earlier = entry;
+                }
+            }
+            Err(at) => client.entries.insert(at, entry),
+        }
         if self.senders.len() > SENDERS_MAX {
             let oldest = self.senders.iter().min_by_key(|(_, client)| client.last);
             if let Some(sender) = oldest.map(|(sender, _)| *sender) {
@@ -60,17 +98,21 @@ impl DedupCache {
 
     /// The outcome of a request; `None` if it was not executed or changed nothing.
     pub fn get(&self, sender: Sender, number: u64) -> Option<&Outcome> {
-        let answers = &self.senders.get(&sender)?.entries;
-        let answer = answers.iter().find(|answer| answer.number == number)?;
-        Some(&answer.outcome)
+        let client = self.senders.get(&sender)?;
+        Some(&client.entries.get(client.position(number).ok()?)?.answer.outcome)
     }
 
     /// Writes the new entries to a commit batch. A request that `is_queued` has had no effect, so the next owner may execute it.
     pub(super) fn write_changes(&mut self, is_queued: &dyn Fn(Ticket) -> bool, out: &mut RecordWriter) {
-        for (answer, ticket) in std::mem::take(&mut self.unpersisted) {
-            match ticket.is_some_and(is_queued) {
-                true => self.unpersisted.push((answer, ticket)),
-                false => out.answer(&answer),
+        for (_, client) in self.senders.iter_mut().filter(|(_, client)| client.is_dirty) {
+            client.is_dirty = false;
+            for entry in client.entries.iter_mut().filter(|entry| !entry.is_persisted) {
+                if entry.ticket.is_some_and(is_queued) {
+                    client.is_dirty = true;
+                } else {
+                    (entry.is_persisted, entry.ticket) = (true, None);
+                    out.answer(&entry.answer);
+                }
             }
         }
     }
@@ -84,24 +126,25 @@ impl DedupCache {
         idle_since: Time,
         out: &mut RecordWriter,
     ) {
-        let mut senders: Vec<&ClientEntries> = self.senders.values().collect();
-        crate::sort::by(&mut senders, |a, b| a.last.cmp(&b.last));
-        for (time, answer) in senders
-            .iter()
-            .flat_map(|sender| sender.entries.iter().map(|answer| (sender.time, answer)))
-        {
-            let own = self
-                .unpersisted
-                .iter()
-                .find(|(other, _)| (other.sender, other.number) == (answer.sender, answer.number));
-            let bytes_max = if time < idle_since { EMPTY_BYTES } else { bytes_max };
-            match &answer.outcome {
-                _ if own.and_then(|(_, ticket)| *ticket).is_some_and(is_queued) => {}
-                Outcome::Done(bytes) | Outcome::Failed(bytes) if bytes.len() > bytes_max => out.answer(&KeptAnswer {
-                    outcome: Outcome::Begun,
-                    ..*answer
-                }),
-                Outcome::Done(_) | Outcome::Failed(_) | Outcome::Begun => out.answer(answer),
+        let mut clients: Vec<&ClientEntries> = self.senders.values().collect();
+        crate::sort::by(&mut clients, |a, b| a.last.cmp(&b.last));
+        for client in clients {
+            let bytes_max = if client.time < idle_since {
+                EMPTY_BYTES
+            } else {
+                bytes_max
+            };
+            for Entry { answer, ticket, .. } in &client.entries {
+                match &answer.outcome {
+                    _ if ticket.is_some_and(is_queued) => {}
+                    Outcome::Done(bytes) | Outcome::Failed(bytes) if bytes.len() > bytes_max => {
+                        out.answer(&KeptAnswer {
+                            outcome: Outcome::Begun,
+                            ..*answer
+                        })
+                    }
+                    Outcome::Done(_) | Outcome::Failed(_) | Outcome::Begun => out.answer(answer),
+                }
             }
         }
     }
@@ -139,9 +182,38 @@ mod tests {
             cache.insert(answer(7, number, number - 1), None);
         }
         cache.insert(answer(8, 1, 0), None);
+        let (mut batch, mut expected) = (RecordWriter::default(), RecordWriter::default());
+        expected.answer(&answer(7, 1_000, 999));
+        expected.answer(&answer(8, 1, 0));
+        for _ in 0..2 {
+            cache.write_changes(&|_| false, &mut batch);
+            assert_eq!(batch.len(), expected.len());
+        }
+    }
+
+    #[test]
+    fn responses_replace_their_pending_entries_in_any_order() {
+        let mut cache = DedupCache::default();
+        for number in [5, 2, 9, 3] {
+            cache.insert(
+                KeptAnswer {
+                    outcome: Outcome::Begun,
+                    ..answer(7, number, 0)
+                },
+                None,
+            );
+        }
+        cache.insert(answer(7, 9, 2), None);
+        cache.insert(answer(7, 3, 0), None);
         assert_eq!(
-            cache.unpersisted,
-            [(answer(7, 1_000, 999), None), (answer(8, 1, 0), None)]
+            [2, 3, 4, 5, 9].map(|number| cache.get(Sender(7), number).cloned()),
+            [
+                None,
+                Some(Outcome::Done(vec![3])),
+                None,
+                Some(Outcome::Begun),
+                Some(Outcome::Done(vec![9]))
+            ]
         );
     }
 

@@ -17,14 +17,6 @@ pub struct KeptAnswer {
     pub outcome: Outcome,
 }
 
-impl KeptAnswer {
-    /// Whether another answer is still needed beside this one.
-    pub fn leaves(&self, other: &KeptAnswer) -> bool {
-        let is_answered = other.number <= self.answered || other.number == self.number;
-        other.sender != self.sender || !is_answered
-    }
-}
-
 /// What a call came to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
