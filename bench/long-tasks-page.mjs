@@ -132,8 +132,8 @@ async function useInWorker(options) {
   const db = await Snowglobe.open(options);
   const doc = db.documentClient();
   await scanInParallel(doc);
-  await Promise.all(range(REQUESTS, (id) => doc.put({ TableName, Item: item(id) })));
-  await firstResult(doc, inFolder, COUNT / 3);
+  await Promise.all(range(COUNT, (id) => doc.put({ TableName, Item: item(id) })));
+  await firstResult(doc, { TableName }, COUNT);
 }
 
 if (!('document' in globalThis)) useInWorker(JSON.parse(self.name)).then(() => postMessage('done'), reportError);

@@ -76,6 +76,8 @@ pub struct StorageOptions {
     pub reserve: Option<u64>,
     /// When writes wait for those budgets.
     pub patience: Patience,
+    /// Whether the host's thread also renders a page, so that each step must be short.
+    pub is_interactive: bool,
     /// Divides the size at which the journal gets a checkpoint. Simulations use more than 1.
     pub journal_divisor: u64,
 }

@@ -28,6 +28,8 @@ const RECLAIMED_SEGMENTS_MAX: u64 = 128;
 /// A commit batch takes at most the memory of so many segments, and this share of the limit.
 const BATCH_SEGMENTS: u64 = 8;
 const BATCH_MEMORY_SHARE: u64 = 32;
+/// A batch is encoded in one step, which must not be a long task on a page's main thread.
+const INTERACTIVE_BATCH_SEGMENTS: u64 = 2;
 const BATCH_BYTES_MIN: u64 = 32 * 1024;
 /// How long writes are rejected before the reserve is tried again.
 const REFUSAL: Span = Span::from_ms(1_000);
@@ -64,6 +66,7 @@ pub(super) struct Space {
     /// Whether the host of a shared store has found it full.
     pub has_shortage: bool,
     patience: Patience,
+    batch_segments: u64,
     /// False without a reserve.
     is_enabled: bool,
     /// Set until the first root if the data has an earlier layout.
@@ -113,6 +116,11 @@ impl Space {
     pub fn new(options: &StorageOptions, region: &Region, journal: &Journal) -> Self {
         let mut space = Space {
             patience: options.patience,
+            batch_segments: if options.is_interactive {
+                INTERACTIVE_BATCH_SEGMENTS
+            } else {
+                BATCH_SEGMENTS
+            },
             is_enabled: options.reserve.is_some(),
             is_suspended: options.layout != Layout::Segments,
             saved: journal.saved_bytes,
@@ -427,7 +435,7 @@ impl Space {
             } else {
                 self.patience
             },
-            batch_bytes: (BATCH_SEGMENTS * self.segment_bytes)
+            batch_bytes: (self.batch_segments * self.segment_bytes)
                 .min(region.executor.memory().limit_bytes() / BATCH_MEMORY_SHARE)
                 .max(BATCH_BYTES_MIN),
             credit: if self.is_suspended {

@@ -99,6 +99,8 @@ extern "C" {
     fn reserve(this: &Attachment) -> Option<f64>;
     #[wasm_bindgen(method, getter = isVirtual)]
     fn is_virtual(this: &Attachment) -> Option<bool>;
+    #[wasm_bindgen(method, getter = isInteractive)]
+    fn is_interactive(this: &Attachment) -> Option<bool>;
     #[wasm_bindgen(method, getter = journalDivisor)]
     fn journal_divisor(this: &Attachment) -> Option<f64>;
 
@@ -156,6 +158,7 @@ impl Engine {
                 Some(true) => Patience::WhenFull,
                 Some(false) | None => Patience::Always,
             },
+            is_interactive: found.is_interactive() == Some(true),
             journal_divisor: found.journal_divisor().map_or(1, |divisor| divisor as u64),
         });
         Ok(())

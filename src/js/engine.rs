@@ -19,6 +19,7 @@ use crate::ordered::OrderedQueue;
 use crate::persistence::{Journal, Preload};
 use crate::region::Region;
 use crate::request::Operation;
+use crate::request::respond::LiveResponse;
 use crate::request_log::RequestLog;
 use crate::shard::{Input, Shard, ShardState};
 use crate::store::answer::Outcome;
@@ -39,7 +40,7 @@ pub(super) enum Status {
 
 /// Where each word lies in the register block; the values are part of the boundary's contract.
 #[derive(Clone, Copy)]
-enum Register {
+pub(super) enum Register {
     Status = 0,
     Address = 1,
     Length = 2,
@@ -91,6 +92,7 @@ pub struct Engine {
     pub(super) database: Database,
     /// The stored rows that a fork holds in memory.
     pub(super) pins: Option<Preload>,
+    pub(super) large_update: Option<LiveResponse>,
     /// [`CallResult::is_write`] of the last response.
     is_write: bool,
     /// Whether the last error is [`Error::Unreadable`].
@@ -126,6 +128,7 @@ impl Engine {
         Engine {
             database: Database::new(region, Journal::new()),
             pins: None,
+            large_update: None,
             is_write: false,
             is_unreadable: false,
             request_log: None,
@@ -397,22 +400,6 @@ impl Engine {
         self.finish(status)
     }
 
-    /// Loads the registers with the next news of a live query, which the ticket names; 0 when there is none.
-    #[wasm_bindgen(js_name = nextLive)]
-    pub fn next_live(&mut self) -> u32 {
-        let Some((id, news)) = self.database.fallback.next_live(&mut self.database.region) else {
-            self.set_flags();
-            return 0;
-        };
-        let status = match news {
-            Ok(response) => self.load_response(response),
-            Err(error) => self.load(Response::Failed(error)),
-        };
-        self.set(Register::Ticket, id.0);
-        self.finish(status);
-        1
-    }
-
     /// Ends a live query.
     #[wasm_bindgen(js_name = closeLive)]
     pub fn close_live(&mut self, id: u32) {
@@ -498,7 +485,7 @@ impl Engine {
     }
 
     #[inline]
-    fn set_flags(&mut self) {
+    pub(super) fn set_flags(&mut self) {
         let is_timed = u32::from(self.database.region.next_deadline().is_some());
         let cluster = self.database.region.cluster();
         let has_transfer = cluster.latest_catalog().waiting_transfer().is_some();
@@ -525,7 +512,7 @@ impl Engine {
         self.set(Register::Timed, flags);
     }
 
-    fn set(&mut self, register: Register, word: u32) {
+    pub(super) fn set(&mut self, register: Register, word: u32) {
         if let Some(place) = self.registers.get_mut(register as usize) {
             *place = word;
         }

@@ -16,6 +16,7 @@ mod faults;
 mod health;
 #[cfg(feature = "simulation")]
 mod inspect;
+mod live;
 mod memory;
 #[cfg(feature = "metrics")]
 mod metrics;

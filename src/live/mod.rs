@@ -15,6 +15,7 @@ use crate::error::{Error, Unavailable};
 use crate::executor::{Executor, OwnedRequest, Request, SnapshotQuery};
 use crate::features::Feature;
 use crate::request::plan::{Source, Walk};
+use crate::request::respond::LiveResponse;
 use crate::rows::{ChangedRow, Hashes, Rebase, TableSnapshot};
 use crate::runs::Reader;
 use crate::table::Table;
@@ -27,7 +28,7 @@ use std::rc::Rc;
 pub struct LiveId(pub u32);
 
 /// An update of a live query: a response, or the error that ends the query.
-pub type LiveUpdate = (LiveId, Result<Vec<u8>, Error>);
+pub type LiveUpdate = (LiveId, Result<LiveResponse, Error>);
 
 /// The live queries of a region.
 #[derive(Debug, Default)]
@@ -227,7 +228,7 @@ impl LiveQueries {
             let changes: Vec<ChangedRow<'_>> = changes.iter().collect();
             for query in &mut watched.queries {
                 self.updates
-                    .extend(query.update(&changes).map(|update| (query.id, update)));
+                    .extend(query.update(&changes).map(|update| (query.id, Ok(update))));
             }
         }
         self.join_current();

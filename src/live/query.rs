@@ -5,7 +5,7 @@ use crate::cluster::paging;
 use crate::error::Error;
 use crate::executor::{Executor, MemoryEstimate, OwnedRequest, QueryProgress, SnapshotQuery};
 use crate::replica::shown_item;
-use crate::request::respond::LiveChange;
+use crate::request::respond::{LiveChange, LiveResponse};
 use crate::rows::{ChangedRow, Row, TableSnapshot};
 use crate::runs::{Reader, Unread};
 use std::cmp::Ordering;
@@ -40,7 +40,7 @@ impl LiveQuery {
     }
 
     /// Continues reading `snapshot`. Returns the update once that is done, unless the visible result is unchanged.
-    pub fn resume(&mut self, snapshot: &TableSnapshot, executor: &Executor) -> Option<Result<Vec<u8>, Error>> {
+    pub fn resume(&mut self, snapshot: &TableSnapshot, executor: &Executor) -> Option<Result<LiveResponse, Error>> {
         let run = self.run.as_mut().filter(|_| !self.reader.is_waiting())?;
         let read = paging::attempt(&executor.cluster, &mut self.reader, &mut || {
             self.plan.run(snapshot, run)
@@ -62,18 +62,18 @@ impl LiveQuery {
                 plan: &self.plan,
                 rows: self.rows.insert(rows),
             };
-            return Some(result.whole_result());
+            return Some(Ok(result.whole_result()));
         };
         let mut result = ResultSet {
             plan: &self.plan,
             rows: current,
         };
         let splices = result.replace(rows);
-        result.update(&splices)
+        result.update(splices).map(Ok)
     }
 
     /// Applies changes of its source. Returns the update, unless the visible result is unchanged or [`LiveQuery::resume`] has to compute it.
-    pub fn update(&mut self, changes: &[ChangedRow<'_>]) -> Option<Result<Vec<u8>, Error>> {
+    pub fn update(&mut self, changes: &[ChangedRow<'_>]) -> Option<LiveResponse> {
         let plan = &self.plan;
         let mut result = ResultSet {
             plan,
@@ -90,7 +90,7 @@ impl LiveQuery {
                 .binary_search_by(|row| plan.compare(row.key(), change.row.key()));
             splices.extend(result.splice(position, change.after.filter(|row| plan.passes_filter(row))));
         }
-        result.update(&splices)
+        result.update(splices)
     }
 }
 
@@ -102,17 +102,17 @@ struct ResultSet<'a> {
 
 impl ResultSet<'_> {
     /// The update that replaces the subscriber's result.
-    fn whole_result(&self) -> Result<Vec<u8>, Error> {
+    fn whole_result(&self) -> LiveResponse {
         let all = LiveChange {
             at: 0,
             removed: 0,
             rows: self.rows.iter().map(|row| shown_item(&self.plan.walk, row)).collect(),
         };
-        self.plan.view.tell(true, self.rows.len(), &[all])
+        self.plan.view.response(true, self.rows.len(), vec![all])
     }
 
-    fn update(&self, splices: &[LiveChange]) -> Option<Result<Vec<u8>, Error>> {
-        (!splices.is_empty()).then(|| self.plan.view.tell(false, self.rows.len(), splices))
+    fn update(&self, splices: Vec<LiveChange>) -> Option<LiveResponse> {
+        (!splices.is_empty()).then(|| self.plan.view.response(false, self.rows.len(), splices))
     }
 
     /// Inserts, replaces or removes one row. `position` is the result of a binary search for its key.

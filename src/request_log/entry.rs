@@ -41,7 +41,7 @@ pub struct Entry {
     operation: &'static str,
     tables: Vec<TableAccess>,
     expressions: Vec<(&'static str, String)>,
-    /// What `#name`, `:value` and the parameters `?1`, `?2`, … stand for. Values are in DynamoDB JSON.
+    /// The bindings of `#name`, `:value` and the parameters `?1`, `?2` and so on. Values are in DynamoDB JSON.
     placeholders: Vec<(String, String)>,
     /// The name and the message.
     error: Option<(&'static str, String)>,

@@ -80,7 +80,15 @@ impl Live {
         while let Some((id, news)) = self.region.live.next_update(&mut self.region.executor) {
             let reader = self.readers.iter_mut().find(|reader| reader.id == id).unwrap();
             match news {
-                Ok(tree) => reader.take(&json_of(&tree)),
+                Ok(mut update) => loop {
+                    let bytes_max = [0, 200, usize::MAX][(id.0 as usize + reader.told) % 3];
+                    let part = json_of(&update.next_part(bytes_max).unwrap());
+                    reader.take(&part);
+                    assert_eq!(part.get("IsPartial").is_some(), update.has_changes());
+                    if !update.has_changes() {
+                        break;
+                    }
+                },
                 Err(error) => errors.push(error),
             }
         }
@@ -130,7 +138,7 @@ impl Reader {
             self.items.splice(at..at + removed, items);
         }
         self.count = news["Count"].as_u64().unwrap();
-        self.told += 1;
+        self.told += usize::from(news.get("IsPartial").is_none());
     }
 }
 

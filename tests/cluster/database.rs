@@ -49,6 +49,7 @@ impl Host {
             journal: JournalSize::default(),
             reserve: None,
             patience: Default::default(),
+            is_interactive: false,
             journal_divisor: 1,
         });
         let mut host = Host {

@@ -167,7 +167,7 @@ inEachBrowser('time slices', (browser) => {
     const tab = await open(t);
     const outcome = await tab.evaluate(async () => {
       const TableName = 'Notes';
-      const item = (n) => ({ id: `${n}`, n, list: [{ text: 'x'.repeat(1_500) }] });
+      const item = (n) => ({ id: `${n}`, n, list: [{ text: 'x'.repeat(15_000) }] });
       await Promise.all(Array.from({ length: 1_000 }, (_, n) => page.doc.put({ TableName, Item: item(n) })));
       let [decoded, inFirstTask] = [0];
       const wrapNumbers = (text) => {
@@ -183,10 +183,70 @@ inEachBrowser('time slices', (browser) => {
           .documentClient({ wrapNumbers })
           .live({ TableName }, ({ Items }) => results.push(Items) === 2 && resolve(), reject);
       });
-      const isIntact = results[1].every(({ id, n, list }) => id === `${n}` && n !== 7 && list[0].text.length === 1_500);
+      const isIntact = results[1].every(({ id, n, list }) => id === `${n}` && n !== 7 && list[0].text.length === 15_000);
       return { lengths: results.map(({ length }) => length), isIntact, isSliced: (await inFirstTask) <= 200 };
     });
     assert.deepEqual(outcome, { lengths: [1_000, 999], isIntact: true, isSliced: true });
+  });
+
+  browser.test('a large update crosses a port in parts, and whole for a client of an earlier release', async (t) => {
+    const tab = await open(t);
+    const outcomes = await tab.evaluate(async () => {
+      const { Snowglobe, db, doc } = page;
+      const TableName = 'Notes';
+      const putAll = (letter) =>
+        doc.transactWrite({
+          TransactItems: Array.from({ length: 30 }, (_, n) => ({
+            Put: { TableName, Item: { id: `${n}`, text: letter.repeat(100_000) } },
+          })),
+        });
+      const outcomes = [];
+      for (const isEarlier of [false, true]) {
+        await putAll('a');
+        const { port1, port2 } = new MessageChannel();
+        const [results, updates] = [[], []];
+        port1.addEventListener('message', ({ data }) => isEarlier && delete data.snowglobe.acceptsParts);
+        port2.addEventListener('message', ({ data }) =>
+          updates.push(...[data.snowglobe].flat().filter(({ kind }) => kind === 'update')),
+        );
+        db.serve(port1);
+        const remote = await Snowglobe.connect(port2);
+        await new Promise((resolve, reject) => {
+          remote
+            .documentClient()
+            .live({ TableName }, ({ Items }) => (results.push(Items) === 1 ? putAll('b') : resolve()), reject);
+        });
+        await remote.close();
+        outcomes.push([updates.length, ...results.map((items) => items.map(({ text }) => text[0]).join(''))]);
+      }
+      return outcomes;
+    });
+    const results = ['a'.repeat(30), 'b'.repeat(30)];
+    assert.deepEqual(outcomes, [
+      [20, ...results],
+      [2, ...results],
+    ]);
+  });
+
+  browser.test('a burst is committed in batches of a few megabytes', async (t) => {
+    const tab = await open(t, { storage: 'indexeddb' });
+    const sizes = await tab.evaluate(async () => {
+      const [sizes, text] = [new Map(), 'x'.repeat(100_000)];
+      for (const method of ['add', 'put']) {
+        const store = IDBObjectStore.prototype[method];
+        IDBObjectStore.prototype[method] = function (value, key) {
+          if (key.includes('journal')) sizes.set(this.transaction, (sizes.get(this.transaction) ?? 0) + value.length);
+          return store.call(this, value, key);
+        };
+      }
+      // Without slices, all writes arrive before the first commit.
+      setTimeout.clock = {};
+      await Promise.all(
+        Array.from({ length: 100 }, (_, n) => page.doc.put({ TableName: 'Notes', Item: { id: `${n}`, text } })),
+      );
+      return [...sizes.values()];
+    });
+    assert.ok(sizes.length >= 5 && Math.max(...sizes) < 2_200_000, sizes.join());
   });
 
   browser.test("an owner that closes amid a follower's burst leaves each request executed once, in order", async (t) => {
@@ -216,6 +276,29 @@ inEachBrowser('time slices', (browser) => {
       seen,
       Array.from({ length: 10 * COUNT }, (_, at) => at + 1),
     );
+  });
+
+  browser.test('an owner that resigns resends the writes that wait for a later batch', async (t) => {
+    const tab = await open(t, { storage: 'indexeddb' });
+    const outcomes = await tab.evaluate(async () => {
+      const put = (_, n) =>
+        page.doc
+          .put({
+            TableName: 'Notes',
+            Item: { id: `${n}`, text: 'x'.repeat(100_000) },
+            ConditionExpression: 'attribute_not_exists(id)',
+          })
+          .then(
+            () => 'stored',
+            ({ name }) => name,
+          );
+      setTimeout.clock = {};
+      const puts = Array.from({ length: 120 }, put);
+      await puts[0];
+      dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }));
+      return Promise.all(puts);
+    });
+    assert.deepEqual(new Set(outcomes), new Set(['stored']));
   });
 
   browser.test('a stream subscription starts and drains after the waiting requests', async (t) => {

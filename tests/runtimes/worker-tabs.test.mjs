@@ -15,7 +15,7 @@ const WORKER = `
       for (const until = Date.now() + 20; Date.now() < until; );
     }
   }
-  const { key, isEndless, ...options } = JSON.parse(name);
+  const { key, isEndless, isOwned, ...options } = JSON.parse(name);
   if (key) options.encryptionKey = new Uint8Array(32).fill(key);
   if (isEndless) options.upgrade = () => new Promise(() => postMessage('blocked'));
   const serve = () => Snowglobe.serve(Snowglobe.open({ template: ${JSON.stringify(NOTES)}, version: 1, ...options }), globalThis);
@@ -25,9 +25,14 @@ const WORKER = `
 /** Runs in a page. Without options, it connects to the same worker again. */
 async function connect(options) {
   Object.assign(globalThis, await import('snowglobe'), { events: [], said: [] });
-  if (options) globalThis.worker = new Worker('/worker.js', { type: 'module', name: JSON.stringify(options) });
-  worker.onmessage = ({ data }) => typeof data === 'string' && said.push(data);
-  globalThis.db = await Snowglobe.connect(worker);
+  const start = () => {
+    if (options) globalThis.worker = new Worker('/worker.js', { type: 'module', name: JSON.stringify(options) });
+    worker.onmessage = ({ data }) => typeof data === 'string' && said.push(data);
+    return worker;
+  };
+  globalThis.db = await (options?.isOwned
+    ? (await import('/dist/connect.js')).connect(start).ready()
+    : Snowglobe.connect(start()));
   const [doc, counter] = [db.documentClient(), { TableName: 'Notes', Key: { id: 'counter' } }];
   const update = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 }, ReturnValues: 'ALL_NEW' };
   globalThis.add = async () => (await doc.update({ ...counter, ...update })).Attributes.n;
@@ -68,7 +73,7 @@ inEachBrowser('a worker in each tab', (browser) => {
 
   for (const storage of browser.name === 'WebKit' ? ['indexeddb'] : ['indexeddb', 'opfs']) {
     browser.test(`${storage}: each write is applied once, however the leader ends`, async (t) => {
-      const { tabs } = await siteOf(t, 5, { storage });
+      const { tabs } = await siteOf(t, 5, { storage, isOwned: true });
       const writer = tabs.pop();
       await writer.evaluate(() => {
         globalThis.counts = [];
@@ -77,8 +82,6 @@ inEachBrowser('a worker in each tab', (browser) => {
         };
         globalThis.writing = Promise.all([write(), write(), write()]);
       });
-      // The manual's workaround: WebKit keeps the transaction of a cached page's worker open.
-      if (browser.name === 'WebKit') await tabs[2].evaluate(() => addEventListener('pagehide', () => worker.terminate()));
       const ends = [
         (tab) => tab.evaluate(() => worker.terminate()),
         (tab) => tab.reload(),

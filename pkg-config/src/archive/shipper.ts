@@ -23,7 +23,7 @@ import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
 // These layers are below this one.
-declare module '../engine/session.js' {
+declare module '../engine/session-persistence.js' {
   interface SessionPersistence {
     readonly shipper?: Shipper;
   }

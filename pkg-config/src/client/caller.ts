@@ -1,18 +1,10 @@
 // Makes one call: encodes the request into the backend's request area, and decodes the response where it lies. On a local database in memory,
 // all of that happens before the caller gets the promise, unless the call waits for simulated latency or for the bytes of a Blob.
-import {
-  AbortError,
-  DatabaseClosedError,
-  DynamoDBServiceException,
-  type ErrorMetadata,
-  serviceException,
-} from '../base/errors.js';
+import { AbortError, DynamoDBServiceException, type ErrorMetadata, serviceException } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
-import { hasSlices, nextSlice } from '../base/time-slice.js';
 import { Decoder } from '../codec/decoder.js';
 import type { DocumentEncoder } from '../codec/encoder.js';
 import { HalfPairError } from '../codec/half-pairs.js';
-import { responseWindow } from '../codec/host-buffers.js';
 import { JsonEncoder } from '../codec/json-encoder.js';
 import { requestShape } from '../codec/request-shapes.js';
 import type { Shape } from '../codec/shapes.js';
@@ -41,9 +33,6 @@ export interface AbortSignalLike {
 export interface CallOptions {
   readonly abortSignal?: AbortSignalLike | undefined;
 }
-
-/** A live query has no page limit. In a browser, a larger update is decoded in time slices. */
-const WHOLE_UPDATE_BYTES_MAX = 1024 * 1024;
 
 export class Caller {
   constructor(
@@ -128,30 +117,9 @@ export class Caller {
       isEnded = true;
       fail(error as Error);
     };
-    /** Set while an update is decoded in slices. Later ones are differences, and wait for it. */
-    let delivered: Promise<void> | undefined;
-    const deliverLater = (decode: () => unknown): void => {
-      const delivery = Promise.resolve(delivered)
-        .then(decode)
-        .then((update) => {
-          if (delivered === delivery) delivered = undefined;
-          backend.check();
-          if (!isEnded) take(update as News);
-        })
-        .catch((error) => {
-          close();
-          if (!(error instanceof DatabaseClosedError)) give(error);
-        });
-      delivered = delivery;
-    };
     const read = (response: EncodedResponse): (() => void) => {
-      const { window, address, length, clock } = response;
-      if (hasSlices && length > WHOLE_UPDATE_BYTES_MAX && (clock === undefined || clock.isReal)) {
-        const copy = responseWindow(window.current().subarray(address, address + length));
-        return () => deliverLater(() => this.decoder.decodeInSteps(copy, nextSlice));
-      }
       const update = this.decode(response, {}) as News;
-      return () => (delivered === undefined ? take(update) : deliverLater(() => update));
+      return () => take(update);
     };
     const open = (): void => {
       if (isEnded) return;
@@ -173,6 +141,7 @@ export class Caller {
           return;
         }
         close = backend.subscribe(operation.name, backend.copyRequest(length), {
+          acceptsParts: true,
           read,
           fail: give,
         });

@@ -24,6 +24,8 @@ export type LiveErrorHandler = (error: Error) => void;
 /** An update of the engine: the whole result, or changes to the previous one. */
 export interface News {
   readonly IsWhole: boolean;
+  /** Set if another part of the same update follows. */
+  readonly IsPartial?: true;
   readonly Count: number;
   readonly Changes: readonly { readonly At: number; readonly Removed: number; readonly Items: readonly unknown[] }[];
 }
@@ -58,14 +60,17 @@ export function openLive(
     if (operation.name !== 'GetItem') return isCount ? { Count: count } : { Items: items, Count: count };
     return items.length === 0 ? {} : { Item: items[0] };
   };
-  const take = ({ IsWhole, Count, Changes }: News): void => {
+  let isPublished = false;
+  const take = ({ IsWhole, IsPartial, Count, Changes }: News): void => {
     // Copy the list, because the application may still hold the previous result.
-    items = IsWhole ? [] : items.slice();
+    if (IsWhole) items = [];
+    else if (isPublished) items = items.slice();
     for (const { At, Removed, Items } of Changes) {
       if (Items.length < 2) items.splice(At, Removed, ...Items);
       else replace(items, At, Removed, Items);
     }
-    tell(handler as (result: object) => void, resultOf(Count));
+    isPublished = !IsPartial;
+    if (isPublished) tell(handler as (result: object) => void, resultOf(Count));
   };
   return caller.follow(operation, request, take, (error) => {
     if (failed !== undefined) tell(failed, error);

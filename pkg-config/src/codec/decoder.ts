@@ -37,8 +37,8 @@ export class Decoder implements RecordSource {
 
   constructor(
     private window: MemoryWindow,
-    private readonly form: ValueForm,
-    private readonly options: UnmarshallOptions = {},
+    form: ValueForm,
+    options: UnmarshallOptions = {},
   ) {
     this.bytes = window.bytes;
     this.view = window.view;
@@ -70,26 +70,6 @@ export class Decoder implements RecordSource {
     this.look();
     this.at = address;
     return this.tree(this.names.root);
-  }
-
-  /** Reads the tree at the start of a window that nothing else uses. Between its items, it awaits what `pause` returns. */
-  decodeInSteps(window: MemoryWindow, pause: () => Promise<void> | undefined): Promise<unknown> {
-    const decoder = new Decoder(window, this.form, this.options);
-    decoder.look();
-    return decoder.treeInSteps(decoder.names.root, pause);
-  }
-
-  private async treeInSteps(place: NamePlace, pause: () => Promise<void> | undefined): Promise<unknown> {
-    const tag = this.bytes[this.at];
-    if (tag !== Tag.M && tag !== Tag.L) return this.tree(place);
-    this.at++;
-    const into = (tag === Tag.L ? [] : {}) as Members;
-    for (let i = 0, count = this.count(); i < count; i++) {
-      if (i % 16 === 0) await pause();
-      const entry = tag === Tag.L ? undefined : this.unexpectedName(place);
-      into[entry?.name ?? i] = await this.treeInSteps(entry ?? place, pause);
-    }
-    return into;
   }
 
   /** Takes up the memory as it is now. */

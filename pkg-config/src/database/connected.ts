@@ -1,9 +1,11 @@
 // `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
+import { isWebKit } from '../base/page-lifecycle.js';
 import { Handle, type HandleTarget, handleMethods } from '../client/handle.js';
 import type { Opened } from '../client/lazy-channel.js';
 import { defineOperations, type Operations } from '../client/operations.js';
 import { type ConnectOptions, connect as openConnection } from '../remote/connection.js';
 import { randomId } from '../remote/protocol.js';
+import { RestartableWorker } from '../remote/restartable-worker.js';
 import type { Port } from '../remote/transport.js';
 import type { Snowglobe } from './snowglobe.js';
 
@@ -30,14 +32,20 @@ class ConnectionHandle extends Handle<HandleTarget> {
 
 /**
  * Returns a handle on the database that a worker serves. It connects at the first request, live query or `ready()`, and queues requests
- * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`.
+ * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`. In WebKit,
+ * it is called again when the page returns from the back/forward cache.
  */
 export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection {
   let shared = {};
   const open = async (signal: AbortSignal): Promise<Opened<HandleTarget>> => {
-    const target = typeof port === 'function' ? await port() : port;
+    const first = typeof port === 'function' ? await port() : port;
+    const restartable =
+      typeof port === 'function' && isWebKit() && globalThis.Worker && first instanceof Worker
+        ? new RestartableWorker(first, port)
+        : undefined;
+    const target = restartable ?? first;
     const worker = target === port ? undefined : (target as { terminate?(): unknown } | undefined);
-    const connection = await openConnection(target, { clock: 'real', seed: randomId() }, options, signal).catch(
+    const connection = await openConnection(target, { clock: 'real', seed: randomId() }, options, signal, restartable).catch(
       async (error) => {
         await worker?.terminate?.();
         throw error;

@@ -390,6 +390,7 @@ export class Snowglobe {
       options: sharedOptions(this.settings, undefined),
       hasFailover: false,
       setFrozen: this.opened.setFrozen,
+      stored: this.opened.storedIdentity,
       isClosing: () => this.closing !== undefined,
       onEnd: () => this.servers.delete(server),
     });

@@ -44,8 +44,6 @@ export interface EncodedResponse {
   readonly window: MemoryWindow;
   readonly address: number;
   readonly length: number;
-  /** Set if the engine is in this thread. */
-  readonly clock?: Clock;
   /** Set if the engine is in this thread and reads stored rows. */
   readonly loader?: { readonly latestFailure: unknown } | undefined;
 }
@@ -66,6 +64,8 @@ export interface ResponseReader<Result> {
 
 /** The receiver of a live query's updates. */
 export interface Subscriber {
+  /** Whether a large update may arrive in parts. A tab of an earlier release would show each one as a result. */
+  readonly acceptsParts?: boolean | undefined;
   /** Decodes an update. Returns the function that delivers it. */
   read(update: EncodedResponse): () => void;
   /** Called when the query ends with an error. */

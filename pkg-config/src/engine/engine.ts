@@ -21,6 +21,14 @@ export const Flag = {
   BackupJob: 256,
 } as const;
 
+/** An update of a live query that is encoded on demand. */
+export interface LargeUpdate {
+  /** Encodes about so many bytes of it, or else all. */
+  nextPart(bytes?: number): Uint8Array;
+  hasChanges(): boolean;
+  free(): void;
+}
+
 /** One database inside the module. Times are epoch milliseconds. */
 export interface Engine {
   /** Address of eight 32-bit words that every call fills in; see {@link Register}. */
@@ -68,8 +76,10 @@ export interface Engine {
   view(isWhole: boolean): unknown;
   /** Opens a live query for the GetItem, Query or Scan in the request area. Returns a {@link Status}; the ticket is the query's id. */
   openLive(operation: number, length: number): number;
-  /** Loads the registers with the next update of a live query, whose id is the ticket; 0 when there is none. */
-  nextLive(): number;
+  /** Loads the registers with the next update of a live query, whose id is the ticket; 0 when there is none. Above `bytesMax`, it is pending. */
+  nextLive(bytesMax?: number): number;
+  /** That pending update. */
+  takeLargeUpdate(): LargeUpdate | undefined;
   closeLive(id: number): void;
   /** Starts a round with the misses of a job; undefined without stored rows. */
   beginRound(): ReadRound | undefined;

@@ -48,7 +48,11 @@ export function setSchemaState(engine: Engine, state: SchemaState): void {
 }
 
 export const newerVersionError = (database: string, stored: SchemaState, requested: number): StorageError =>
-  new StorageError(
-    'newer',
-    `the database "${database}" has ${isIncomplete(stored) ? 'an incomplete upgrade to ' : ''}version ${stored.target}, so it cannot be opened with version ${requested}: use the latest release of the application`,
+  Object.assign(
+    new StorageError(
+      'newer',
+      `the database "${database}" has ${isIncomplete(stored) ? 'an incomplete upgrade to ' : ''}version ${stored.target}, so it cannot be opened with version ${requested}: use the latest release of the application`,
+    ),
+    // A page whose worker has restarted reports it as a `versionchange`.
+    { newVersion: stored.target },
   );

@@ -33,46 +33,10 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
+import type { ResponseKind, SessionPersistence } from './session-persistence.js';
 import { SliceQueue } from './slice-queue.js';
 import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
-
-/** The origin of a response: a request that may have changed something, any other request, or a reader of the state such as a live query. */
-export type ResponseKind = 'write' | 'read' | 'state';
-
-/** Stores a session's database. */
-export interface SessionPersistence {
-  /** Called after anything that may have changed the database. `needsCheckpoint`: a backfill has produced data to store. */
-  touch(needsCheckpoint: boolean): void;
-  /** Called if a write waits for the storage's budgets. */
-  wake?(): void;
-  /** Resolves when the reserve has followed the demand, as far as it can. */
-  whenReserved?(): Promise<unknown> | undefined;
-  /** Deletes obsolete data, if that is due. It never rejects. */
-  cleanUp?(): Promise<void>;
-  /** A promise that the response must await, if any. It rejects if the response must not be sent. See {@link Session.lastOrder}. */
-  whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined;
-  state(): StorageState;
-  /** Checks the storage, so that {@link state} is current. */
-  probe?(): Promise<void>;
-  /** Why newer checkpoints than the one that was opened could not be read. */
-  readonly damagedCheckpoints?: readonly Error[];
-  /** Whether it was opened in an earlier format, which the first write migrates. */
-  readonly isLegacy?: boolean;
-  /** Resolves once the current state is stored. */
-  save(): Promise<void>;
-  /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */
-  compact(): Promise<void>;
-  close(): Promise<void>;
-  /** Releases the storage without writing. */
-  abandon(failure: Error): Promise<void>;
-  /** Set by the session. Called if the engine traps while its changes are read. */
-  onTrap: (cause: unknown) => void;
-  /** Set by the session. Called when changes were stored, or could not be. */
-  onSettled: () => void;
-  /** Set by the session. Called when a write may have stopped waiting, or the engine needs the time. */
-  onResume?: () => void;
-}
 
 /** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
 export class SupersededError extends Error {
@@ -490,9 +454,10 @@ export class Session extends Backend implements EncodedResponse {
   ): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
-    // The next engine can repeat a read that was waiting for blocks.
+    // The next engine can repeat a read that was waiting for blocks. A tab still has its engine, which knows if a write has not started.
+    const hadNoEffect = (): boolean => !mayWrite || (this.queue !== undefined && this.engine.cancel(ticket));
     const fail = (error: unknown): void =>
-      pending.reject(error instanceof SupersededError && !mayWrite ? new SupersededError(error.message, false) : error);
+      pending.reject(error instanceof SupersededError && hadNoEffect() ? new SupersededError(error.message, false) : error);
     this.waiting.set(ticket, { order, complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
       if (!this.waiting.delete(ticket)) return;

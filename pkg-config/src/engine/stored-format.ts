@@ -27,6 +27,7 @@ export interface StorageOptions {
   readonly journalValues: number;
   readonly reserve?: number;
   readonly isVirtual?: boolean;
+  readonly isInteractive?: boolean;
 }
 
 export type Job =

@@ -5,9 +5,17 @@
 import { DatabaseClosedError } from '../base/errors.js';
 import { hostMicrotask } from '../base/host-timers.js';
 import { nextSlice } from '../base/time-slice.js';
+import { responseWindow } from '../codec/host-buffers.js';
 import type { Subscriber } from './backend.js';
-import { Status } from './engine.js';
+import { type LargeUpdate, Status } from './engine.js';
 import type { Session } from './session.js';
+
+/** A live query has no page limit. In a browser, a larger update is encoded, posted and decoded in parts, which wait for time slices. */
+const WHOLE_UPDATE_BYTES_MAX = 1024 * 1024;
+const PART_BYTES = 256 * 1024;
+
+/** It returns a promise if it delivers in parts. */
+type Delivery = () => unknown;
 
 interface Query {
   readonly subscriber: Subscriber;
@@ -23,11 +31,10 @@ interface Query {
 export class Subscribers {
   readonly #session: Session;
   readonly #queries = new Set<Query>();
-  /** The queries whose first result is still in the engine. */
-  readonly #opening = new Set<Query>();
   readonly #byId = new Map<number, Query>();
   #unwatch: (() => void) | undefined;
   #isDue = false;
+  #turn: Promise<void> | undefined;
 
   constructor(session: Session) {
     this.#session = session;
@@ -46,7 +53,6 @@ export class Subscribers {
     this.#openInEngine(query, request);
     this.#queries.add(query);
     this.#unwatch ??= session.onChange(() => this.#deliverSoon());
-    this.#opening.add(query);
     this.#deliverSoon();
     // A shard that has just loaded has a message for its witness.
     if (session.hasShardWork) session.tickInBackground();
@@ -113,7 +119,6 @@ export class Subscribers {
   /** Returns false if the query had ended already. */
   #close(query: Query): boolean {
     if (!this.#queries.delete(query)) return false;
-    this.#opening.delete(query);
     this.#closeInEngine(query);
     if (this.#queries.size === 0) {
       this.#unwatch?.();
@@ -129,12 +134,7 @@ export class Subscribers {
   #deliverSoon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    hostMicrotask(() => {
-      // A first result has no page limit, so reading it may have used the time slice.
-      const turn = this.#opening.size > 0 && this.#session.queue?.isBlocked && nextSlice();
-      if (turn) void turn.then(() => this.#dispatchAll());
-      else this.#dispatchAll();
-    });
+    hostMicrotask(() => this.#dispatchAll());
   }
 
   #dispatchAll(): void {
@@ -142,7 +142,8 @@ export class Subscribers {
     if (!session.isOpen) return;
     this.#isDue = false;
     if (session.isStorageFailing) this.#reopen();
-    while (session.isOpen && session.use((engine) => engine.nextLive()) !== 0) this.#dispatch();
+    const bytesMax = session.queue && WHOLE_UPDATE_BYTES_MAX;
+    while (session.isOpen && session.use((engine) => engine.nextLive(bytesMax)) !== 0) this.#dispatch();
     // A query that is waiting for stored rows continues with the tick after they are loaded.
     if (session.isOpen) session.loadBlocks();
   }
@@ -153,8 +154,14 @@ export class Subscribers {
     const id = session.ticket;
     const query = this.#byId.get(id);
     if (query === undefined) return;
-    this.#opening.delete(query);
     const stored = session.whenStored('state');
+    if (session.status === Status.Pending) {
+      const update = session.use((engine) => engine.takeLargeUpdate()!);
+      this.#hold(query, stored, () => this.#deliverParts(query, update));
+      // After a trap, it cannot be freed, and its wasm instance is discarded.
+      query.queue.delivered!.then(() => update.free()).catch(() => {});
+      return;
+    }
     let deliver: () => void;
     if (session.status === Status.Done) {
       deliver = this.#read(query);
@@ -179,21 +186,43 @@ export class Subscribers {
     }
   }
 
-  #hold(query: Query, stored: Promise<void> | undefined, deliver: () => void): void {
+  async #deliverParts(query: Query, update: LargeUpdate): Promise<void> {
+    const { subscriber } = query;
+    try {
+      for (let hasChanges = true; hasChanges; ) {
+        await this.#takeTurn();
+        if (!this.#queries.has(query)) return;
+        const part = this.#session.use(() => update.nextPart(subscriber.acceptsParts ? PART_BYTES : undefined));
+        hasChanges = update.hasChanges();
+        subscriber.read({ window: responseWindow(part), address: 0, length: part.length })();
+      }
+    } catch (error) {
+      this.#fail(query, error);
+    }
+  }
+
+  /** Queries take turns, so that only one part starts after a slice is used, however many wait. */
+  #takeTurn(): Promise<void> {
+    this.#turn = Promise.resolve(this.#turn).then(nextSlice);
+    return this.#turn;
+  }
+
+  #hold(query: Query, stored: Promise<void> | undefined, deliver: Delivery): void {
     const { queue } = query;
     const isLast = query.id === undefined;
     // Changes are abandoned when another tab takes over, which then sends the whole result.
     const isStored = stored?.catch(() => this.#session.whenRecovered());
-    const delivered: Promise<void> = Promise.all([queue.delivered, isStored]).then(([, outcome]) => {
-      if (queue.delivered === delivered) queue.delivered = undefined;
+    const delivered: Promise<void> = Promise.all([queue.delivered, isStored]).then(async ([, outcome]) => {
       // A query that the engine has ended gets no further result, so its error is delivered in any case.
-      if (query.queue === queue && (outcome !== false || isLast)) this.#deliver(query, deliver);
+      const parts = query.queue === queue && (outcome !== false || isLast) && this.#deliver(query, deliver);
+      if (parts instanceof Promise) await parts;
+      if (queue.delivered === delivered) queue.delivered = undefined;
     });
     queue.delivered = delivered;
   }
 
-  #deliver(query: Query, deliver: () => void): void {
+  #deliver(query: Query, deliver: Delivery): unknown {
     query.request = undefined;
-    if (this.#queries.has(query)) deliver();
+    return this.#queries.has(query) && deliver();
   }
 }

@@ -18,7 +18,8 @@ import {
 import type { ControlName } from './control.js';
 import type { Engine, EngineModule } from './engine.js';
 import { Pending } from './pending.js';
-import { Session, type SessionPersistence, SupersededError } from './session.js';
+import { Session, SupersededError } from './session.js';
+import type { SessionPersistence } from './session-persistence.js';
 
 export interface RequestTask {
   readonly kind: 'request';
@@ -243,7 +244,13 @@ export abstract class SwitchingBackend extends Backend {
       if (!(error instanceof SupersededError) && close() && !(error instanceof DatabaseClosedError)) subscriber.fail(error);
     };
     const read: Subscriber['read'] = (update) => subscriber.read(update);
-    const query: LiveQuery = { number: ++this.lastNumber, operation, bytes, subscriber: { read, fail }, close: undefined };
+    const query: LiveQuery = {
+      number: ++this.lastNumber,
+      operation,
+      bytes,
+      subscriber: { read, fail, acceptsParts: subscriber.acceptsParts },
+      close: undefined,
+    };
     this.liveQueries.set(query.number, query);
     this.openLiveQuery(query);
     return close;

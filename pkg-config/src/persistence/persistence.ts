@@ -6,12 +6,14 @@ import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { hasTimers, nextTurn } from '../base/next-turn.js';
-import { beforePageLeft } from '../base/page-lifecycle.js';
+import { beforePageLeft, isPage } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
+import { hasSlices } from '../base/time-slice.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
-import type { ResponseKind } from '../engine/session.js';
+import type { ResponseKind } from '../engine/session-persistence.js';
+import { SliceQueue } from '../engine/slice-queue.js';
 import {
   type DatabaseEvent,
   type Job,
@@ -93,6 +95,8 @@ export class Persistence<Engine extends StoredEngine> {
   readonly #listeners: ((() => void) | undefined)[];
   readonly #isStrict: boolean;
   readonly #health: StorageHealth;
+  /** Set on a page's main thread. A commit batch, and the writes that it unblocks, each take a time slice or more. */
+  readonly #slices: SliceQueue | undefined;
 
   #outage: { readonly error: unknown; readonly isFinal: boolean } | undefined;
   /** When the last commit ended, as `elapsedMs()` counts. */
@@ -135,6 +139,7 @@ export class Persistence<Engine extends StoredEngine> {
     this.#engine = engine;
     this.#health = new StorageHealth(tell);
     this.#isStrict = durability === 'strict';
+    if (hasSlices && isPage() && !isVirtual) this.#slices = new SliceQueue();
     this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
     this.damagedCheckpoints = found.refused;
     this.#lock = lockOf(storage);
@@ -165,6 +170,7 @@ export class Persistence<Engine extends StoredEngine> {
       journalValues,
       reserve: reservedBytes,
       isVirtual,
+      isInteractive: this.#slices !== undefined,
     });
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
@@ -471,6 +477,7 @@ export class Persistence<Engine extends StoredEngine> {
       if (revision === seen) break;
       seen = revision;
     }
+    if (this.#slices?.isBlocked) await this.#slices.add(() => {}).promise();
     this.#isBeginning = false;
     if (this.#driver.begin()) return;
     this.#working?.resolve();
@@ -483,7 +490,8 @@ export class Persistence<Engine extends StoredEngine> {
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
     else if (event.kind === 'space') this.#onSpace(event.isFull);
     // The engine may be in the round of a merge.
-    else if (event.kind === 'unblocked') hostMicrotask(() => this.onResume());
+    else if (event.kind === 'unblocked')
+      hostMicrotask(() => (this.#slices?.isBlocked ? this.#slices.add(this.onResume) : this.onResume()));
     else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
     else if (event.kind === 'checkpointed') {
       // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.

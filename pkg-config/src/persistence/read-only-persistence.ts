@@ -3,7 +3,7 @@ import { DatabaseClosedError } from '../base/errors.js';
 import { StorageError } from '../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
-import type { SessionPersistence } from '../engine/session.js';
+import type { SessionPersistence } from '../engine/session-persistence.js';
 import type { StoredEngine } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { Segments } from './segments.js';

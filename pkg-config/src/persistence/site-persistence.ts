@@ -1,5 +1,5 @@
 // Persistence in a browser. Most responses come from memory, so they would outlive the site's data without a check.
-import type { ResponseKind } from '../engine/session.js';
+import type { ResponseKind } from '../engine/session-persistence.js';
 import type { StoredEngine } from '../engine/stored-format.js';
 import type { SiteData } from '../storage/site-data.js';
 import { Persistence } from './persistence.js';

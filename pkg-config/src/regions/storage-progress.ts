@@ -1,6 +1,6 @@
 // Stores a region when other regions wait for that, and reports to its engine how far that has got.
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
-import type { SessionPersistence } from '../engine/session.js';
+import type { SessionPersistence } from '../engine/session-persistence.js';
 
 /** Nobody waits longer than this for another region's storage. */
 const STALL_MS = 5_000;

@@ -6,7 +6,7 @@ import { hostMicrotask } from '../base/host-timers.js';
 import { deserializeError } from '../base/serialized-error.js';
 import { StorageError } from '../base/storage-error.js';
 import { responseWindow } from '../codec/host-buffers.js';
-import type { EncodedResponse, StorageState } from '../engine/backend.js';
+import type { EncodedRequest, EncodedResponse, StorageState } from '../engine/backend.js';
 import { RemoteResult } from '../engine/control.js';
 import { Pending } from '../engine/pending.js';
 import { SupersededError } from '../engine/session.js';
@@ -26,6 +26,9 @@ import {
 } from './protocol.js';
 import { StatusReplica } from './replica.js';
 import type { PortTransport } from './transport.js';
+
+export const mayWrite = ({ operation = '' }: Pick<EncodedRequest, 'operation'>): boolean =>
+  !/Get|Query|Scan|Describe|List/.test(operation);
 
 function responseOf(value: unknown): EncodedResponse {
   if (!ArrayBuffer.isView(value)) throw new Error('The owner of the database sent a malformed response');
@@ -135,7 +138,7 @@ export class RemoteBackend extends SwitchingBackend {
     const unavailable = this.#unavailable;
     if (unavailable !== undefined) hostMicrotask(() => subscriber.fail(unavailable()));
     query.close = () => this.#send({ kind: 'unsubscribe', number });
-    this.#send({ kind: 'subscribe', number, operation, bytes });
+    this.#send({ kind: 'subscribe', number, operation, bytes, acceptsParts: subscriber.acceptsParts });
   }
 
   protected rejectQueued(error: Error): void {
@@ -260,6 +263,16 @@ export class RemoteBackend extends SwitchingBackend {
       this.giveUp(task, new SupersededError(reason));
     }
     this.#fail(() => this.serviceError('ServiceUnavailable', 503, reason));
+  }
+
+  /** For an owner whose successor has no deduplication cache. Only reads and live queries are resent. */
+  abandonOwner(reason: string): void {
+    const sent = this.hasOwner ? this.takeTasks() : [];
+    this.forgetOwner();
+    for (const task of sent) {
+      if (task.kind === 'request' && !mayWrite(task.request)) this.redispatch(task);
+      else this.giveUp(task, new SupersededError(reason));
+    }
   }
 
   #fail(error: () => Error): void {

@@ -9,7 +9,8 @@ import { RemoteBackend } from './client.js';
 import { relayFreeze } from './freeze-relay.js';
 import { decodeOpeningError } from './opening-error.js';
 import { PresenceWatch } from './presence-watch.js';
-import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions } from './protocol.js';
+import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions, type StoredIdentity } from './protocol.js';
+import type { RestartableWorker } from './restartable-worker.js';
 import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 
 /** The options of `Snowglobe.connect()`. */
@@ -40,6 +41,7 @@ export async function connect(
   settings: ConstructorParameters<typeof RemoteBackend>[0],
   options: ConnectOptions = {},
   signal?: AbortSignal,
+  restartable?: RestartableWorker,
 ): Promise<Connection> {
   const { timeoutMs = Number.POSITIVE_INFINITY, onProgress } = options;
   if (isStub(port)) {
@@ -54,23 +56,40 @@ export async function connect(
   const backend = new RemoteBackend(settings);
   const sayHello = (): void => backend.transport?.send(backend.hello);
   const { promise: connected, resolve, reject } = deferred();
-  const fail = (reason: string): void => {
+  const fail = (reason: string, error = new Error(reason)): void => {
     backend.setUnavailable(reason);
-    reject(new Error(reason));
+    reject(error);
   };
   const presence = new PresenceWatch(sayHello, () => fail('The worker that served the database has ended'));
   const versionChange = new VersionChangeSignal();
   let shared: SharedOptions = {};
   let owner: number | undefined;
   let endRelay: (() => void) | undefined;
+  let stored: StoredIdentity | undefined;
+  /** The database that a restarted worker must find. */
+  let expected: StoredIdentity | undefined;
+  const outdate = (newVersion: number | null): void => {
+    fail(CLOSED);
+    restartable!.terminate();
+    versionChange.fire({ oldVersion: expected!.version, newVersion });
+  };
   const receive = (message: unknown): void => {
     const kind = (message as Partial<OwnerMessage> | undefined)?.kind;
-    if ((kind === 'leave' || kind === 'failed') && isOwnerMessage(message)) {
+    if ((kind === 'leave' || kind === 'failed' || kind === 'welcome') && isOwnerMessage(message)) {
       // The release of a worker's lock may overtake its last message, which the backend then ignores.
       if (message.kind === 'leave' && message.owner === owner && message.versionChange)
         versionChange.fire(message.versionChange);
-      if (message.kind === 'failed' && message.client === backend.hello.from)
-        reject(decodeOpeningError(message.error, (status) => backend.metadata(status)));
+      if (message.kind === 'failed' && message.client === backend.hello.from && owner === undefined) {
+        const error: Error & { newVersion?: number } = decodeOpeningError(message.error, (status) => backend.metadata(status));
+        if (expected && error.newVersion) outdate(error.newVersion);
+        else fail(error.message, error);
+      }
+      // The backend responds to a welcome by sending its queued requests.
+      if (message.kind === 'welcome' && expected) {
+        const found = message.stored;
+        if (!found || (expected.instance ?? found.instance) !== found.instance) return void outdate(null);
+        if (found.version !== expected.version) return void outdate(found.version);
+      }
     }
     backend.receive(message);
   };
@@ -83,7 +102,8 @@ export async function connect(
       fail(`The database is served by another release of Snowglobe: protocol version ${message.protocol}, not ${PROTOCOL}`);
     } else if (message.kind === 'welcome') {
       clearHostTimeout(timer);
-      ({ owner, options: shared } = message);
+      ({ owner, options: shared, stored } = message);
+      expected = undefined;
       if (message.needsFreeze && 'terminate' in port)
         endRelay ??= relayFreeze(() => backend.transport?.send({ kind: 'freeze' }), sayHello);
       if (!message.hasPresence) resolve();
@@ -92,6 +112,7 @@ export async function connect(
       void presence.watch(message.lock, 'terminate' in port).then(resolve);
     } else if (message.kind === 'leave') {
       presence.stop();
+      stored = undefined;
       backend.setUnavailable(CLOSED);
       // Another database may be served on the same port.
       sayHello();
@@ -100,8 +121,19 @@ export async function connect(
   };
   const ignoreErrors = onWorkerError(port, (cause) => {
     const message = `The worker failed before it served a database: ${cause.message}`;
-    reject(cause instanceof ModuleLoadError ? new ModuleLoadError(message, cause) : new Error(message, { cause }));
+    if (owner === undefined)
+      fail(message, cause instanceof ModuleLoadError ? new ModuleLoadError(message, cause) : new Error(message, { cause }));
   });
+  if (restartable) {
+    restartable.onRestart = sayHello;
+    restartable.onSuspend = () => {
+      // Any other database blocks no page, and may be in memory.
+      if (owner !== undefined && !stored) return false;
+      [owner, expected] = [undefined, stored];
+      backend.abandonOwner('the page was left');
+      return true;
+    };
+  }
   const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
   const timer = timeoutMs > TIMER_MS_MAX ? undefined : hostTimeout(() => fail(timedOut), timeoutMs);
   signal?.addEventListener('abort', () => reject(signal.reason));
@@ -118,9 +150,10 @@ export async function connect(
     throw error;
   } finally {
     clearHostTimeout(timer);
-    ignoreErrors();
+    if (!restartable) ignoreErrors();
   }
   const close = (): Promise<void> => {
+    stored = undefined;
     presence.end();
     endRelay?.();
     return backend.close();

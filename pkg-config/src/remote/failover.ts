@@ -4,12 +4,13 @@ import { withCause } from '../base/cause.js';
 import { delay } from '../base/host-timers.js';
 import { isFull, StorageError } from '../base/storage-error.js';
 import type { EncodedRequest, StorageState } from '../engine/backend.js';
-import type { ResponseKind, SessionPersistence, SupersededError } from '../engine/session.js';
+import type { SupersededError } from '../engine/session.js';
+import type { ResponseKind, SessionPersistence } from '../engine/session-persistence.js';
 import type { LiveQuery, Task } from '../engine/switching-backend.js';
 import type { StoredDatabase } from '../persistence/local-database.js';
 import type { Ownership } from '../storage/ownership.js';
 import type { ReadDeadline } from '../storage/read-deadline.js';
-import { RemoteBackend } from './client.js';
+import { mayWrite, RemoteBackend } from './client.js';
 import { statusOf } from './status.js';
 
 /** A database in a storage that fences former owners. */
@@ -22,8 +23,6 @@ const TAKEN = 'Another tab has taken over the database';
 const RETRY_WAIT_MS = 2_000;
 
 type Request = Pick<EncodedRequest, 'operation'>;
-
-const mayWrite = ({ operation = '' }: Request): boolean => !/Get|Query|Scan|Describe|List/.test(operation);
 
 /** Adds the fence's ownership check to the responses of a leader. */
 class FencedPersistence implements SessionPersistence {

@@ -27,7 +27,7 @@ export type ClientMessage = Readonly<
     /** `operation` is undefined for an HTTP exchange. */
     | ({ kind: 'request'; operation: string | undefined; bytes: Uint8Array } & RequestId)
     | { kind: 'control'; number: number; name: string; args: readonly unknown[] }
-    | { kind: 'subscribe'; number: number; operation: string; bytes: Uint8Array }
+    | { kind: 'subscribe'; number: number; operation: string; bytes: Uint8Array; acceptsParts?: boolean | undefined }
     /** It also aborts the request of that number. Earlier releases ignore that. */
     | { kind: 'unsubscribe'; number: number }
     /** On a port, it is the first message after `welcome`, and registers the client. */
@@ -60,6 +60,12 @@ export interface Status {
   readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
 }
 
+/** It changes when the database is deleted or upgraded. */
+export interface StoredIdentity {
+  readonly instance: string | undefined;
+  readonly version: number;
+}
+
 export interface Welcome {
   readonly kind: 'welcome';
   readonly owner: number;
@@ -72,6 +78,8 @@ export interface Welcome {
   readonly hasPresence: boolean;
   /** Set if the owner must release its storage before it is frozen. */
   readonly needsFreeze?: true;
+  /** Set on a port if the database is in IndexedDB, so that a new worker can continue with it. */
+  readonly stored?: StoredIdentity | undefined;
   /** Protocol 2 reads this before it checks the version. */
   readonly news: object;
 }
@@ -147,7 +155,7 @@ export const isClientMessage = oneOf<ClientMessage>(() => ({
   who: { from: number, protocol: number, version: optional(number) },
   request: { number, client: number, acknowledged: number, isRetry: boolean, operation: optional(string), bytes },
   control: { number, name: string, args: Array.isArray },
-  subscribe: { number, operation: string, bytes },
+  subscribe: { number, operation: string, bytes, acceptsParts: optional(boolean) },
   unsubscribe: { number },
   observe: { from: number, isObserved: boolean },
   bye: {},

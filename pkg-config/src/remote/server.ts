@@ -22,6 +22,7 @@ import {
   randomId,
   type SharedOptions,
   type Status,
+  type StoredIdentity,
 } from './protocol.js';
 import { SlicedTransport } from './sliced-transport.js';
 import { isCurrent, statusOf } from './status.js';
@@ -47,6 +48,7 @@ export interface ServerOptions {
   whenReady?(request: Message<'request'> | undefined): Promise<void> | undefined;
   /** If set, the worker's page reports when it is frozen. */
   readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
+  readonly stored?: StoredIdentity | undefined;
   onEnd(): void;
 }
 
@@ -96,7 +98,7 @@ export class DatabaseServer {
   welcome(): void {
     const { backend, events, views } = this.#served;
     if (!this.#isOpen) return;
-    const { owner, options, setFrozen } = this.#options;
+    const { owner, options, setFrozen, stored } = this.#options;
     // A full storage still commits deletes, so its state may have no error.
     const full = events.latest.reason === 'full' ? events.latest.error : undefined;
     const { error = full, readError } = backend.storageState() ?? {};
@@ -104,7 +106,7 @@ export class DatabaseServer {
     const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
     const status = { ...statusOf(backend), ...(!isCore && { network: views.network() }), ...failure };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
-    this.#transport.send({ kind: 'welcome', ...handshake, options, status, ...(setFrozen && { needsFreeze: true }) });
+    this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...(setFrozen && { needsFreeze: true }) });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
     // A client that is connected already ignores a repeated welcome.
     this.#status ??= status;
@@ -230,9 +232,10 @@ export class DatabaseServer {
     this.#transport.batch({ kind: 'result', owner, number, value });
   }
 
-  #subscribe({ number, operation, bytes }: Message<'subscribe'>): void {
+  #subscribe({ number, operation, bytes, acceptsParts }: Message<'subscribe'>): void {
     this.#cleanUp(number);
     const close = this.#served.backend.subscribe(operation, bytes, {
+      acceptsParts,
       read: (update) => {
         const value = copyOf(update);
         return () => this.#transport.batch({ kind: 'update', owner: this.#options.owner, number, value });

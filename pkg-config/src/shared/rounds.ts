@@ -7,7 +7,8 @@ import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } 
 import { nextTurn } from '../base/next-turn.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
-import type { ResponseKind, Session, SessionPersistence } from '../engine/session.js';
+import type { Session } from '../engine/session.js';
+import type { ResponseKind, SessionPersistence } from '../engine/session-persistence.js';
 import { Wait } from '../engine/stored-format.js';
 import { messageOf, reasonOf } from '../persistence/driver.js';
 import { Committer, type Step, type StepOutcome } from './committer.js';

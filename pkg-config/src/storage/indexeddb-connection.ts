@@ -1,7 +1,7 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
 import { delay, elapsedMs } from '../base/host-timers.js';
-import { isPage } from '../base/page-lifecycle.js';
+import { isPage, isWebKit } from '../base/page-lifecycle.js';
 import { StorageError, storageError } from '../base/storage-error.js';
 
 const ENTRIES = 'entries';
@@ -55,7 +55,7 @@ export class IndexedDbConnection {
           transaction.commit();
           transaction = database.transaction(ENTRIES, mode, { durability });
         }
-        const end = isWebKitWorker() && withAutoCommit(transaction);
+        const end = !isPage() && isWebKit() && withAutoCommit(transaction);
         const result = await work(transaction.objectStore(ENTRIES), transaction);
         // Otherwise a caller that blocks after a read would keep the transaction open.
         if (end) await end;
@@ -209,5 +209,3 @@ function withAutoCommit(transaction: IDBTransaction): Promise<unknown> {
     for (const type of ['complete', 'abort']) transaction.addEventListener(type, resolve);
   });
 }
-
-const isWebKitWorker = (): boolean => !isPage() && /AppleWebKit(?!.*Chrome\/)/.test(globalThis.navigator?.userAgent);

@@ -235,6 +235,10 @@ export class Tab {
     this.#dropFollowers();
   }
 
+  get storedIdentity(): Identity | undefined {
+    return this.#site.exclusive ? undefined : this.#identity;
+  }
+
   get encryption() {
     return this.backend.local?.encryption;
   }

@@ -1,4 +1,4 @@
-//! What live queries are told.
+//! The updates of live queries.
 
 use super::Reply;
 use super::encode_items;
@@ -9,7 +9,10 @@ use crate::request::tree::RawMap;
 use crate::value::Item;
 use serde::Serialize;
 
-/// What a live query shows of its rows.
+/// The encoded size of a change, apart from its items.
+const CHANGE_BYTES: usize = 48;
+
+/// The projection of a live query.
 #[derive(Debug)]
 pub struct LiveView {
     paths: Option<Paths>,
@@ -29,15 +32,17 @@ pub struct LiveChange {
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct LiveAnswer<'a> {
+struct EncodedPart<'a> {
     is_whole: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    is_partial: Option<bool>,
     count: usize,
-    changes: Vec<ShownChange<'a>>,
+    changes: Vec<EncodedChange<'a>>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
-struct ShownChange<'a> {
+struct EncodedChange<'a> {
     at: usize,
     removed: usize,
     items: Vec<RawMap<'a>>,
@@ -73,40 +78,86 @@ impl LiveView {
         self.count_only || self.paths.as_ref().map_or_else(|| one == other, alike)
     }
 
-    /// The changes, which follow one another, and how many items there are then. The first are the whole result.
+    /// An update with these changes, after which the result has `count` items. With `is_whole`, they apply to an empty result.
+    pub fn response(&self, is_whole: bool, count: usize, mut changes: Vec<LiveChange>) -> LiveResponse {
+        if self.count_only {
+            changes.clear();
+        }
+        LiveResponse {
+            paths: self.paths.clone(),
+            is_whole,
+            count,
+            changes,
+            position: (0, 0),
+        }
+    }
+}
+
+/// An update of a live query. It has no page limit, so it can be encoded in parts.
+#[derive(Debug)]
+pub struct LiveResponse {
+    paths: Option<Paths>,
+    is_whole: bool,
+    count: usize,
+    changes: Vec<LiveChange>,
+    /// The change, and the row within it, at which the next part starts.
+    position: (usize, usize),
+}
+
+impl LiveResponse {
+    /// The approximate size of the whole update, before its projection.
+    pub fn bytes(&self) -> usize {
+        let rows = self.changes.iter().flat_map(|change| &change.rows);
+        rows.map(|row| row.bytes().len()).sum::<usize>() + self.changes.len() * CHANGE_BYTES
+    }
+
+    /// Whether any change is in no part yet.
+    pub fn has_changes(&self) -> bool {
+        self.position.0 < self.changes.len()
+    }
+
+    /// Encodes the next changes, until they exceed `bytes_max`. Each part is an update itself, and all but the last have `IsPartial`.
     ///
     /// # Errors
     /// None that data can cause.
-    pub fn tell(&self, is_whole: bool, count: usize, changes: &[LiveChange]) -> Result<Vec<u8>, Error> {
-        let shown = if self.count_only { &[] } else { changes };
-        let project = |change: &LiveChange| -> Vec<Vec<u8>> {
-            let paths = self.paths.iter();
-            paths
-                .flat_map(|paths| change.rows.iter().map(|row| projected(row, paths)))
-                .collect()
-        };
-        let kept: Vec<Vec<Vec<u8>>> = shown.iter().map(project).collect();
-        let changes = shown.iter().zip(&kept).map(|(change, kept)| {
-            let items = if self.paths.is_some() {
-                kept.iter().map(|bytes| raw(bytes)).collect::<Result<_, _>>()?
+    pub fn next_part(&mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
+        let (mut changes, mut bytes, mut projections) = (Vec::new(), 0, Vec::new());
+        while bytes <= bytes_max
+            && let (index, first) = self.position
+            && let Some(change) = self.changes.get(index)
+        {
+            let mut items = Vec::new();
+            for row in change.rows.iter().skip(first) {
+                items.push(RawMap::from(row));
+                projections.extend(self.paths.as_ref().map(|paths| projected(row, paths)));
+                bytes += row.bytes().len() + 1;
+                if bytes > bytes_max {
+                    break;
+                }
+            }
+            bytes += CHANGE_BYTES;
+            let end = first + items.len();
+            self.position = if end < change.rows.len() {
+                (index, end)
             } else {
-                change.rows.iter().map(RawMap::from).collect()
+                (index + 1, 0)
             };
-            Ok(ShownChange {
-                at: change.at,
-                removed: change.removed,
+            changes.push(EncodedChange {
+                at: change.at + first,
+                removed: if first == 0 { change.removed } else { 0 },
                 items,
-            })
-        });
-        // A result has no page limit, so growing its buffer would copy megabytes.
-        let whole_items = shown.iter().filter(|_| self.paths.is_none());
-        let rows = whole_items.flat_map(|change| &change.rows);
-        let item_bytes = rows.map(|row| row.bytes().len() + 1).sum();
-        let answer = LiveAnswer {
-            is_whole,
-            count,
-            changes: changes.collect::<Result<_, Error>>()?,
+            });
+        }
+        for (item, projection) in (changes.iter_mut().flat_map(|change| &mut change.items)).zip(&projections) {
+            *item = raw(projection)?;
+        }
+        let part = EncodedPart {
+            is_whole: std::mem::take(&mut self.is_whole),
+            is_partial: self.has_changes().then_some(true),
+            count: self.count,
+            changes,
         };
-        encode_items(item_bytes, &answer)
+        // Growing the buffer could copy megabytes.
+        encode_items(if self.paths.is_none() { bytes } else { 0 }, &part)
     }
 }

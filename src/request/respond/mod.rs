@@ -32,7 +32,7 @@ pub use control::{answer_endpoints, answer_global_tables, answer_limits, answer_
 pub use describe::Shown;
 pub use item::{GetReply, Returned, WriteReply};
 pub use kinesis::{KinesisAnswer, answer_destination, answer_destinations};
-pub use live::{LiveChange, LiveView};
+pub use live::{LiveChange, LiveResponse, LiveView};
 pub use scaling::answer_scaling;
 pub use search::SearchReply;
 pub use statement::{BatchStatementReply, MemberReply, SelectReply, StatementReply};

@@ -121,6 +121,7 @@ impl Node {
             reserve: None,
             patience: Default::default(),
             // Some processes find an overdue checkpoint, and meet backpressure.
+            is_interactive: false,
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
         });
     }
