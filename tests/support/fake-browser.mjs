@@ -10,6 +10,7 @@ const { setImmediate: idle, setTimeout: realTimeout, clearTimeout: clearReal } =
 
 /** The tab whose code runs. */
 const current = new AsyncLocalStorage();
+export const currentTab = () => current.getStore();
 
 /** Mulberry32. */
 function randomOf(seed) {

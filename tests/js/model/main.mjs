@@ -27,7 +27,7 @@ for (const canary of Object.values(canaries)) {
   for (const list of ['with', 'without']) canary[list] = [...(common?.[list] ?? []), ...(canary[list] ?? [])];
   canary.without.push(...Object.keys(PERIODIC_FEATURES), ...Object.keys(SCENARIOS));
 }
-const patchErrors = installPatches(canaries, MODEL_BUILD);
+const patchErrors = installPatches(canaries, MODEL_BUILD, name === 'sliced');
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
 await host.until(Deployment.load());
 for (const module of imports) await module;

@@ -53,10 +53,22 @@ const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new
 /** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
 const DIGESTS = { file: 'cloudflare/schema.js', find: 'digests = new Map()', replace: 'digests = modelSwitches.digests' };
 
+/** For deployments/sliced.mjs. Most live updates have several parts. */
+const TIME_SLICES = [
+  { file: 'base/time-slice.js', find: '!isNode()', replace: 'true' },
+  { file: 'base/time-slice.js', find: 'nextSlice() {', replace: '$& return modelSwitches.slices?.().nextSlice();' },
+  { file: 'base/time-slice.js', find: 'finishBacklogs() {', replace: '$& return modelSwitches.slices().finishBacklogs();' },
+  { file: 'engine/slice-queue.js', find: 'backlogs.has', replace: 'modelSwitches.slices().$&' },
+  { file: 'engine/slice-queue.js', find: 'backlogs.add', replace: 'modelSwitches.slices().$&' },
+  { file: 'engine/slice-queue.js', find: 'backlogs.delete', replace: 'modelSwitches.slices().$&' },
+  { file: 'engine/subscribers.js', find: '1024 * 1024', replace: '300' },
+  { file: 'engine/subscribers.js', find: '256 * 1024', replace: '100' },
+];
+
 const patternOf = (text) => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\s+/g, '\\s+'), 'g');
 
 /** To be called before the package is imported. `checkout` has the build to load. Returns the errors of canaries that do not apply, by name. */
-export function installPatches(canaries, checkout) {
+export function installPatches(canaries, checkout, hasSlices) {
   const own = new URL('../../../', import.meta.url).href;
   const root = checkout ? pathToFileURL(`${checkout}/`).href : own;
   const sources = new Map();
@@ -70,6 +82,7 @@ export function installPatches(canaries, checkout) {
   };
   // Another build may have other sources.
   if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
+  if (!checkout && hasSlices) for (const patch of TIME_SLICES) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {
     try {

@@ -1,0 +1,36 @@
+// Tabs with time slices, which the package disables in Node. Each tab has a copy of that module, whose clock advances when it is read.
+
+import { readFileSync } from 'node:fs';
+import { currentTab } from '../../../support/fake-browser.mjs';
+import { switches } from '../patches.mjs';
+import Tabs from './tabs.mjs';
+
+const source = readFileSync(new URL('../../../../target/js/base/time-slice.js', import.meta.url), 'utf8');
+const instantiate = new Function(
+  '{ elapsedMs, hasTimers, isNode, nextTurn }',
+  `${source.replace(/^import .*|^export /gm, '')} return { nextSlice, backlogs, finishBacklogs };`,
+);
+
+export default class Sliced extends Tabs {
+  static seeds = 12;
+  static optInFeatures = [];
+  static scenarioCoverage = ['waits for a slice'];
+
+  constructor(world) {
+    super(world);
+    const stepMs = world.random.pick([1, 3, 9]);
+    const modules = new Map([[undefined, { nextSlice() {}, backlogs: new Set() }]]);
+    const create = (tab) => {
+      let now = 0;
+      const nextTurn = () => new Promise((resolve) => tab.browser.later(own, tab, resolve));
+      const own = instantiate({ elapsedMs: () => (now += stepMs), hasTimers: true, isNode: () => false, nextTurn });
+      const nextSlice = () => {
+        const turn = own.nextSlice();
+        if (turn !== undefined) world.count('waits for a slice');
+        return turn;
+      };
+      return { ...own, nextSlice };
+    };
+    switches.slices = (tab = currentTab()) => modules.get(tab) ?? modules.set(tab, create(tab)).get(tab);
+  }
+}
