@@ -189,6 +189,21 @@ inEachBrowser('time slices', (browser) => {
     assert.deepEqual(outcome, { lengths: [1_000, 999], isIntact: true, isSliced: true });
   });
 
+  browser.test('writes wait for a live query that falls behind', async (t) => {
+    const tab = await open(t);
+    const lag = await tab.evaluate(async () => {
+      let [shown, lag] = [0, 0];
+      page.doc.live({ TableName: 'Notes' }, ({ Items }) => (shown = Items[0]?.n ?? 0));
+      for (let n = 1; n <= 40; n++) {
+        const put = (_, id) => ({ PutRequest: { Item: { id: `${id}`, n, text: 'x'.repeat(300_000) } } });
+        await page.doc.batchWrite({ RequestItems: { Notes: Array.from({ length: 8 }, put) } });
+        lag = Math.max(lag, n - shown);
+      }
+      return lag;
+    });
+    assert.ok(lag <= 5, `${lag} updates`);
+  });
+
   browser.test('a large update crosses a port in parts, and whole for a client of an earlier release', async (t) => {
     const tab = await open(t);
     const outcomes = await tab.evaluate(async () => {

@@ -37,6 +37,8 @@ export function nextSlice(): Promise<void> | undefined {
 /** Work that waits for a slice, and must not be lost with its page. */
 export const backlogs = new Set<{ runAll(): void }>();
 
+export const isUnlimited = (): boolean => deadline === Number.POSITIVE_INFINITY;
+
 /** Lifts the limit for the current task, which may be the page's last. */
 export function finishBacklogs(): void {
   if (!hasSlices) return;

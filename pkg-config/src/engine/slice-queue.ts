@@ -1,11 +1,12 @@
 // The calls that wait for a time slice, in their order of arrival. Each has a waiting caller, which bounds the queue.
 import { isFakeTimer } from '../base/host-timers.js';
-import { backlogs, nextSlice } from '../base/time-slice.js';
+import { backlogs, isUnlimited, nextSlice } from '../base/time-slice.js';
 import { Pending } from './pending.js';
 
 export class SliceQueue {
   readonly #calls = new Map<Pending<unknown>, () => unknown>();
   #isRunning = false;
+  #pause: Promise<unknown> | undefined;
 
   get isEmpty(): boolean {
     return this.#calls.size === 0;
@@ -13,7 +14,9 @@ export class SliceQueue {
 
   /** Whether a new call must be added instead of run. A test with fake timers advances them without waiting for a slice. */
   get isBlocked(): boolean {
-    return !this.#isRunning && (this.#calls.size > 0 || (nextSlice() !== undefined && !isFakeTimer(setTimeout)));
+    if (this.#isRunning) return false;
+    if (this.#calls.size > 0) return true;
+    return (this.#pause ?? nextSlice()) !== undefined && !isUnlimited() && !isFakeTimer(setTimeout);
   }
 
   add<Result>(call: () => Result | Pending<Result> | Promise<Result>): Pending<Result> {
@@ -24,9 +27,18 @@ export class SliceQueue {
     return pending as Pending<Result>;
   }
 
+  /** Leaves the slices to `work`, which must depend on no call and no storage. */
+  yieldTo(work: Promise<void>): void {
+    const pause: Promise<unknown> = Promise.all([this.#pause, work]).then(() => {
+      if (this.#pause === pause) this.#pause = undefined;
+    });
+    this.#pause = pause;
+  }
+
   async #runInSlices(): Promise<void> {
     backlogs.add(this);
     while (this.#calls.size > 0) {
+      while (this.#pause !== undefined) await this.#pause;
       await nextSlice();
       this.#run(nextSlice);
     }

@@ -26,6 +26,10 @@ interface Query {
   id: number | undefined;
   /** Resolves when the held updates have been delivered. Replaced when the query is reopened. */
   queue: { delivered: Promise<void> | undefined };
+  /** Its large updates that are not delivered yet. */
+  backlog: number;
+  /** The latest delivery in parts. */
+  parts?: Promise<void>;
 }
 
 export class Subscribers {
@@ -49,6 +53,7 @@ export class Subscribers {
       request: session.persistence === undefined || session.isStorageFailing ? undefined : request,
       id: undefined,
       queue: { delivered: undefined },
+      backlog: 0,
     };
     this.#openInEngine(query, request);
     this.#queries.add(query);
@@ -155,13 +160,7 @@ export class Subscribers {
     const query = this.#byId.get(id);
     if (query === undefined) return;
     const stored = session.whenStored('state');
-    if (session.status === Status.Pending) {
-      const update = session.use((engine) => engine.takeLargeUpdate()!);
-      this.#hold(query, stored, () => this.#deliverParts(query, update));
-      // After a trap, it cannot be freed, and its wasm instance is discarded.
-      query.queue.delivered!.then(() => update.free()).catch(() => {});
-      return;
-    }
+    if (session.status === Status.Pending) return void this.#holdLarge(query, stored);
     let deliver: () => void;
     if (session.status === Status.Done) {
       deliver = this.#read(query);
@@ -184,6 +183,27 @@ export class Subscribers {
       this.#closeInEngine(query);
       return () => this.#fail(query, error);
     }
+  }
+
+  #holdLarge(query: Query, stored: Promise<void> | undefined): void {
+    const update = this.#session.use((engine) => engine.takeLargeUpdate()!);
+    // Each update retains its rows, so requests wait for a query that has fallen behind.
+    const throttle = (): void => {
+      if (query.backlog > 1 && query.parts) this.#session.queue?.yieldTo(query.parts);
+    };
+    const release = (): void => {
+      query.backlog -= 1;
+      update.free();
+    };
+    query.backlog += 1;
+    throttle();
+    this.#hold(query, stored, () => {
+      query.parts = this.#deliverParts(query, update);
+      throttle();
+      return query.parts;
+    });
+    // After a trap, it cannot be freed, and its wasm instance is discarded.
+    query.queue.delivered!.then(release).catch(() => {});
   }
 
   async #deliverParts(query: Query, update: LargeUpdate): Promise<void> {

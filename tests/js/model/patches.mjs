@@ -58,6 +58,7 @@ const TIME_SLICES = [
   { file: 'base/time-slice.js', find: '!isNode()', replace: 'true' },
   { file: 'base/time-slice.js', find: 'nextSlice() {', replace: '$& return modelSwitches.slices?.().nextSlice();' },
   { file: 'base/time-slice.js', find: 'finishBacklogs() {', replace: '$& return modelSwitches.slices().finishBacklogs();' },
+  { file: 'engine/slice-queue.js', find: 'isUnlimited()', replace: 'modelSwitches.slices().$&' },
   { file: 'engine/slice-queue.js', find: 'backlogs.has', replace: 'modelSwitches.slices().$&' },
   { file: 'engine/slice-queue.js', find: 'backlogs.add', replace: 'modelSwitches.slices().$&' },
   { file: 'engine/slice-queue.js', find: 'backlogs.delete', replace: 'modelSwitches.slices().$&' },
