@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 
-/** After the message `hold`, it has a transaction that never ends. */
+/** After the message `hold`, it has a transaction that never ends. After `stall`, it stores relaxed writes only in a flush. */
 const workerScript = (version) => ({
   headers: { 'content-type': 'text/javascript', 'cache-control': 'no-store' },
-  body: `import { Snowglobe } from '/dist/core/entries/browser.js';
+  body: `import '/timers.js';
+    import { Snowglobe } from '/dist/core/entries/browser.js';
     function hold() {
       indexedDB.open('snowglobe:notes').onsuccess = ({ target: { result: db } }) => {
         const store = db.transaction(db.objectStoreNames, 'readwrite').objectStore(db.objectStoreNames[0]);
@@ -20,6 +21,13 @@ const workerScript = (version) => ({
     if (isEndless) options.upgrade = () => new Promise(hold);
     Snowglobe.serve(Snowglobe.open({ name: 'notes', template: ${JSON.stringify(NOTES)}, version: ${version}, ...options }), globalThis);`,
 });
+
+const TIMERS = {
+  headers: { 'content-type': 'text/javascript' },
+  body: `let [set, isStalled] = [setTimeout, false];
+    addEventListener('message', ({ data }) => (isStalled ||= data === 'stall'));
+    globalThis.setTimeout = (run, ms) => set(() => (isStalled && ms > 0) || run(), ms);`,
+};
 
 /** Runs in a page. */
 async function connect({ isEndless, ...options } = {}) {
@@ -49,7 +57,7 @@ inEachBrowser('a worker in the back/forward cache', (browser) => {
 
   async function open(t, options = {}) {
     const script = workerScript(1);
-    const { address } = await serveSite(t, { '/worker.js': script, '/other': PAGE });
+    const { address } = await serveSite(t, { '/worker.js': script, '/timers.js': TIMERS, '/other': PAGE });
     const tab = await browser.open(address);
     await tab.evaluate(connect, options);
     return { tab, script };
@@ -73,6 +81,38 @@ inEachBrowser('a worker in the back/forward cache', (browser) => {
     await tab.goto('/other');
     await tab.back();
     assert.deepEqual(await tab.evaluate(() => [starts, events]), [3, []]);
+  });
+
+  browser.test('flush() and close() report lost relaxed writes, and only those', async (t) => {
+    const { tab } = await open(t, { durability: 'relaxed' });
+    const leave = () => tab.goto('/other').then(() => tab.back());
+    const flush = () =>
+      tab.evaluate(() =>
+        db.flush().then(
+          () => 'stored',
+          ({ reason }) => reason,
+        ),
+      );
+    const addUnsaved = async () => {
+      await tab.evaluate(() => worker.postMessage('stall'));
+      assert.equal(await add(tab), 2);
+    };
+    await add(tab);
+    await flush();
+    await leave();
+    assert.equal(await flush(), 'stored');
+    await addUnsaved();
+    for (let visit = 0; visit < 2; visit++) {
+      await leave();
+      assert.equal(await tab.evaluate(() => get()), 1);
+    }
+    assert.deepEqual([await flush(), await flush()], ['failed', 'stored']);
+    await addUnsaved();
+    await tab.evaluate(() =>
+      addEventListener('pagehide', () => (globalThis.closing = db.close().catch(({ reason }) => reason))),
+    );
+    await leave();
+    assert.equal(await tab.evaluate(() => closing), 'failed');
   });
 
   browser.test('an interrupted opening starts again, and keeps the queued requests', async (t) => {

@@ -1,4 +1,5 @@
 // Page lifecycle events. A page is unloaded by a reload, a navigation or a closed tab, and may be restored from the back/forward cache.
+import { hasEngine } from './edition.js';
 import { finishBacklogs } from './time-slice.js';
 
 /** False in workers, and outside browsers. */
@@ -20,7 +21,7 @@ function listen(type: 'pagehide' | 'pageshow', handler: (isCached: boolean) => v
  */
 export const onPageLeft = (left: (isCached: boolean) => void): (() => void) =>
   listen('pagehide', (isCached) => {
-    finishBacklogs();
+    if (hasEngine) finishBacklogs();
     left(isCached);
   });
 

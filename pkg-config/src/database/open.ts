@@ -9,8 +9,7 @@ import { engineOptions, type Settings } from '../options/options.js';
 import { changeKeyOf, type LocalDatabase } from '../persistence/local-database.js';
 import { StorageEvents } from '../persistence/storage-events.js';
 import type { VersionChangeSignal } from '../persistence/version-change.js';
-import type { StoredIdentity } from '../remote/protocol.js';
-import type { Served } from '../remote/server.js';
+import type { Restartable, Served } from '../remote/server.js';
 import type { SharedBackend } from '../shared/backend.js';
 import type { EncryptedStorage, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import type { MutexFactory } from '../streams/mutex.js';
@@ -38,8 +37,7 @@ export interface OpenDatabase {
   outdate?(newVersion: number | null): Promise<void>;
   /** Set if the storage must be released while this worker's page is frozen. */
   readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
-  /** Set in IndexedDB. */
-  readonly storedIdentity?: StoredIdentity | undefined;
+  readonly restartable?: Restartable | undefined;
   /** Set where a reload may lack changes that the previous engine had. `listener` is called after such a reload. */
   onRewind?(listener: () => void): void;
   /** Called only while the backend has a session. */

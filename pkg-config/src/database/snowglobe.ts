@@ -390,7 +390,7 @@ export class Snowglobe {
       options: sharedOptions(this.settings, undefined),
       hasFailover: false,
       setFrozen: this.opened.setFrozen,
-      stored: this.opened.storedIdentity,
+      restartable: this.opened.restartable,
       isClosing: () => this.closing !== undefined,
       onEnd: () => this.servers.delete(server),
     });

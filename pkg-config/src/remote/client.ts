@@ -81,6 +81,10 @@ export class RemoteBackend extends SwitchingBackend {
     return this.#owner !== undefined;
   }
 
+  get hasUnsavedOwner(): boolean {
+    return this.detachedState.status.isUnsaved === true;
+  }
+
   /** Whether any task waits for the owner. */
   get isWaiting(): boolean {
     return this.#tasks.size > 0;
@@ -265,12 +269,12 @@ export class RemoteBackend extends SwitchingBackend {
     this.#fail(() => this.serviceError('ServiceUnavailable', 503, reason));
   }
 
-  /** For an owner whose successor has no deduplication cache. Only reads and live queries are resent. */
+  /** For an owner whose successor has no deduplication cache. Everything but writes is resent. */
   abandonOwner(reason: string): void {
     const sent = this.hasOwner ? this.takeTasks() : [];
     this.forgetOwner();
     for (const task of sent) {
-      if (task.kind === 'request' && !mayWrite(task.request)) this.redispatch(task);
+      if (task.kind === 'control' || !mayWrite(task.request)) this.redispatch(task);
       else this.giveUp(task, new SupersededError(reason));
     }
   }

@@ -57,6 +57,7 @@ export async function connect(
   const sayHello = (): void => backend.transport?.send(backend.hello);
   const { promise: connected, resolve, reject } = deferred();
   const fail = (reason: string, error = new Error(reason)): void => {
+    clearHostTimeout(timer);
     backend.setUnavailable(reason);
     reject(error);
   };
@@ -64,6 +65,7 @@ export async function connect(
   const versionChange = new VersionChangeSignal();
   let shared: SharedOptions = {};
   let owner: number | undefined;
+  let timer: ReturnType<typeof hostTimeout> | undefined;
   let endRelay: (() => void) | undefined;
   let stored: StoredIdentity | undefined;
   /** The database that a restarted worker must find. */
@@ -89,6 +91,7 @@ export async function connect(
         const found = message.stored;
         if (!found || (expected.instance ?? found.instance) !== found.instance) return void outdate(null);
         if (found.version !== expected.version) return void outdate(found.version);
+        if (backend.hasUnsavedOwner) backend.transport!.send({ kind: 'lost' });
       }
     }
     backend.receive(message);
@@ -124,23 +127,27 @@ export async function connect(
     if (owner === undefined)
       fail(message, cause instanceof ModuleLoadError ? new ModuleLoadError(message, cause) : new Error(message, { cause }));
   });
+  const begin = (): void => {
+    const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
+    if (timeoutMs <= TIMER_MS_MAX) timer = hostTimeout(() => fail(timedOut), timeoutMs);
+    sayHello();
+  };
   if (restartable) {
-    restartable.onRestart = sayHello;
+    restartable.onRestart = begin;
     restartable.onSuspend = () => {
       // Any other database blocks no page, and may be in memory.
       if (owner !== undefined && !stored) return false;
+      clearHostTimeout(timer);
       [owner, expected] = [undefined, stored];
       backend.abandonOwner('the page was left');
       return true;
     };
   }
-  const timedOut = `Timed out after ${timeoutMs / 1_000} s waiting for db.serve(port) on the other side`;
-  const timer = timeoutMs > TIMER_MS_MAX ? undefined : hostTimeout(() => fail(timedOut), timeoutMs);
   signal?.addEventListener('abort', () => reject(signal.reason));
   try {
     signal?.throwIfAborted();
     backend.transport = new PortTransport(port, receive, () => fail(CLOSED));
-    sayHello();
+    begin();
     await connected;
   } catch (error) {
     presence.end();

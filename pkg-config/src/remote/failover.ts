@@ -164,15 +164,21 @@ export class FailoverBackend extends RemoteBackend {
     } catch {
       // The session is closed, or its clock function throws. The next leader sends its status in any case.
     }
-    this.#retired = persistence.retire().then((loss) => {
-      if (loss === undefined) return;
-      this.#loss = loss;
-      if (!this.isOpen) return;
-      this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
-      this.events.tell({ state: 'saved' });
-    });
+    this.#retired = persistence.retire().then((loss) => loss && this.noteLoss(loss));
     this.detach(TAKEN);
     return this.#retired;
+  }
+
+  /** Whether this tab has changes to store, or a loss to report. */
+  get isUnsaved(): boolean {
+    return this.#loss !== undefined || this.#persistence?.state().isSaved === false;
+  }
+
+  noteLoss(loss: StorageError): void {
+    this.#loss = loss;
+    if (!this.isOpen) return;
+    this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
+    this.events.tell({ state: 'saved' });
   }
 
   /** Fails the tasks that wait for an unresponsive leader. Live queries continue when there is one again. */

@@ -35,6 +35,8 @@ export type ClientMessage = Readonly<
     | { kind: 'bye'; from: number }
     /** The page is about to be frozen, and its worker with it. It says hello when it resumes. */
     | { kind: 'freeze' }
+    /** The page has terminated its previous worker while that had unsaved writes. */
+    | { kind: 'lost' }
   ) & {
     /** The intended owner. One that was frozen may wake up beside its successor, and receive the same messages. */
     to?: number | undefined;
@@ -50,6 +52,8 @@ export interface Status {
   readonly catalogVersion: number;
   /** Set if the owner uses `snowglobe/core`. It then sends no events, cluster, network or view. */
   readonly isCore?: true;
+  /** Whether terminating the worker would lose acknowledged writes. Set only with {@link Welcome.stored}. */
+  readonly isUnsaved?: boolean;
   readonly feeds?: readonly Feed[];
   /** The events since the previous status. */
   readonly events?: EventLog;
@@ -78,7 +82,7 @@ export interface Welcome {
   readonly hasPresence: boolean;
   /** Set if the owner must release its storage before it is frozen. */
   readonly needsFreeze?: true;
-  /** Set on a port if the database is in IndexedDB, so that a new worker can continue with it. */
+  /** Set on a port if the database is in WebKit's IndexedDB, so that a new worker can continue with it. */
   readonly stored?: StoredIdentity | undefined;
   /** Protocol 2 reads this before it checks the version. */
   readonly news: object;
@@ -160,6 +164,7 @@ export const isClientMessage = oneOf<ClientMessage>(() => ({
   observe: { from: number, isObserved: boolean },
   bye: {},
   freeze: {},
+  lost: {},
 }));
 
 const errorShape = (): Shape => ({ name: string, message: string, status: optional(number) });

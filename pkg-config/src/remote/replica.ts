@@ -1,4 +1,5 @@
 // A client's copy of the owner's status. It serves the methods that are synchronous on every backend, such as `cluster.describe()`.
+import { hasEngine } from '../base/edition.js';
 import type { ClusterView } from '../cluster/watch.js';
 import type { DatabaseState, EventLog } from '../engine/backend.js';
 import { isWarning } from '../persistence/storage-events.js';
@@ -38,6 +39,8 @@ export class StatusReplica implements DatabaseState {
   update(status: Status): void {
     const { storage } = this.status;
     this.status = { ...this.status, ...status, ...(status.storage && isWarning(status.storage) && storage && { storage }) };
+    // `snowglobe/connect` has no `cluster`.
+    if (!hasEngine) return;
     const { events, view } = status;
     if (events !== undefined) {
       const added = lastOf(events.notes, events.noted - this.#log.noted);
@@ -77,6 +80,7 @@ export class StatusReplica implements DatabaseState {
 
   /** Merges the views that have arrived since the last call. Events come from the log, so that none is repeated. */
   view(isWhole: boolean): unknown {
+    if (!hasEngine) return undefined;
     const views = this.#views?.splice(0) ?? [];
     const { noted, notes: events } = this.trace(this.#viewedEvents);
     this.#viewedEvents = noted;

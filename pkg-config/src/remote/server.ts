@@ -36,6 +36,14 @@ export interface Served {
   readonly views: ClusterWatch;
 }
 
+/** A database whose worker the page may replace: see restartable-worker.ts. */
+export interface Restartable {
+  readonly identity: StoredIdentity;
+  isUnsaved(): boolean;
+  /** Makes the next `flush()` fail. */
+  noteLoss(): void;
+}
+
 export interface ServerOptions {
   /** Identifies this owner in all its messages. */
   readonly owner: number;
@@ -48,7 +56,7 @@ export interface ServerOptions {
   whenReady?(request: Message<'request'> | undefined): Promise<void> | undefined;
   /** If set, the worker's page reports when it is frozen. */
   readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
-  readonly stored?: StoredIdentity | undefined;
+  readonly restartable?: Restartable | undefined;
   onEnd(): void;
 }
 
@@ -98,7 +106,8 @@ export class DatabaseServer {
   welcome(): void {
     const { backend, events, views } = this.#served;
     if (!this.#isOpen) return;
-    const { owner, options, setFrozen, stored } = this.#options;
+    const { owner, options, setFrozen, restartable } = this.#options;
+    const stored = restartable?.identity;
     // A full storage still commits deletes, so its state may have no error.
     const full = events.latest.reason === 'full' ? events.latest.error : undefined;
     const { error = full, readError } = backend.storageState() ?? {};
@@ -186,6 +195,8 @@ export class DatabaseServer {
         return this.welcome();
       case 'freeze':
         return this.#options.setFrozen?.(true);
+      case 'lost':
+        return this.#options.restartable?.noteLoss();
       case 'request':
         return this.#execute(message);
       case 'control':
@@ -292,8 +303,9 @@ export class DatabaseServer {
     const { backend } = this.#served;
     let status: Status;
     try {
-      if (extra === undefined && this.#status !== undefined && isCurrent(this.#status, backend)) return;
-      status = { ...statusOf(backend, this.#status), ...extra?.() };
+      const [last, isUnsaved] = [this.#status, this.#options.restartable?.isUnsaved()];
+      if (extra === undefined && last !== undefined && last.isUnsaved === isUnsaved && isCurrent(last, backend)) return;
+      status = { ...statusOf(backend, last), ...extra?.(), ...(isUnsaved !== undefined && { isUnsaved }) };
     } catch {
       // The database is closed or has failed, or its clock function throws. Requests report that.
       return;

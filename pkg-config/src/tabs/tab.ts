@@ -5,7 +5,7 @@
 
 import { isRecord } from '../base/checks.js';
 import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
-import { isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import { isPage, isWebKit, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
 import { INCOMPLETE, newerVersionError, schemaState } from '../engine/schema-version.js';
 import type { Settings } from '../options/options.js';
@@ -21,7 +21,7 @@ import {
   PROTOCOL,
   type SharedOptions,
 } from '../remote/protocol.js';
-import { DatabaseServer, type Served } from '../remote/server.js';
+import { DatabaseServer, type Restartable, type Served } from '../remote/server.js';
 import { PortTransport } from '../remote/transport.js';
 import type { MasterKey } from '../storage/encryption/encrypted-storage.js';
 import { IndexedDbStorage } from '../storage/indexeddb.js';
@@ -235,8 +235,15 @@ export class Tab {
     this.#dropFollowers();
   }
 
-  get storedIdentity(): Identity | undefined {
-    return this.#site.exclusive ? undefined : this.#identity;
+  get restartable(): Restartable | undefined {
+    const { backend } = this;
+    if (this.#site.exclusive || !isWebKit()) return undefined;
+    const message = "The page was left before the last writes with durability 'relaxed' were known to be stored";
+    return {
+      identity: this.#identity!,
+      isUnsaved: () => this.#isRelaxed && backend.isUnsaved,
+      noteLoss: () => backend.noteLoss(new StorageError('failed', message)),
+    };
   }
 
   get encryption() {
