@@ -10,7 +10,6 @@ import { relayFreeze } from './freeze-relay.js';
 import { decodeOpeningError } from './opening-error.js';
 import { PresenceWatch } from './presence-watch.js';
 import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions, type StoredIdentity } from './protocol.js';
-import type { RestartableWorker } from './restartable-worker.js';
 import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 
 /** The options of `Snowglobe.connect()`. */
@@ -31,6 +30,14 @@ export interface Connection {
   close(): Promise<void>;
 }
 
+/** The controls of a `RestartableWorker`. These declarations are public, so they must compile without the DOM's types. */
+export interface WorkerRestarts {
+  /** Called when the page is cached. The worker is terminated if it returns true. */
+  onSuspend: () => boolean;
+  onRestart: () => void;
+  terminate(): void;
+}
+
 /** A host's timer with a longer delay fires immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const CLOSED = 'The database was closed by its owner';
@@ -41,7 +48,7 @@ export async function connect(
   settings: ConstructorParameters<typeof RemoteBackend>[0],
   options: ConnectOptions = {},
   signal?: AbortSignal,
-  restartable?: RestartableWorker,
+  restartable?: WorkerRestarts,
 ): Promise<Connection> {
   const { timeoutMs = Number.POSITIVE_INFINITY, onProgress } = options;
   if (isStub(port)) {

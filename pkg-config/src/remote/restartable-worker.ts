@@ -1,9 +1,9 @@
 // WebKit suspends the worker of a page in the back/forward cache, and leaves its IndexedDB transaction open, which blocks all other pages.
 // Only its termination ends the transaction. So this port stands for a worker that ends with each visit, and starts again with the next.
 import { onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import type { WorkerRestarts } from './connection.js';
 
-export class RestartableWorker extends EventTarget {
-  /** Called when the page is cached. The worker is terminated if it returns true. */
+export class RestartableWorker extends EventTarget implements WorkerRestarts {
   onSuspend = (): boolean => false;
   onRestart = (): void => {};
   #worker!: Worker;
