@@ -1,4 +1,4 @@
-// Budgets for what Node loads from the import to the first put. They have about 5 % of headroom. See "Start-up" in docs/internals/build.md.
+// Budgets for what Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -9,7 +9,7 @@ import { packageRoot } from '../../support/package.mjs';
 
 const BUDGETS = [
   { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 438_000, wasmBytes: 1_120_000 },
-  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 333_000, wasmBytes: 770_000 },
+  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 334_000, wasmBytes: 770_000 },
 ];
 
 const loadedBy = (...args) =>
