@@ -29,7 +29,7 @@ const RECLAIMED_SEGMENTS_MAX: u64 = 128;
 const BATCH_SEGMENTS: u64 = 8;
 const BATCH_MEMORY_SHARE: u64 = 32;
 /// A batch is encoded in one step, which must not be a long task on a page's main thread.
-const INTERACTIVE_BATCH_SEGMENTS: u64 = 2;
+const INTERACTIVE_BATCH_SEGMENTS: u64 = 1;
 const BATCH_BYTES_MIN: u64 = 32 * 1024;
 /// How long writes are rejected before the reserve is tried again.
 const REFUSAL: Span = Span::from_ms(1_000);

@@ -243,7 +243,7 @@ inEachBrowser('time slices', (browser) => {
     ]);
   });
 
-  browser.test('a burst is committed in batches of a few megabytes', async (t) => {
+  browser.test('a burst is committed in batches of about a megabyte', async (t) => {
     const tab = await open(t, { storage: 'indexeddb' });
     const sizes = await tab.evaluate(async () => {
       const [sizes, text] = [new Map(), 'x'.repeat(100_000)];
@@ -261,7 +261,7 @@ inEachBrowser('time slices', (browser) => {
       );
       return [...sizes.values()];
     });
-    assert.ok(sizes.length >= 5 && Math.max(...sizes) < 2_200_000, sizes.join());
+    assert.ok(sizes.length >= 9 && Math.max(...sizes) < 1_200_000, sizes.join());
   });
 
   browser.test("an owner that closes amid a follower's burst leaves each request executed once, in order", async (t) => {

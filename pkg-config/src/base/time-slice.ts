@@ -34,6 +34,11 @@ export function nextSlice(): Promise<void> | undefined {
   return undefined;
 }
 
+/** Call it before a step that may take a whole slice. If that ran in the pause, the next step would get a new slice in the same task. */
+export function endPause(): void {
+  if (hasSlices && turn === undefined) beginSlice(elapsedMs() + SLICE_MS);
+}
+
 /** Work that waits for a slice, and must not be lost with its page. */
 export const backlogs = new Set<{ runAll(): void }>();
 

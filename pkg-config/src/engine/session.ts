@@ -14,7 +14,7 @@ import {
 } from '../base/errors.js';
 import { elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
-import { hasSlices } from '../base/time-slice.js';
+import { endPause, hasSlices } from '../base/time-slice.js';
 import { Decoder } from '../codec/decoder.js';
 import { BUFFER_BYTES_KEPT } from '../codec/host-buffers.js';
 import { MemoryWindow } from '../codec/memory.js';
@@ -732,6 +732,7 @@ export class Session extends Backend implements EncodedResponse {
   private resume(unblock: () => unknown): void {
     const isStopped = (): boolean =>
       this.hasFailed || this.isSuperseded || (this.rejection !== undefined && this.waiting.size === 0);
+    if (this.queue !== undefined && this.waiting.size > 1) endPause();
     try {
       let isPaused = !isStopped() && unblock() !== false;
       while (isPaused && !isStopped()) {

@@ -120,8 +120,8 @@ impl Node {
             // The model test covers the budgets, together with the adapters that they depend on.
             reserve: None,
             patience: Default::default(),
-            // Some processes find an overdue checkpoint, and meet backpressure.
             is_interactive: false,
+            // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
         });
     }

@@ -57,6 +57,7 @@ const DIGESTS = { file: 'cloudflare/schema.js', find: 'digests = new Map()', rep
 const TIME_SLICES = [
   { file: 'base/time-slice.js', find: '!isNode()', replace: 'true' },
   { file: 'base/time-slice.js', find: 'nextSlice() {', replace: '$& return modelSwitches.slices?.().nextSlice();' },
+  { file: 'base/time-slice.js', find: 'endPause() {', replace: '$& return modelSwitches.slices?.().endPause();' },
   { file: 'base/time-slice.js', find: 'finishBacklogs() {', replace: '$& return modelSwitches.slices().finishBacklogs();' },
   { file: 'engine/slice-queue.js', find: 'isUnlimited()', replace: 'modelSwitches.slices().$&' },
   { file: 'engine/slice-queue.js', find: 'backlogs.has', replace: 'modelSwitches.slices().$&' },

@@ -8,7 +8,7 @@ import Tabs from './tabs.mjs';
 const source = readFileSync(new URL('../../../../target/js/base/time-slice.js', import.meta.url), 'utf8');
 const instantiate = new Function(
   '{ elapsedMs, hasTimers, isNode, nextTurn }',
-  `${source.replace(/^import .*|^export /gm, '')} return { nextSlice, backlogs, finishBacklogs, isUnlimited };`,
+  `${source.replace(/^import .*|^export /gm, '')} return { nextSlice, endPause, backlogs, finishBacklogs, isUnlimited };`,
 );
 
 export default class Sliced extends Tabs {
@@ -19,7 +19,7 @@ export default class Sliced extends Tabs {
   constructor(world) {
     super(world);
     const stepMs = world.random.pick([1, 3, 9]);
-    const modules = new Map([[undefined, { nextSlice() {}, isUnlimited() {}, backlogs: new Set() }]]);
+    const modules = new Map([[undefined, { nextSlice() {}, endPause() {}, isUnlimited() {}, backlogs: new Set() }]]);
     const create = (tab) => {
       let now = 0;
       const nextTurn = () => new Promise((resolve) => tab.browser.later(own, tab, resolve));
