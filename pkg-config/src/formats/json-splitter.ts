@@ -151,12 +151,13 @@ export class JsonSplitter {
     for (;;) {
       const next = this.inString ? STRING_SPECIAL : STRUCTURE;
       next.lastIndex = this.offset;
-      const match = next.exec(this.text);
-      if (match === null) {
+      // Unlike exec(), test() allocates nothing.
+      if (!next.test(this.text)) {
         this.offset = this.text.length;
         return undefined;
       }
-      const { index, 0: character } = match;
+      const index = next.lastIndex - 1;
+      const character = this.text.charAt(index);
       if (character === '\\') {
         // The escaped character may be in the next chunk.
         this.offset = index;
