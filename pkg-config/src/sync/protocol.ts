@@ -1,0 +1,111 @@
+// The messages between a replica and its server. Releases exchange them, so fields can only be added. See docs/internals/sync.md.
+
+export const PROTOCOL = 1;
+export const SUBSCRIPTIONS_MAX = 100;
+/** In UTF-8. Only a message with a single write or item may be larger. */
+export const MESSAGE_BYTES_MAX = 1024 * 1024;
+/** It bounds the rejections in a receipt. */
+export const WRITER_WRITES_MAX = 1000;
+/** A write's actions, plus a head and a log entry for each partition that it writes. The receipt is the transaction's hundredth action. */
+export const WRITE_ACTIONS_MAX = 99;
+
+/** DynamoDB JSON as text has it: binary values are in base64. */
+export type WireValue = Readonly<Record<string, unknown>>;
+export type WireItem = Readonly<Record<string, WireValue>>;
+
+export interface ActionInput {
+  /** Never an ARN. */
+  readonly TableName: string;
+  readonly Item?: WireItem;
+  readonly Key?: WireItem;
+  readonly UpdateExpression?: string;
+  readonly ConditionExpression?: string;
+  readonly ExpressionAttributeNames?: Readonly<Record<string, string>>;
+  readonly ExpressionAttributeValues?: WireItem;
+}
+
+export type ActionKind = 'Put' | 'Update' | 'Delete' | 'ConditionCheck';
+/** It has exactly one member. */
+export type Action = { readonly [Kind in ActionKind]?: ActionInput };
+
+export interface WirePartition {
+  readonly TableName: string;
+  /** The partition key only. */
+  readonly Key: WireItem;
+}
+
+export interface SyncError {
+  readonly name: string;
+  readonly message: string;
+}
+
+/** The only errors that reject a write. */
+export const VERDICTS = [
+  'ConditionalCheckFailedException',
+  'ValidationException',
+  'AccessDeniedException',
+  'DependencyRejectedException',
+];
+
+export const DEPENDENCY_REJECTED: SyncError = {
+  name: 'DependencyRejectedException',
+  message: 'An earlier write to one of its items was rejected',
+};
+
+export interface Envelope {
+  readonly protocol: number;
+  /** The application's schema version, or 0. */
+  readonly version: number;
+  readonly user: string;
+  /** The response repeats it, so that a transport cannot substitute an older one. At most 64 characters. */
+  readonly id: string;
+}
+
+export interface Push {
+  /** Random, with at most 64 characters. */
+  readonly writer: string;
+  /** In ascending order of `seq`, which is from 1 to {@link WRITER_WRITES_MAX}. `version` is that of the replica that made the write. */
+  readonly writes: readonly { readonly seq: number; readonly version: number; readonly actions: readonly Action[] }[];
+}
+
+export interface PushResult {
+  /** The `seq` of one of the request's writes. It and the earlier ones are accepted, unless they are in `rejected`. */
+  readonly through: number;
+  readonly rejected: readonly (SyncError & { readonly seq: number })[];
+}
+
+/** Only the server reads a cursor. Without one, it reloads the partition. */
+export type Pull = readonly (WirePartition & { readonly cursor?: string | undefined })[];
+
+/** The changes of a partition. No key is in both lists, and a later page replaces what an earlier one has for a key. */
+export interface Page {
+  /** For the next request. Null if the user may not read the partition. */
+  readonly cursor: string | null;
+  /** Whether the replica's items and the earlier pages are discarded first. */
+  readonly isReset?: boolean;
+  readonly items?: readonly WireItem[];
+  readonly deleted?: readonly WireItem[];
+}
+
+export interface PullResult {
+  /** In the order of the request. Null if neither the items nor the cursor have changed. */
+  readonly pages: readonly (Page | null)[];
+  /** `complete`: the pages so far are one state of the server. `more`: the message was full. `busy`: a head has changed meanwhile. */
+  readonly state: 'complete' | 'more' | 'busy';
+}
+
+export type SyncRequest = Envelope & ({ readonly push: Push } | { readonly pull: Pull });
+
+/** An error of a request that could not be read has no `id`. */
+export type SyncResponse = { readonly id?: string } & (
+  | { readonly push: PushResult }
+  | { readonly pull: PullResult }
+  | { readonly error: SyncError }
+);
+
+/** On the WebSocket, it replaces the watched partitions. The server confirms it with a first {@link HINT}. */
+export type WatchRequest = Envelope & { readonly watch: readonly WirePartition[] };
+
+export const HINT = 'wake';
+
+export const syncError = (name: string, message: string): Error => Object.assign(new Error(message), { name });
