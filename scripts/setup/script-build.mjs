@@ -27,6 +27,8 @@ const BUNDLES = {
   'react.js': 'react/react.js',
   'live.js': 'live/live.js',
   'cloudflare.js': 'cloudflare/cloudflare.js',
+  'sync-server.js': 'entries/sync-server.js',
+  'sync-server-workerd.js': 'entries/sync-server.js',
   'template.js': 'template/template.js',
   'transfers.js': 'transfers/transfers.js',
   'encryption.js': 'storage/encryption/encrypted-storage.js',
@@ -132,7 +134,7 @@ export const bundleOptions = (source, dist, name) => ({
   input: join(compiled, source),
   makeAbsoluteExternalsRelative: false,
   // The command and the test tools use the package as others do; what they take of its modules themselves has no state.
-  external: (id) => id.startsWith('node:') || ['snowglobe', 'react', '../console/embedded.js'].includes(id),
+  external: (id) => id.startsWith('node:') || ['snowglobe', 'snowglobe/core', 'react', '../console/embedded.js'].includes(id),
   platform: 'neutral',
   // For packages without `exports`.
   resolve: { mainFields: ['module'] },
@@ -151,6 +153,8 @@ export const bundleOptions = (source, dist, name) => ({
     banner: licence,
     // Pages may load it without a bundler.
     ...(name === 'live.js' && { minify: true }),
+    // A Worker with `snowglobe/cloudflare` would otherwise contain two wasm modules.
+    ...(name === 'sync-server-workerd.js' && { paths: { 'snowglobe/core': 'snowglobe' } }),
     // Editors show those of the declarations. Pages would download them.
     comments: { jsdoc: false },
   },

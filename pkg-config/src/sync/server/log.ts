@@ -1,0 +1,116 @@
+// The change log of each partition: a head, and a ring of entries that are chained by their tokens.
+import type { Action } from '../protocol.js';
+import { toWire } from '../values.js';
+import { isConditionFailure, isConflict, reasonsOf, retryConflicts } from './errors.js';
+import { Locks } from './locks.js';
+import { type Entry, entryOf, type Head, headKey, headOf, putEntry, putHead, randomToken, slotKey } from './records.js';
+import type { Store } from './store.js';
+import { distinct, type ItemKey, type Partition } from './tables.js';
+
+export type Heads = ReadonlyMap<string, Head | undefined>;
+
+const partitionsOf = (keys: readonly ItemKey[]) => distinct(keys.map(({ partition }) => partition));
+
+export class Log {
+  /** Passes a head on to the next commit in the queue, which saves it a read. A stale one causes a conflict. */
+  readonly #recent = new Map<string, Head>();
+  readonly locks = new Locks((id) => this.#recent.delete(id));
+
+  constructor(
+    readonly store: Store,
+    readonly length: number,
+    private readonly onAppend: (partitions: Partition[]) => void,
+  ) {}
+
+  async heads(partitions: readonly Partition[]): Promise<(Head | undefined)[]> {
+    return (await this.store.get(partitions.map(headKey))).map(headOf);
+  }
+
+  /** Creates the missing heads, so that the stream logs these partitions from here on. */
+  ensureHeads(partitions: readonly Partition[]): Promise<Head[]> {
+    return retryConflicts(async () => {
+      const stored = await this.heads(partitions);
+      const heads = stored.map((head) => head ?? { number: 0, token: randomToken() });
+      const puts = partitions.flatMap((partition, index) => (stored[index] ? [] : putHead(partition, heads[index]!)));
+      return puts.length === 0 || (await this.#write([], puts)) ? heads : undefined;
+    });
+  }
+
+  /** Whatever the slots of these commits hold. */
+  async slots(partition: Partition, numbers: readonly number[]): Promise<Entry[]> {
+    const items = await this.store.get(numbers.map((number) => slotKey(partition, number % this.length)));
+    return items.flatMap((item) => (item ? entryOf(item) : []));
+  }
+
+  /** The entries after `from`, up to `head` or about 1 MB. Undefined if there is a gap or a foreign token. */
+  async since(partition: Partition, from: Head, head: Head): Promise<Entry[] | undefined> {
+    if (head.number - from.number > this.length) return undefined;
+    const entries: Entry[] = [];
+    let last = from;
+    const follow = (entry: Entry) => {
+      if (entry.number !== last.number + 1 || entry.previous !== last.token) return false;
+      last = entry;
+      entries.push(entry);
+      return true;
+    };
+    while (last.number < head.number) {
+      const first = (last.number + 1) % this.length;
+      const count = Math.min(head.number - last.number, this.length - first);
+      const end = last.number + count;
+      const { TableName, Key } = headKey(partition);
+      const values = toWire({ ':pk': Key.pk.S, ':first': first, ':last': first + count - 1 });
+      const page = await this.store.query(
+        { TableName, KeyConditionExpression: 'pk = :pk AND sk BETWEEN :first AND :last' },
+        values,
+      );
+      if (page.items.map(entryOf).every(follow) && page.hasMore && last.number < end) return entries;
+      // Query can miss the entry of a transaction that is still committing.
+      if (last.number < end && !(await this.slots(partition, [last.number + 1])).some(follow)) return undefined;
+    }
+    return last.number === head.number && last.token === head.token ? entries : undefined;
+  }
+
+  /** Locks the partitions of `keys`, and repeats `attempt` with their heads while it resolves to undefined. */
+  transact<Result>(keys: readonly ItemKey[], attempt: (heads: Heads) => Promise<Result | undefined>): Promise<Result> {
+    const partitions = partitionsOf(keys);
+    return this.locks.hold(partitions, 'write', () =>
+      retryConflicts(async () => {
+        const recent = partitions.map(({ id }) => this.#recent.get(id));
+        const heads = recent.every(Boolean) ? recent : await this.heads(partitions);
+        return attempt(new Map(partitions.map(({ id }, index) => [id, heads[index]])));
+      }),
+    );
+  }
+
+  /** Commits `actions` together with the entries for `keys`. Resolves to undefined after a conflict. */
+  async append(
+    heads: Heads,
+    keys: readonly ItemKey[],
+    actions: readonly Action[],
+    requestToken?: string,
+  ): Promise<true | undefined> {
+    const partitions = partitionsOf(keys);
+    const next = partitions.map(({ id }) => ({ number: (heads.get(id)?.number ?? 0) + 1, token: randomToken() }));
+    const puts = partitions.flatMap((partition, index) => {
+      const previous = heads.get(partition.id);
+      const sortKeys = keys.filter((key) => key.partition.id === partition.id).map(({ Key }) => partition.table.sortKeyOf(Key));
+      const entry = { ...next[index]!, previous: previous?.token ?? '', keys: sortKeys };
+      this.#recent.delete(partition.id);
+      return [putHead(partition, entry, previous), putEntry(partition, entry.number % this.length, entry)];
+    });
+    if (!(await this.#write(actions, puts, requestToken))) return undefined;
+    for (const [index, { id }] of partitions.entries()) this.#recent.set(id, next[index]!);
+    if (partitions.length > 0) this.onAppend(partitions);
+    return true;
+  }
+
+  async #write(actions: readonly Action[], puts: readonly Action[], requestToken?: string): Promise<boolean> {
+    try {
+      await this.store.write([...actions, ...puts], requestToken);
+      return true;
+    } catch (error) {
+      if (isConflict(error) || reasonsOf(error).slice(actions.length).some(isConditionFailure)) return false;
+      throw error;
+    }
+  }
+}
