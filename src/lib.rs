@@ -36,6 +36,7 @@
 //! | `lab` | fault injection and exploration, for testing applications |
 //! | `request_log` | the most recent requests, while somebody reads them |
 //! | `shard` | one database over many Durable Objects: routing, transactions, index propagation, splits |
+//! | `sync` | the hooks of a replica of `snowglobe/sync` |
 //! | `region` | composes the executor and the features; fork and restore |
 //! | `transfer` | the data of exports, imports and bulk puts |
 //! | `persistence` | the write-ahead log, checkpoints and recovery |
@@ -84,6 +85,7 @@ pub mod sigv4;
 pub mod sim;
 pub mod sort;
 pub mod store;
+pub mod sync;
 pub mod table;
 pub mod time;
 pub mod transfer;

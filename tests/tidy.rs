@@ -45,6 +45,7 @@ const LAYERS: &[&str] = &[
     "lab",
     "request_log",
     "shard",
+    "sync",
     "region",
     "transfer",
     "persistence",

@@ -54,3 +54,9 @@ pub fn set_expiry_filter(cluster: &mut Cluster, filter: Rc<dyn ExpiryFilter>) {
 pub fn note_change(cluster: &mut Cluster) {
     cluster.changes += 1;
 }
+
+/// Advances to `now`. Returns whether a write whose rows are loaded then completes within its submission, on a network without latency.
+pub fn completes_writes(cluster: &mut Cluster, now: crate::time::Time) -> bool {
+    cluster.catch_up(now);
+    !cluster.is_stalled() && !cluster.admin.is_splitting()
+}

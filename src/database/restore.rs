@@ -4,7 +4,7 @@ use super::{Database, Freshness};
 use crate::cluster::Network;
 use crate::cluster::fill::Command;
 use crate::error::Error;
-use crate::executor::{CallResult, Caller, MemoryEstimate, Request};
+use crate::executor::{CallResult, Caller, InputKind, MemoryEstimate, Request};
 use crate::region::Region;
 use crate::request::Operation;
 use crate::request::policy::Environment;
@@ -19,7 +19,7 @@ impl Database {
                 origin: region.executor.origin().clone(),
                 principal: None,
                 environment: Environment::default(),
-                is_restore: true,
+                input: InputKind::RestoredRows,
             };
             let request = Request {
                 caller: Some(&caller),

@@ -230,6 +230,7 @@ impl Space {
         let has_logs = !catalog.streams().is_empty()
             || !catalog.recoveries().is_empty()
             || paging::tokens(cluster).recent.has_overlay()
+            || region.sync.host.is_some()
             || region.shard.get().is_some_and(|shard| shard.is_split());
         let backlog = paging::pager(cluster).map_or(0, |pager| pager.backlog.get() as u64);
         self.rows + backlog + if has_logs { self.journal } else { self.journal / 8 }

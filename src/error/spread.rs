@@ -32,7 +32,7 @@ pub enum SpreadFault {
     Relayed(String),
 }
 
-/// A client error that another shard has returned. It has no members besides its message.
+/// A client error that another shard, or the host of a replica, has returned. It has no members besides its message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RelayedError {
     /// The name of the exception.

@@ -74,6 +74,8 @@ pub struct Gate {
     pub demand: Cell<Option<u64>>,
     /// Whether a write is waiting.
     pub is_holding: bool,
+    /// Whether the next write is also stored in a replica's outbox, with its old items.
+    pub has_outbox: bool,
     /// The last write that has started.
     last: Cost,
     /// Those that have not completed, and so may be in no batch.
@@ -96,7 +98,10 @@ impl Gate {
     ) -> Result<bool, Error> {
         self.is_holding = false;
         let Some(limits) = self.limits else { return Ok(true) };
-        let cost = cost_of(work, request_bytes as u64, cluster);
+        let mut cost = cost_of(work, request_bytes as u64, cluster);
+        if self.has_outbox {
+            cost.space += cost.memory + request_bytes as u64;
+        }
         let total = Cost {
             memory: self.admitted.memory + cost.memory,
             space: self.admitted.space + cost.space,
@@ -104,7 +109,9 @@ impl Gate {
         };
         let (excess, mut retaining) = (total.space.cast_signed() - limits.credit, None);
         if !cost.grows && excess > limits.margin {
-            work.for_each_write(&mut |write| retaining = retaining.take().or_else(|| retaining_table(write, cluster)));
+            work.for_each_write(&mut |write| {
+                retaining = (retaining.take()).or_else(|| retaining_table(write, cluster, self.has_outbox));
+            });
         }
         // An empty table may use the margin, so that a full database opens with a newer template.
         let is_exempt = matches!(work, Work::Control(Control::Create(_))) && limits.is_full && excess <= limits.margin;
@@ -211,7 +218,7 @@ impl Gate {
     /// ServiceUnavailable if its item would stay stored, and the margin is used up.
     pub fn check_deletion(&self, write: &Write, cluster: &Cluster) -> Result<(), Error> {
         let is_exhausted = (self.limits).is_some_and(|limits| limits.is_full && limits.credit + limits.margin <= 0);
-        let retaining = is_exhausted.then(|| retaining_table(write, cluster)).flatten();
+        let retaining = is_exhausted.then(|| retaining_table(write, cluster, false)).flatten();
         retaining.map_or(Ok(()), |table| Err(full(Some(table))))
     }
 }
@@ -226,9 +233,11 @@ fn full(retaining: Option<(Rc<Table>, &'static str)>) -> Error {
 }
 
 /// The table of a deletion that frees no space, and how to change that.
-fn retaining_table(write: &Write, cluster: &Cluster) -> Option<(Rc<Table>, &'static str)> {
+fn retaining_table(write: &Write, cluster: &Cluster, has_outbox: bool) -> Option<(Rc<Table>, &'static str)> {
     let table = &write.table;
-    let remedy = if backup::list(cluster).any(|(backup, _)| backup.table.id == table.id) {
+    let remedy = if has_outbox {
+        "The outbox keeps deleted items: synchronize, or unsubscribe from a partition"
+    } else if backup::list(cluster).any(|(backup, _)| backup.table.id == table.id) {
         "Backups keep deleted items: delete the backups"
     } else if cluster.latest_catalog().recovery(table.id).is_some() {
         "PITR history keeps deleted items: disable point-in-time recovery"

@@ -25,7 +25,7 @@ pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
 pub use pending::{Override, Pending};
 pub use receipts::Receipts;
-pub use request::{CallResult, Caller, Completed, Freshness, OwnedRequest, Request, Response};
+pub use request::{CallResult, Caller, Completed, Freshness, InputKind, OwnedRequest, Request, Response};
 pub use snapshot_query::{QueryProgress, SnapshotQuery};
 pub use usage::Usage;
 

@@ -1,11 +1,12 @@
 //! Turns a request into an authorized plan, through the plan cache and the expression cache.
 
-use super::Request;
+use super::{InputKind, Request};
 use crate::error::Error;
 use crate::expression::ExpressionCache;
 use crate::features::Feature;
 use crate::request::authorize::{self, authorize};
-use crate::request::plan::{KnownPlans, Plan};
+use crate::request::plan::{self, KnownPlans, Plan, Work};
+use crate::request::respond::Reply;
 use crate::request::{Context, Operation, dispatch};
 use crate::table::{Catalog, Origin};
 use std::cell::RefCell;
@@ -25,8 +26,15 @@ impl Planner {
             operation,
             tree,
         } = request;
-        if Feature::Backups.is_built() && caller.is_some_and(|caller| caller.is_restore) {
+        if Feature::Backups.is_built() && caller.is_some_and(|caller| caller.input == InputKind::RestoredRows) {
             return super::restore::plan(tree, catalog);
+        }
+        if request.is_sync_commit() {
+            let (work, reply) = (
+                Work::BatchWrite(plan::rows(tree, catalog)?),
+                Reply::Answered(Vec::new()),
+            );
+            return Ok(Plan { work, reply });
         }
         // A trap in one fork leaves the shared caches borrowed forever.
         if self.expressions.try_borrow_mut().is_err() {

@@ -16,8 +16,19 @@ pub struct Caller {
     pub principal: Option<Principal>,
     /// When and from where the request was received.
     pub environment: Environment,
-    /// Set for a restore job, whose input is [rows](super::restore) instead of a tree.
-    pub is_restore: bool,
+    /// How its input is planned.
+    pub input: InputKind,
+}
+
+/// The input of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InputKind {
+    /// That of its operation.
+    Request,
+    /// The [rows](super::restore) of a restore job, instead of a tree.
+    RestoredRows,
+    /// The [rows](crate::request::plan::rows) that the host of a replica commits.
+    SyncCommit,
 }
 
 /// An API request.
@@ -32,6 +43,12 @@ pub struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
+    /// See [`InputKind::SyncCommit`].
+    #[inline]
+    pub fn is_sync_commit(self) -> bool {
+        self.caller.is_some_and(|caller| caller.input == InputKind::SyncCommit)
+    }
+
     /// A request of the database's owner.
     pub fn new(operation: Operation, tree: &'a [u8]) -> Self {
         let caller = None;

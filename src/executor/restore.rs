@@ -15,7 +15,7 @@ use crate::value::key::{OrderedBytes, hash_of};
 use std::rc::Rc;
 
 /// The most writes that the cluster takes in one batch.
-const BATCH_ROWS: usize = 128;
+pub const BATCH_ROWS: usize = 128;
 
 /// The offsets that divide a piece, which is a count and its rows, into batches for one region. `None` if it is malformed.
 pub fn batch_bounds(piece: &[u8]) -> Option<Vec<usize>> {

@@ -11,7 +11,7 @@ use super::{policy, to_js};
 use crate::cluster::{Purpose, Random, Ticket, paging};
 use crate::database::{Database, Freshness};
 use crate::error::{Error, Unavailable};
-use crate::executor::{CallResult, Caller, Completed, HostMemory, Request, Response};
+use crate::executor::{CallResult, Caller, Completed, HostMemory, InputKind, Request, Response};
 use crate::features::Feature;
 use crate::http::{Edge, Exchange, Now, Routed, is_from_console, is_retry};
 use crate::live::{LiveId, list_streams_of};
@@ -58,6 +58,8 @@ const REGISTERS: usize = 8;
 /// The operations of a restore job; the values are part of the boundary's contract.
 const RESTORE_ROWS: usize = 1100;
 const RESTORE_COMMAND: usize = 1101;
+/// Likewise for a commit of a replica's host.
+const SYNC_COMMIT: usize = 1200;
 
 /// Largest request area: room for three bytes a character of the longest body that AWS takes, several times over.
 const REQUEST_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -202,6 +204,9 @@ impl Engine {
             (None, Some(command)) if Feature::Backups.is_built() && operation == RESTORE_COMMAND => {
                 self.database.restore_command(now, command)
             }
+            (None, Some(rows)) if operation == SYNC_COMMIT => {
+                super::sync::commit(&mut self.database, now, rows).unwrap_or_else(CallResult::rejected)
+            }
             (None, Some(bytes)) => call_shard(&mut self.database, operation, bytes, now),
             (_, None) => CallResult::rejected(Error::UnknownOperationException),
         };
@@ -253,7 +258,7 @@ impl Engine {
                     origin: Origin::new(&call.region, &call.account),
                     principal: call.principal,
                     environment: call.environment,
-                    is_restore: false,
+                    input: InputKind::Request,
                 };
                 let request = Request {
                     caller: Some(&caller),
@@ -596,7 +601,12 @@ fn open_log(log: Option<&RefCell<RequestLog>>) -> Option<&RefCell<RequestLog>> {
 
 /// Runs a request, and records it if the log is open.
 #[inline]
-fn handle(database: &mut Database, log: Option<&RefCell<RequestLog>>, now: Time, request: Request<'_>) -> CallResult {
+pub(super) fn handle(
+    database: &mut Database,
+    log: Option<&RefCell<RequestLog>>,
+    now: Time,
+    request: Request<'_>,
+) -> CallResult {
     if let Some(log) = log {
         log.borrow_mut().start(&mut database.region.executor, now, request);
     }

@@ -42,6 +42,7 @@ mod shard;
 pub mod shipping;
 pub mod snapshot;
 mod subscriptions;
+mod sync;
 #[cfg(feature = "transfers")]
 pub mod transfers;
 

@@ -22,6 +22,7 @@ use crate::sort;
 use crate::store::Corrupt;
 use crate::store::records::{Extensions, RecordWriter};
 use crate::store::snapshot::RegionRecord;
+use crate::sync::SyncState;
 use crate::table::{
     Backup, ChangeStream, History, RecordNumber, Recovery, StreamId, StreamRecord, Table, TableId, TableStatus,
     Transfer,
@@ -38,6 +39,8 @@ pub struct Journal {
     pub subscriptions: Subscriptions,
     /// The recovered state of a shard. The region must not serve before a [`crate::shard::Shard`] has taken it.
     pub shard_state: Option<Box<ShardState>>,
+    /// The state of a replica, until recovery moves it to the region.
+    pub(super) sync_state: SyncState,
     /// The segments in the storage.
     pub inventory: Inventory,
     /// The length of the last catalogue.
@@ -192,6 +195,7 @@ impl Journal {
         let older = std::mem::replace(&mut self.tokens, paging::tokens(cluster).recent.clone());
         write_tokens(&self.tokens, &older, region, out);
         self.subscriptions.write_changes(out)?;
+        region.sync.state.borrow_mut().write_changes(out);
         if let Some(shard) = region.shard.get() {
             shard.state().write_changes(out);
         }
@@ -269,6 +273,7 @@ impl Journal {
         }
         self.transfers = cluster.latest_catalog().transfers().to_vec();
         self.subscriptions.mark_persisted();
+        region.sync.state.borrow_mut().mark_persisted();
         if let Some(shard) = region.shard.get() {
             shard.state().mark_persisted();
         }

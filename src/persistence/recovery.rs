@@ -309,6 +309,7 @@ impl Replay {
         region.cluster_mut().restore_tokens(self.token_generations, self.tokens);
         journal.tokens = paging::tokens(region.cluster()).recent.clone();
         journal.ledger = region.executor.committed().ledger;
+        std::mem::swap(region.sync.state.get_mut(), &mut journal.sync_state);
         Ok((region, journal))
     }
 
@@ -395,6 +396,7 @@ impl Replay {
                     None => self.journal.shard_state.get_or_insert_default().load(key, value),
                 }
             }
+            Record::SyncState(slot, line) => drop(self.journal.sync_state.load(slot, line)?),
             Record::Token(token) => self.tokens.push(*token),
             Record::Second(id, second) => self.table(id)?.end_second(second),
             Record::Backup(backup, origin) => self.put_backup(*backup, origin)?,

@@ -31,6 +31,7 @@ use crate::request::plan::Plan;
 use crate::runs::{Cache, Pager};
 use crate::shard::{Input, ShardSlot};
 use crate::store::snapshot::RegionImage;
+use crate::sync::SyncHooks;
 use crate::table::{Catalog, Origin};
 use crate::time::{CallersClock, Span, Time};
 use std::rc::Rc;
@@ -113,6 +114,8 @@ pub struct Region {
     pub scheduler: Scheduler,
     /// Its part in a spread database.
     pub shard: ShardSlot,
+    /// Its part in offline sync.
+    pub sync: SyncHooks,
 }
 
 impl Region {
@@ -155,6 +158,7 @@ impl Region {
             global: GlobalTables::default(),
             scheduler: Scheduler::default(),
             shard: ShardSlot::default(),
+            sync: SyncHooks::default(),
         }
     }
 
@@ -378,8 +382,13 @@ impl Region {
             faults,
             global,
             shard,
+            sync,
             ..
         } = self;
+        if let Some(host) = &sync.host {
+            let result = planned.and_then(|plan| sync.execute(&**host, executor, now, request, plan));
+            return result.unwrap_or_else(CallResult::rejected);
+        }
         if let Some(shard) = shard.get() {
             planned = shard.admit_unsplit(now, request, planned);
         }

@@ -12,6 +12,7 @@ use crate::features::Feature;
 use crate::request::Operation;
 use crate::request::plan::{Action, Plan, Work, Write};
 use crate::runs::{Pager, Reader, Round};
+use crate::sync;
 use crate::time::Time;
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -193,7 +194,9 @@ impl Region {
         );
         // Injected faults count requests, so none may overtake another.
         let is_counted = !is_write && Feature::Simulation.is_built() && self.faults.is_active();
-        let is_barrier = is_write && is_control || is_counted || !paging::is_concurrent(self.cluster());
+        // A replica's write must not stall between its rows and its outbox.
+        let loads_first = paging::is_concurrent(self.cluster()) || is_write && self.sync.host.is_some();
+        let is_barrier = is_write && is_control || is_counted || !loads_first;
         let mut plan = match planned {
             _ if is_barrier && queue_length > 0 => return None,
             Ok(plan) if !is_barrier => plan,
@@ -259,12 +262,21 @@ impl Region {
         planned: Result<Plan, Error>,
     ) -> Result<Result<Plan, Error>, Box<Plan>> {
         match (self.is_write(&planned), planned) {
-            (true, Ok(plan)) => match self.executor.pass_gate(now, &plan.work, request) {
+            (true, Ok(plan)) => match self.gate_verdict(now, request, &plan.work) {
                 Ok(false) => Err(Box::new(plan)),
                 verdict => Ok(verdict.map(|_| plan)),
             },
             (_, planned) => Ok(planned),
         }
+    }
+
+    fn gate_verdict(&mut self, now: Time, request: Request<'_>, work: &Work) -> Result<bool, Error> {
+        self.executor.gate.has_outbox = self.sync.host.is_some() && !request.is_sync_commit();
+        if request.is_sync_commit() {
+            let changed = Work::BatchWrite(sync::changed_rows(self.cluster(), work)?);
+            return self.executor.pass_gate(now, &changed, request);
+        }
+        self.executor.pass_gate(now, work, request)
     }
 
     fn serve_stored(

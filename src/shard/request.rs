@@ -7,7 +7,7 @@ use super::retry::{Retry, at_most_once};
 use super::state::Role;
 use super::{control, publication, rollback, rows, streams, support, transaction, walk};
 use crate::error::Error;
-use crate::executor::{Caller, Executor, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
+use crate::executor::{Caller, Executor, InputKind, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
 use crate::request::plan::{Outcome, Plan, Work};
 use crate::request::policy::Environment;
 use crate::request::respond::respond;
@@ -45,7 +45,7 @@ impl Forward {
             origin: Origin::new(&self.origin.0, &self.origin.1),
             principal: None,
             environment: Environment::default(),
-            is_restore: false,
+            input: InputKind::Request,
         };
         Ok(OwnedRequest::new(Request {
             caller: Some(&caller),

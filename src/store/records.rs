@@ -43,6 +43,7 @@
 //! | 28 tokens | newest:varint field* | in a catalog: the runs of one generation of idempotency tokens ([`super::token`]) |
 //! | 29 compressed | length:varint u8* | in a commit batch: other records ([`super::compressed`]) |
 //! | 30 restoring | table:varint definition | the table before is part of an unfinished restore from an archive |
+//! | 31 sync state | slot:varint line | a line of a replica's state, or its removal if it is empty (`sync/state.rs`) |
 //! | 128 shares | table:varint (first:u64le)* | the table's partitions begin with these hashes: it was split |
 //! | 129 transfer | definition | an export or an import was begun, or has become this |
 //! | 130 answer | sender:u64le number:varint answered:varint outcome:u8 bytes | what a call of another tab came to (0 begun, 1 done, 2 failed), and up to which call it has all answers |
@@ -160,6 +161,8 @@ pub enum Record {
     EntryKey(TableId, Box<EntryKey>),
     /// A key and a value of a shard's protocol state. An empty value removes the key.
     ShardState(Vec<u8>, Vec<u8>),
+    /// A slot and a line of a replica's state. An empty line frees the slot.
+    SyncState(usize, Vec<u8>),
     /// A table is part of an unfinished restore from an archive.
     Restoring(TableId, Box<Restoring>),
     /// Encoded runs.
@@ -233,6 +236,7 @@ pub(crate) const SHARD_STATE: u8 = 27;
 const TOKEN_RUNS: u8 = 28;
 pub(super) const COMPRESSED: u8 = 29;
 pub(crate) const RESTORING: u8 = 30;
+const SYNC_STATE: u8 = 31;
 /// In formats 3 to 9, kinds from here on state their length, and an unknown one is skipped.
 const SHARES: u8 = 128;
 const TRANSFER: u8 = 129;
@@ -597,6 +601,13 @@ impl RecordWriter {
         self.content.entries(value);
     }
 
+    /// A line of a replica's state. An empty one frees the slot.
+    pub fn sync_state(&mut self, slot: usize, line: &[u8]) {
+        self.kind(SYNC_STATE);
+        self.content.varint(slot);
+        self.content.entries(line);
+    }
+
     /// The database was opened at this time, which is before the stored one.
     pub fn set_back(&mut self, time: Time) {
         self.record(SET_BACK, &time.micros().to_le_bytes());
@@ -766,6 +777,7 @@ fn next(kind: u8, cursor: &mut Cursor<'_>) -> Option<Option<Record>> {
             Record::Restoring(table, Box::new(restoring))
         }
         SHARD_STATE => Record::ShardState(cursor.text().ok()?.to_vec(), rest(cursor)?.to_vec()),
+        SYNC_STATE => Record::SyncState(cursor.varint().ok()?, rest(cursor)?.to_vec()),
         STORED => {
             let (table, size) = (table(cursor)?, cursor.varint().ok()?);
             Record::Stored(table, item(cursor)?, size)
@@ -937,64 +949,4 @@ pub(super) fn item(cursor: &mut Cursor<'_>) -> Option<Item> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn records(content: &[u8], encoding: Encoding) -> Result<Vec<Record>, Corrupt> {
-        let mut found = Vec::new();
-        read(content, encoding, &mut |record| {
-            found.push(record);
-            Ok(())
-        })?;
-        Ok(found)
-    }
-
-    #[test]
-    fn formats_3_to_9_skip_unknown_records_that_have_a_length() {
-        let content = [200, 3, 1, 2, 3, DROPPED, 7];
-        let read = |content| records(content, Encoding::Positional);
-        assert_eq!(read(&content), Ok(vec![Record::Dropped(TableId(7))]));
-        assert_eq!(read(&content[..4]), Err(Corrupt::Undecodable));
-        assert_eq!(read(&[GLOBAL]), Err(Corrupt::Undecodable));
-    }
-
-    #[test]
-    fn unknown_optional_fields_are_written_back_and_required_ones_are_from_a_newer_release() {
-        let region = RegionRecord {
-            seed: 1,
-            generator: [2, 3],
-            next_table: 4,
-            next_index: 5,
-            next_stream: 6,
-            now_ms: 7,
-        };
-        let written = |key, bytes: &[u8]| {
-            let mut extensions = Extensions::new();
-            extensions.insert(key, bytes.to_vec());
-            let mut writer = RecordWriter::behind(0, 0, Rc::new(extensions));
-            writer.region(&region).unwrap();
-            writer.unknown_fields();
-            writer.into_bytes()
-        };
-        // A field of the region's record, and a whole record.
-        for (key, bytes) in [((tag_of(REGION), 0), [40, 1, 9]), ((600, 0), [1, 2, 3])] {
-            let found = records(&written(key, &bytes), Encoding::Tagged).unwrap();
-            assert_eq!(found[0], Record::Region(region.clone()));
-            assert_eq!(found.last(), Some(&Record::Extension(key, bytes.to_vec())));
-        }
-        for content in [written((tag_of(REGION), 0), &[41, 1, 9]), vec![101, 0]] {
-            assert!(records(&content, Encoding::Tagged).unwrap_err().is_newer());
-        }
-    }
-
-    #[test]
-    fn an_item_that_says_less_than_it_has_is_refused() {
-        let put = |item: &[u8]| records(&[&[PUT, 0], item].concat(), Encoding::Positional).map(drop);
-        assert_eq!(put(&[0x20, 5, 0, 0, 0, 1, 1, b'a', 3, 0]), Ok(()));
-        // Its only attribute ends too early, or is none.
-        for value in [[3, 1], [0x22, 0]] {
-            let item = [&[0x20, 5, 0, 0, 0, 1, 1, b'a'][..], &value].concat();
-            assert_eq!(put(&item), Err(Corrupt::Undecodable));
-        }
-    }
-}
+mod tests;

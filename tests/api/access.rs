@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use snowglobe::error::Error;
-use snowglobe::executor::{Caller, Request, Response};
+use snowglobe::executor::{Caller, InputKind, Request, Response};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::policy::{Environment, Principal};
 use snowglobe::request::{Operation, wire};
@@ -44,7 +44,7 @@ impl Guarded {
     fn call_in(&mut self, region: &str, who: &str, operation: Operation, body: Value) -> Result<(), Error> {
         let now = Time::from_ms(1_893_456_000_000.0);
         let caller = Caller {
-            is_restore: false,
+            input: InputKind::Request,
             origin: Origin::new(region, "123456789012"),
             principal: Some(Principal { arn: who.to_owned() }),
             environment: Environment {

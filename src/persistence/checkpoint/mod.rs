@@ -201,6 +201,7 @@ impl Journal {
             &mut records,
         );
         self.subscriptions.write_all(&mut records)?;
+        region.sync.state.borrow().write_all(&mut records);
         if let Some(shard) = region.shard.get() {
             shard.state().write_all(&mut records);
         }

@@ -8,8 +8,10 @@ use crate::error::Error;
 use crate::error::item::{ItemFault, KeyFault};
 use crate::expression::Paths;
 use crate::ordered::OrderedSet;
+use crate::request::inputs::BatchWriteItem;
 use crate::request::respond::{BatchGetReply, BatchWriteReply, Reply, SentWrite, UnprocessedBlock, WriteShape};
 use crate::request::validate::{BatchGet, BatchWrite, BatchWriteEntry, GetBlock, bare};
+use crate::request::{tree, validate};
 use crate::table::{Catalog, RowKey, Table, TableId};
 use std::rc::Rc;
 
@@ -134,4 +136,38 @@ pub(in crate::request) fn write(batch: BatchWrite<'_>, catalog: &Catalog) -> Res
             detail: batch.detail,
         }),
     })
+}
+
+/// The writes of a BatchWriteItem of any size, whose items a server has accepted. An index leaves out those that do not fit it.
+///
+/// # Errors
+/// For a missing table, and for an invalid key or item.
+#[cold]
+pub fn rows(tree: &[u8], catalog: &Catalog) -> Result<Vec<Write>, Error> {
+    let input: BatchWriteItem<'_> = tree::decode(tree)?;
+    let mut writes = Vec::new();
+    for (name, requests) in &input.request_items.0 {
+        let table = usable(catalog, name)?;
+        for request in requests {
+            let (key, action) = match validate::batch::entry(request)? {
+                BatchWriteEntry::Put(put) if put.size_bytes > crate::limits::ITEM_SIZE_BYTES_MAX => {
+                    return Err(bare(ItemFault::ItemTooLarge));
+                }
+                BatchWriteEntry::Put(put) => (
+                    keys::row(&table, put.item.attributes(), Wording::Named)?,
+                    Action::Put(put.item),
+                ),
+                BatchWriteEntry::Delete(key) => (keys::exact_row(&table, attributes(&key)?)?, Action::Delete),
+            };
+            writes.push(Write {
+                table: table.clone(),
+                key,
+                action,
+                condition: None,
+                on_failure: OnFailure::Refuse,
+                closed: None,
+            });
+        }
+    }
+    Ok(writes)
 }

@@ -30,6 +30,7 @@ mod vector;
 pub(super) mod walk;
 mod work;
 
+pub use batch::rows;
 pub use closed::{Closed, ClosedEntries};
 pub use end::End;
 pub use evaluate::{attempted, evaluate};

@@ -154,7 +154,7 @@ pub(in crate::request) fn write(input: BatchWriteItem<'_>) -> Result<BatchWrite<
 }
 
 /// A request with both kinds of writes, or with none, is refused in the words for values of several datatypes.
-fn entry<'a>(request: &WriteRequest<'a>) -> Result<BatchWriteEntry<'a>, Error> {
+pub(in crate::request) fn entry<'a>(request: &WriteRequest<'a>) -> Result<BatchWriteEntry<'a>, Error> {
     match (&request.put_request, &request.delete_request) {
         (Some(put), None) => admit::admit_item(put.item.bytes(), BATCH_WRITE.layer)
             .map(BatchWriteEntry::Put)

@@ -3,6 +3,7 @@
 use super::base64::write_encoded;
 use super::{ONES, first_special, is_plain};
 use crate::error::Error;
+use crate::value::Item;
 use crate::value::flat::{Cursor, Malformed, Tag, Writer};
 
 /// Levels of a response: an item's 32, two each for its JSON form, and the structures around it. Trees are the engine's own,
@@ -17,6 +18,12 @@ pub fn write_body(tree: &[u8], json: &mut Vec<u8>) -> Result<(), Malformed> {
     let mut cursor = Cursor::new(tree);
     write_member(&mut cursor, json, LEVELS_MAX)?;
     if cursor.is_empty() { Ok(()) } else { Err(Malformed) }
+}
+
+/// Appends an item in DynamoDB JSON, or null.
+pub fn write_item(item: Option<&Item>, json: &mut Vec<u8>) {
+    let written = write_body(item.map_or(&[Tag::Null as u8], Item::bytes), json);
+    debug_assert!(written.is_ok(), "an item was validated");
 }
 
 /// The JSON body of an error: `__type`, its sentence under the key that the exception's shape has, its own members.
