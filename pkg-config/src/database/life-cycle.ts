@@ -60,6 +60,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
         throw error;
       }
       location?.add(handle);
+      settings.replica?.onOpen();
       handle.serve();
       resumeTtl(settings, handle);
       if (settings.persistentStorage) requestPersistence(settings);

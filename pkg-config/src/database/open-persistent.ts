@@ -11,6 +11,7 @@ import { ObjectDatabase, type Opener } from '../durable-object/object-database.j
 import { backfilled } from '../engine/backfilled.js';
 import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import { preferWholeModule } from '../engine/module-files.js';
+import { checkReplica } from '../engine/replica-hooks.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import { instantiate } from '../engine/wasm.js';
 import { masterKeys, type Settings, type StorageOption, storedEngineOptions, unsupportedArchive } from '../options/options.js';
@@ -73,7 +74,7 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
   if (storage === 'indexeddb' || storage === 'auto')
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
   if (storage === 'opfs' && hostLocks() !== undefined && 'BroadcastChannel' in globalThis) return 'tabs';
-  if (isPageBuild || !isStorageAdapter(storage)) return 'single';
+  if (isPageBuild || settings.replica || !isStorageAdapter(storage)) return 'single';
   if (storage instanceof DurableObjectStorage) return 'object';
   if (!isCore && settings.archive && !isDirectory(storage)) throw unsupportedArchive();
   if (typeof storage.create !== 'function' || (await isRegion(settings, storage, isRestore))) return 'single';
@@ -378,7 +379,7 @@ export async function salvageDatabase(from: Settings, to: Settings): Promise<Sal
     const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined }, corrections);
     const report = await storeReadable(format, source, to).finally(() => source.close());
     // The damaged segments are garbage only for the next owner.
-    const copy = withSession(await openAlone(to), to);
+    const copy = withSession(await openAlone({ ...to, mayBeReplica: true }), to);
     try {
       await withIndexes(copy, to);
       await compact(copy.backend.session!);
@@ -447,11 +448,12 @@ async function fromStorage(
     if (!isCore && guard) guard.journalAfter = await (await importArchive()).supersededKey(guard, settings.name);
     const surveyed = encryptionKey && (await survey(format, given, settings.name));
     const options = () => storedEngineOptions(settings);
-    if (isCore && surveyed?.liveKeys.length) await checkBeforeEncrypting(format, given, settings.name, options);
+    if (isCore && surveyed?.liveKeys.length) await checkBeforeEncrypting(format, given, settings, options);
     const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed));
     storage = encryption ?? given;
     const found = await recover(format, storage, settings.name, options, settings);
     if (!isCore && guard) guard.journalAfter = undefined;
+    if (!settings.mayBeReplica) checkReplica(found.engine, settings.replica?.user);
     // The data key that was just read is gone, so whatever this owner wrote would be unreadable.
     if (surveyed && [...found.keys].some((key) => isTombstone(key) && !surveyed.empty.keys.has(key))) {
       found.engine?.free();
@@ -482,16 +484,16 @@ async function fromStorage(
 async function checkBeforeEncrypting(
   format: StoredFormat<Engine>,
   storage: StorageAdapter,
-  name: string,
+  { name, replica }: Settings,
   options: () => unknown,
 ): Promise<void> {
   if ((await getValue(storage, cipherKey(name))) !== undefined) return;
-  try {
-    (await recover(format, storage, name, options, { onProgress: undefined, needsAllBlocks: false })).engine?.free();
-  } catch (error) {
+  const found = await recover(format, storage, name, options, { onProgress: undefined, needsAllBlocks: false }).catch(
     // The opening reports any other error.
-    if ((error as Error).name === 'MissingFeatureError') throw error;
-  }
+    (error: Error) => (error.name === 'MissingFeatureError' ? Promise.reject(error) : undefined),
+  );
+  checkReplica(found?.engine, replica?.user);
+  found?.engine?.free();
 }
 
 /** The storage with everything encrypted. */

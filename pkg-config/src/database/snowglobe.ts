@@ -152,7 +152,9 @@ export class Snowglobe {
     this.positions = new Positions(backend);
     this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
     const watchJobs = stalledJobWatcher(opened.events);
+    const attachReplica = settings.replica?.extend(this);
     backend.onSession((session) => {
+      attachReplica?.(session as never);
       watchJobs(session);
       if (!isCore) runTransfers(session, settings.buckets);
       if (!isCore) runLocalBackups(session, settings);
@@ -195,6 +197,7 @@ export class Snowglobe {
       position: (command: PositionCommand) => this.positions.runForClient(command),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
+      sync: (...args: [string, unknown]) => backend.control('database.sync', args, ({ replica }) => replica?.control(...args)),
     };
     const controls = { cluster, metrics, faults: isCore ? (this.faults as never) : new FaultControls(backend), database };
     return { backend, controls, events: this.opened.events, views: cluster['views'] };
@@ -443,6 +446,7 @@ export class Snowglobe {
       archive: undefined,
       encryptionKey: undefined,
       version: undefined,
+      replica: undefined,
     };
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
     const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;

@@ -30,6 +30,7 @@ export const controlMethods = {
     'position',
     'streamsAdvanced',
     'sleep',
+    'sync',
   ],
 } as const;
 

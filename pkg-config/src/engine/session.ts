@@ -33,6 +33,7 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
+import { type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
 import { SliceQueue } from './slice-queue.js';
 import type { StoredEngine } from './stored-format.js';
@@ -142,6 +143,8 @@ export class Session extends Backend implements EncodedResponse {
   beforeClose: (() => Promise<void>) | undefined;
   /** Set in browsers. On any other clock than the real one, the order of events must not depend on elapsed time. */
   queue: SliceQueue | undefined;
+  /** Set by `openReplica()`. */
+  replica: ReplicaOwner | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -486,6 +489,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   subscribe(operation: string, request: Uint8Array, subscriber: Subscriber): () => void {
+    if (operation === SYNC_STATUS && this.replica) return this.replica.subscribe(subscriber);
     if (this.queue?.isBlocked) {
       let close: (() => void) | undefined;
       const opened = this.queue.add(() => this.subscribe(operation, request, subscriber));
@@ -909,6 +913,7 @@ export class Session extends Backend implements EncodedResponse {
 
   private stop(reason: Error): void {
     this.rejection = reason;
+    this.replica?.stop(reason);
     this.subscribers?.closeAll(reason);
     this.clock.cancel();
     this.releaseWaiters(reason);
@@ -937,6 +942,7 @@ export class Session extends Backend implements EncodedResponse {
   async drain(mayWait: boolean): Promise<void> {
     this.runQueue();
     this.rejection ??= CLOSED;
+    this.replica?.stop(this.rejection);
     this.subscribers?.closeAll(this.rejection);
     this.wakeSleepers(Number.POSITIVE_INFINITY);
     this.wakeJobWaiters();

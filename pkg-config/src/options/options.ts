@@ -229,12 +229,24 @@ export interface Settings {
   readonly spread?: () => object;
   /** Whether a damaged block fails the opening of a resident database. */
   readonly needsAllBlocks?: boolean;
+  readonly replica?: ReplicaSettings | undefined;
+  /** Set by maintenance that writes no items, and so may open a replica without its outbox. */
+  readonly mayBeReplica?: boolean;
   readonly onProgress: ProgressHandler | undefined;
   readonly cluster: ClusterOptions;
   readonly persistentStorage: boolean;
   readonly template: string | URL | object | undefined;
   readonly version: number | undefined;
   readonly upgrade: ((db: object, fromVersion: number) => unknown) | undefined;
+}
+
+/** The part of `openReplica()` in opening its database. */
+export interface ReplicaSettings {
+  readonly user: string;
+  /** Adds `db.sync`, and returns the function that configures each session. */
+  extend(db: object): (session: never) => void;
+  /** Called after the upgrade, before other tabs are served. */
+  onOpen(): void;
 }
 
 const OPTION_NAMES = [
@@ -338,6 +350,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
     onProgress,
     cluster,
     persistentStorage,
+    replica: Reflect.get(options, Symbol.for('snowglobe.replica')),
     ...schemaOf(options),
   };
 }

@@ -1,5 +1,6 @@
 // A database before its first shared write. It is empty or has the single-writer layout, and is read without changing anything. The first
 // write fences all single writers for good, and commits the whole state as the first checkpoint of the log.
+import { checkReplica } from '../engine/replica-hooks.js';
 import type { StoredFormat } from '../engine/stored-format.js';
 import { hasSuccessor } from '../persistence/deletion.js';
 import { deletedError, Fencing } from '../persistence/fencing.js';
@@ -70,6 +71,7 @@ export class Conversion<Engine> {
   ): Promise<Pick<Found<Engine>, 'engine' | 'refused'> & { state: SingleWriterState }> {
     const { format, database } = this;
     const found = await recover(format, this.#unmarked, database, options, reading);
+    checkReplica(found.engine);
     this.knownKeys ??= found.keys;
     if ([...found.keys].some((key) => isTombstone(key) && !this.knownKeys!.has(key))) {
       (found.engine as { free(): void } | undefined)?.free();

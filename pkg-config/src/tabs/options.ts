@@ -1,6 +1,7 @@
 import { shown } from '../base/checks.js';
 import { isCore } from '../base/edition.js';
 import { StorageError } from '../base/storage-error.js';
+import { replicaMismatch } from '../engine/replica-hooks.js';
 import type { DatabaseOptions, Settings } from '../options/options.js';
 import type { SharedOptions } from '../remote/protocol.js';
 
@@ -18,6 +19,7 @@ export function sharedOptions(settings: Settings, seed: number | undefined): Sha
     durability,
     clock: sentClock,
     encryptionKey: encryptionKey && 'a key',
+    ...(settings.replica && { replica: settings.replica.user }),
   };
   // Nor can a reactive proxy. Objects are compared as JSON anyway.
   const plain = (value: unknown): unknown => (typeof value === 'object' ? JSON.parse(JSON.stringify(value)) : value);
@@ -36,6 +38,7 @@ export function optionMismatch(own: SharedOptions, leader: SharedOptions): Error
   if (leader['encryptionKey'] !== undefined && own['encryptionKey'] === undefined) {
     return new StorageError('key', 'the database is encrypted: open it with its encryptionKey');
   }
+  if (leader['replica'] !== own['replica']) return replicaMismatch(leader['replica'], own['replica']);
   const name = Object.keys(own).find((option) => shown(own[option]) !== shown(leader[option]));
   if (name === undefined) return undefined;
   return new TypeError(

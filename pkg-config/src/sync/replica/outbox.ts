@@ -1,0 +1,99 @@
+// What a replica stores besides its items: subscriptions, writes, their outcomes, and the server's images of the items that they use.
+// These types are a stored format: see docs/internals/sync.md.
+import { actionParts, itemId, type KeyNames, partitionId } from '../keys.js';
+import { type Action, DEPENDENCY_REJECTED, type SyncError, type WireItem, type WirePartition } from '../protocol.js';
+import { Section, StoredState } from './state.js';
+
+export interface Subscription extends WirePartition {
+  readonly names: KeyNames;
+  /** Undefined before the first pull, and null while the partition is denied. */
+  readonly cursor?: string | null | undefined;
+  /** Set if it has ended, and stays only for its pending writes. */
+  readonly isLeaving?: boolean;
+}
+
+export interface Write {
+  readonly writer: string;
+  readonly seq: number;
+  readonly version: number;
+  readonly actions: readonly Action[];
+}
+
+/** The item of an action. */
+export interface Target {
+  readonly id: string;
+  readonly partition: string;
+  readonly table: string;
+  /** It has at least the key attributes. */
+  readonly key: WireItem;
+  readonly isWritten: boolean;
+}
+
+export class Outbox {
+  readonly state = new StoredState();
+  /** By partition id. */
+  readonly subscriptions: Section<Subscription>;
+  /** The pending and the rejected writes, oldest first. */
+  readonly writes: Section<Write>;
+  /** The server's verdicts on pending writes; null accepts. The next rebase applies them. */
+  readonly outcomes: Section<SyncError | null>;
+  readonly rejections: Section<SyncError>;
+  /** By item id, for every item that a pending write uses. Null if the server has none. */
+  readonly images: Section<WireItem | null>;
+  /** By table, for every table with a subscription. */
+  readonly keyNames = new Map<string, KeyNames>();
+  readonly #targets = new WeakMap<object, Target[]>();
+
+  constructor(text: string, user: string) {
+    const lines = this.state.load(text);
+    const section = <Value>(letter: string) => new Section<Value>(this.state, letter, lines);
+    // `checkReplica` reads it from the first slot.
+    if (lines.length === 0) this.state.set('h', { user });
+    this.subscriptions = section('s');
+    this.writes = section('w');
+    this.outcomes = section('o');
+    this.rejections = section('r');
+    this.images = section('i');
+    for (const { TableName, names } of this.subscriptions.values()) this.keyNames.set(TableName, names);
+  }
+
+  get pending(): [id: string, write: Write][] {
+    return [...this.writes].filter(([id]) => !this.rejections.has(id));
+  }
+
+  get activeSubscriptions(): Subscription[] {
+    return [...this.subscriptions.values()].filter(({ isLeaving }) => !isLeaving);
+  }
+
+  targets(actions: readonly Action[]): Target[] {
+    const targetOf = (action: Action): Target => {
+      const [kind, { TableName: table, Item, Key: key = Item! }] = actionParts(action);
+      const names = this.keyNames.get(table) ?? [];
+      const isWritten = kind !== 'ConditionCheck';
+      return { id: itemId(table, names, key), partition: partitionId(table, names, key), table, key, isWritten };
+    };
+    if (!this.#targets.has(actions)) this.#targets.set(actions, actions.map(targetOf));
+    return this.#targets.get(actions)!;
+  }
+
+  partitionsOf(writes: Iterable<readonly [string, Write]>): Set<string> {
+    return new Set([...writes].flatMap(([, { actions }]) => this.targets(actions).map(({ partition }) => partition)));
+  }
+
+  /** Divides the pending writes by their outcomes. One without an outcome is rejected if it uses an item that a rejected one wrote. */
+  classify() {
+    const [accepted, open] = [new Map<string, Write>(), new Map<string, Write>()];
+    const rejected = new Map<string, SyncError>();
+    const tainted = new Set<string>();
+    for (const [id, write] of this.pending) {
+      const targets = this.targets(write.actions);
+      let outcome = this.outcomes.get(id);
+      if (outcome === undefined && targets.some((target) => tainted.has(target.id))) outcome = DEPENDENCY_REJECTED;
+      if (outcome) {
+        rejected.set(id, outcome);
+        for (const target of targets) if (target.isWritten) tainted.add(target.id);
+      } else (outcome === null ? accepted : open).set(id, write);
+    }
+    return { accepted, rejected, open };
+  }
+}
