@@ -21,6 +21,8 @@ const ENTRIES = [
 const BUNDLES = {
   'index.js': 'index.js',
   'cli.js': 'cli/main.js',
+  'sync.js': 'sync/replica/open.js',
+  'sync-browser.js': 'sync/replica/open.js',
   'schema.js': 'client/typed-template.js',
   'console.js': 'console/console.js',
   'testing.js': 'testing/testing.js',
@@ -45,7 +47,7 @@ const CHUNKS = {
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
 /** The entries whose declarations package.json names. */
-const DECLARED = ['console.js', 'schema.js', 'testing.js', 'react.js', 'live.js'];
+const DECLARED = ['console.js', 'schema.js', 'testing.js', 'react.js', 'live.js', 'sync.js'];
 
 /** Compiles the TypeScript sources. The folder is complete: its modules run as the package's do, one by one. */
 async function compile() {
@@ -150,6 +152,8 @@ export const bundleOptions = (source, dist, name) => ({
     chunkFileNames: ({ facadeModuleId }) =>
       facadeModuleId === join(compiled, CHUNKS['archive.js']) ? 'archive.js' : '[name].js',
     format: 'esm',
+    // A page without a bundler needs no import map.
+    ...(name === 'sync-browser.js' && { paths: { 'snowglobe/core': './core/entries/browser.js' } }),
     banner: licence,
     // Pages may load it without a bundler.
     ...(name === 'live.js' && { minify: true }),

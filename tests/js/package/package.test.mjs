@@ -27,6 +27,8 @@ test('an entry and the index are all that an import reads', () => {
       ...entries,
       'index.js',
       'live.js',
+      'sync.js',
+      'sync-browser.js',
       'react.js',
       'schema.js',
       'testing.js',

@@ -91,7 +91,7 @@ export function syncOf(backend: Backend, tables: readonly string[]): Sync {
       return call('subscribe', wire);
     },
     unsubscribe: async (partition) => call('unsubscribe', wirePartition(partition)),
-    now: () => call('now'),
+    now: async () => call('now'),
     status: () => call('status').then(plainStatus),
     pending: () => writes(false),
     rejected: () => writes(true) as Promise<RejectedWrite[]>,

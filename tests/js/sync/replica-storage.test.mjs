@@ -1,0 +1,137 @@
+// A replica and its storage: who may open it, the atomicity of a large rebase, a full quota, and its stored format.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { Snowglobe as Core, StorageError } from 'snowglobe/core';
+import { REPLICA } from '../../released/replica.mjs';
+import { readFixture } from '../../released/shared.mjs';
+import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
+import { Store } from '../shared/store.mjs';
+import { LAYOUTS } from '../support/layouts.mjs';
+import { isFull, MB, QuotaStorage, range } from '../support/quota-storage.mjs';
+import { openClient, partition, startSite, TASKS, TableName, task, tasksOf, verdicts } from './support.mjs';
+
+const INDEXED = {
+  ...TASKS,
+  AttributeDefinitions: [...TASKS.AttributeDefinitions, attribute('tag', 'S')],
+  GlobalSecondaryIndexes: [{ IndexName: 'Global', KeySchema: [key('tag')], Projection: ALL }],
+  LocalSecondaryIndexes: [{ IndexName: 'Local', KeySchema: [key('list'), key('tag', 'RANGE')], Projection: ALL }],
+};
+
+for (const [layout, storageOf] of Object.entries(LAYOUTS)) {
+  test(`${layout}: only its user opens a replica for writing, and only as a replica`, async (t) => {
+    const [site, store] = [await startSite(t), new Store()];
+    const open = (options) => openClient(t, site, { storage: storageOf(store), ...options });
+    const first = await open();
+    await first.put('a');
+    await first.db.close();
+    for (const more of [{}, { encryptionKey: new Uint8Array(32) }]) {
+      await assert.rejects(open({ user: 'bob', ...more }), { name: 'UnauthorizedException' });
+      for (const entry of [Snowglobe, Core]) await assert.rejects(entry.open({ storage: storageOf(store), ...more }), /openReplica/);
+    }
+    const reader = await Snowglobe.open({ storage: storageOf(store), readOnly: true });
+    assert.deepEqual(await tasksOf(reader).ids(), ['a']);
+    await reader.close();
+    await Snowglobe.salvage({ storage: storageOf(store) }, { name: 'copy' });
+    for (const name of ['snowglobe', 'copy']) assert.equal((await (await open({ name })).sync.pending()).length, 1);
+    await (await Snowglobe.open({ name: 'plain', storage: storageOf(store), template: TASKS })).close();
+    await assert.rejects(open({ name: 'plain' }), /not a replica|shared/);
+  });
+}
+
+for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', custom: () => Date.now() })) {
+  test(`on a ${name} clock and a cold cache, a large rebase is one commit and one live update`, async (t) => {
+    const storage = new QuotaStorage();
+    const options = { storage, clock, cacheBytes: 0, template: [INDEXED] };
+    const [before, after] = [await startSite(t, { hasStream: false }), await startSite(t, { hasStream: false })];
+    for (const id of range(2000)) await before.put(`${id}`, { tag: 'before', text: incompressibleString(700) });
+    for (const id of range(2000, 500)) await after.put(`${id}`, { tag: 'after', text: incompressibleString(700) });
+    const client = await openClient(t, before, options);
+    await client.sync.now();
+    await client.db.compact();
+    const summary = (items) => `${items.length} ${[...new Set(items.map(({ tag }) => tag))]}`;
+    const [updates, crashes] = [[], []];
+    await new Promise((resolve) => client.doc.live({ TableName, IndexName: 'Global', ProjectionExpression: 'tag' }, ({ Items }) => resolve(updates.push(summary(Items)))));
+    storage.onChange = () => crashes.push(storage.copy());
+    client.network.site = after;
+    await client.sync.now();
+    await client.db.compact();
+    storage.onChange = () => {};
+    assert.deepEqual([updates, await client.db.verify()], [['2000 before', '2000 after'], []]);
+    const states = new Set();
+    for (const crashed of crashes.slice(0, 8)) states.add(summary(await (await openClient(t, after, { ...options, storage: crashed })).items()));
+    assert.deepEqual([...states], updates);
+    await Promise.all([...range(50).map((id) => client.add(`${500 + 40 * id}`)), client.sync.now(), client.add('500')]);
+    await client.sync.now();
+    assert.deepEqual(await client.items(), await after.items());
+  });
+}
+
+test("the server's items arrive even if they do not fit the replica's indexes, and never expire there", async (t) => {
+  const [site, storage] = [await startSite(t), new QuotaStorage()];
+  const template = [{ ...INDEXED, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } }];
+  const client = await openClient(t, site, { storage, template, clock: 'virtual' });
+  for (const [id, tag] of ['fits', 1, '', 'x'.repeat(3000)].entries()) await site.put(`${id}`, { tag, ttl: Math.floor(Date.now() / 1000) });
+  await client.sync.now();
+  assert.equal((await client.db.describeTimeToLive({ TableName })).TimeToLiveDescription.TimeToLiveStatus, 'DISABLED');
+  for (const { db, doc, ids } of [client, await openClient(t, site, { storage: storage.copy(), template })]) {
+    await db.compact();
+    assert.deepEqual([await ids(), await db.verify()], [[...'0123'], []]);
+    for (const IndexName of ['Global', 'Local']) assert.equal((await doc.scan({ TableName, IndexName })).Count, 1);
+  }
+});
+
+/** `StorageError` is a class of each entry. */
+class CoreQuota extends QuotaStorage {
+  batch(operations) {
+    return super.batch(operations).catch(({ reason, message }) => Promise.reject(new StorageError(reason, message)));
+  }
+}
+
+for (const [quota, bytes] of [[MB / 2, 100], [2 * MB, 2000], [12 * MB, 100_000]]) {
+  test(`an outbox of ${bytes}-byte writes that has filled the storage drains after a crash, and frees its space`, async (t) => {
+    const [site, storage] = [await startSite(t), new CoreQuota(quota)];
+    const first = await openClient(t, site, { storage });
+    first.db.on('storage', () => {});
+    let count = 0;
+    await assert.rejects(async () => {
+      for (; ; count++) await first.put(`${count}`, { text: incompressibleString(bytes) });
+    }, isFull);
+    t.diagnostic(`${count} writes`);
+    const client = await openClient(t, site, { storage: new CoreQuota(quota, true, new Map(storage.entries)) });
+    client.db.on('storage', () => {});
+    await site.put('remote');
+    for (const { sync } of [first, client]) await sync.now();
+    assert.deepEqual([(await site.ids()).length, await client.sync.pending()], [count + 1, []]);
+    await client.put('more', { text: incompressibleString(bytes) });
+  });
+}
+
+test('a pull that does not fit changes nothing, and writes still reach the server', async (t) => {
+  const site = await startSite(t, { hasStream: false });
+  const client = await openClient(t, site, { storage: new CoreQuota(MB), partitions: ['home', 'large'].map(partition) });
+  client.db.on('storage', () => {});
+  for (const id of range(20)) await site.put(`${id}`, { list: 'large', text: incompressibleString(100_000) });
+  await client.put('a');
+  await assert.rejects(client.sync.now(), isFull);
+  assert.deepEqual([await client.ids(), (await site.ids()).length], [['a'], 21]);
+  await client.sync.unsubscribe(partition('large'));
+  await client.sync.now();
+  assert.deepEqual(await client.sync.pending(), []);
+});
+
+test('the stored replica of the first release opens, and continues its round', async (t) => {
+  const site = await startSite(t);
+  const client = await openClient(t, site, { storage: LAYOUTS.fenced(await readFixture(REPLICA)), version: 3 });
+  const { subscriptions, ...counts } = await client.sync.status();
+  assert.deepEqual(counts, { pending: 4, rejected: 1, error: undefined });
+  assert.deepEqual(subscriptions.map(({ Key, state }) => `${Key.list} ${state}`), ['home loaded', 'secret denied', 'new loading']);
+  assert.deepEqual(await client.ids(), ['accepted', 'counter', 'doomed', 'last']);
+  // A pull without changes shows the stored images.
+  const unchanged = ({ id, pull }) => JSON.stringify({ id, pull: { pages: pull.map(() => ({ cursor: '' })), state: 'complete' } });
+  client.network.intercept = (text, deliver) => (JSON.parse(text).push ? deliver(text) : unchanged(JSON.parse(text)));
+  await client.sync.now();
+  assert.deepEqual([await client.items(), await site.ids()], [[task('counter', { n: 1 })], ['counter', 'last']]);
+  assert.deepEqual(await verdicts(client), ['ValidationException', 'ValidationException']);
+});
