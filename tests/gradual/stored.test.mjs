@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { Store } from '../js/shared/store.mjs';
 import { LAYOUTS } from '../js/support/layouts.mjs';
+import { openClient, startSite } from '../js/sync/support.mjs';
 import { change, ENCRYPTION_KEY, fill, OPTIONS, read, remember, rememberMore } from '../released/program.mjs';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
@@ -56,6 +57,15 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
         assert.deepEqual(await ids(await open(t, writer, options)), ['kept']);
       });
     }
+
+    test('old rejects a replica, whose outbox it would bypass', async (t) => {
+      const [site, storage] = [await startSite(t), newStorage()];
+      const replica = await openClient(t, site, { storage });
+      await replica.put('a');
+      await replica.db.close();
+      await assert.rejects(open(t, 'old', { storage }), { reason: 'newer' });
+      assert.equal((await (await openClient(t, site, { storage })).sync.pending()).length, 1);
+    });
 
     test('old rejects a failed upgrade of new, and opens the completed one', async (t) => {
       const options = { storage: newStorage(), template: NOTES };

@@ -18,7 +18,9 @@ test('every way of writing is captured, with only the fields that the server nee
   await doc.put({ TableName: TableArn, Item: task('a'), ...unused });
   await db.putItem({ TableName, Item: typed('b') });
   await new DynamoDB(db.clientConfig()).putItem({ TableName, Item: typed('c') });
-  await doc.batchWrite({ RequestItems: { [TableName]: [{ PutRequest: { Item: task('d') } }, { DeleteRequest: { Key: task('a') } }] } });
+  await doc.batchWrite({
+    RequestItems: { [TableName]: [{ PutRequest: { Item: task('d') } }, { DeleteRequest: { Key: task('a') } }] },
+  });
   const check = { ConditionCheck: { TableName, Key: task('d'), ConditionExpression: 'attribute_exists(id)' } };
   for (const _ of range(2)) await doc.transactWrite({ ClientRequestToken: 'once', TransactItems: [putOf('e'), check] });
   const deletion = { Delete: { TableName, Key: task('a') } };
@@ -53,7 +55,8 @@ test('a request that fails changes neither the items nor the outbox', async (t) 
       () => db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } }),
     ],
   };
-  for (const [name, requests] of Object.entries(failures)) for (const request of requests) await assert.rejects(request, { name });
+  for (const [name, requests] of Object.entries(failures))
+    for (const request of requests) await assert.rejects(request, { name });
   assert.deepEqual([await client.ids(), await actionsOf(client)], [[], []]);
   await transact(...range(97).map((id) => putOf(`${id}`)));
   await client.sync.now();

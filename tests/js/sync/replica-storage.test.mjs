@@ -1,10 +1,10 @@
 // A replica and its storage: who may open it, the atomicity of a large rebase, a full quota, and its stored format.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { Snowglobe as Core, StorageError } from 'snowglobe/core';
 import { REPLICA } from '../../released/replica.mjs';
-import { readFixture } from '../../released/shared.mjs';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { Store } from '../shared/store.mjs';
@@ -26,10 +26,9 @@ for (const [layout, storageOf] of Object.entries(LAYOUTS)) {
     const first = await open();
     await first.put('a');
     await first.db.close();
-    for (const more of [{}, { encryptionKey: new Uint8Array(32) }]) {
-      await assert.rejects(open({ user: 'bob', ...more }), { name: 'UnauthorizedException' });
-      for (const entry of [Snowglobe, Core]) await assert.rejects(entry.open({ storage: storageOf(store), ...more }), /openReplica/);
-    }
+    for (const encryptionKey of [undefined, new Uint8Array(32)])
+      await assert.rejects(open({ user: 'bob', encryptionKey }), { name: 'UnauthorizedException' });
+    for (const entry of [Snowglobe, Core]) await assert.rejects(entry.open({ storage: storageOf(store) }), /openReplica/);
     const reader = await Snowglobe.open({ storage: storageOf(store), readOnly: true });
     assert.deepEqual(await tasksOf(reader).ids(), ['a']);
     await reader.close();
@@ -52,7 +51,11 @@ for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', c
     await client.db.compact();
     const summary = (items) => `${items.length} ${[...new Set(items.map(({ tag }) => tag))]}`;
     const [updates, crashes] = [[], []];
-    await new Promise((resolve) => client.doc.live({ TableName, IndexName: 'Global', ProjectionExpression: 'tag' }, ({ Items }) => resolve(updates.push(summary(Items)))));
+    await new Promise((resolve) =>
+      client.doc.live({ TableName, IndexName: 'Global', ProjectionExpression: 'tag' }, ({ Items }) =>
+        resolve(updates.push(summary(Items))),
+      ),
+    );
     storage.onChange = () => crashes.push(storage.copy());
     client.network.site = after;
     await client.sync.now();
@@ -60,7 +63,8 @@ for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', c
     storage.onChange = () => {};
     assert.deepEqual([updates, await client.db.verify()], [['2000 before', '2000 after'], []]);
     const states = new Set();
-    for (const crashed of crashes.slice(0, 8)) states.add(summary(await (await openClient(t, after, { ...options, storage: crashed })).items()));
+    for (const crashed of crashes.slice(0, 8))
+      states.add(summary(await (await openClient(t, after, { ...options, storage: crashed })).items()));
     assert.deepEqual([...states], updates);
     await Promise.all([...range(50).map((id) => client.add(`${500 + 40 * id}`)), client.sync.now(), client.add('500')]);
     await client.sync.now();
@@ -72,7 +76,8 @@ test("the server's items arrive even if they do not fit the replica's indexes, a
   const [site, storage] = [await startSite(t), new QuotaStorage()];
   const template = [{ ...INDEXED, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } }];
   const client = await openClient(t, site, { storage, template, clock: 'virtual' });
-  for (const [id, tag] of ['fits', 1, '', 'x'.repeat(3000)].entries()) await site.put(`${id}`, { tag, ttl: Math.floor(Date.now() / 1000) });
+  for (const [id, tag] of ['fits', 1, '', 'x'.repeat(3000)].entries())
+    await site.put(`${id}`, { tag, ttl: Math.floor(Date.now() / 1000) });
   await client.sync.now();
   assert.equal((await client.db.describeTimeToLive({ TableName })).TimeToLiveDescription.TimeToLiveStatus, 'DISABLED');
   for (const { db, doc, ids } of [client, await openClient(t, site, { storage: storage.copy(), template })]) {
@@ -89,7 +94,11 @@ class CoreQuota extends QuotaStorage {
   }
 }
 
-for (const [quota, bytes] of [[MB / 2, 100], [2 * MB, 2000], [12 * MB, 100_000]]) {
+for (const [quota, bytes] of [
+  [MB / 2, 100],
+  [2 * MB, 2000],
+  [12 * MB, 100_000],
+]) {
   test(`an outbox of ${bytes}-byte writes that has filled the storage drains after a crash, and frees its space`, async (t) => {
     const [site, storage] = [await startSite(t), new CoreQuota(quota)];
     const first = await openClient(t, site, { storage });
@@ -123,13 +132,19 @@ test('a pull that does not fit changes nothing, and writes still reach the serve
 
 test('the stored replica of the first release opens, and continues its round', async (t) => {
   const site = await startSite(t);
-  const client = await openClient(t, site, { storage: LAYOUTS.fenced(await readFixture(REPLICA)), version: 3 });
+  const store = new Store();
+  for (const { key, value } of JSON.parse(readFileSync(REPLICA))) store.values.set(key, Buffer.from(value, 'base64'));
+  const client = await openClient(t, site, { storage: LAYOUTS.fenced(store), version: 3 });
   const { subscriptions, ...counts } = await client.sync.status();
   assert.deepEqual(counts, { pending: 4, rejected: 1, error: undefined });
-  assert.deepEqual(subscriptions.map(({ Key, state }) => `${Key.list} ${state}`), ['home loaded', 'secret denied', 'new loading']);
+  assert.deepEqual(
+    subscriptions.map(({ Key, state }) => `${Key.list} ${state}`),
+    ['home loaded', 'secret denied', 'new loading'],
+  );
   assert.deepEqual(await client.ids(), ['accepted', 'counter', 'doomed', 'last']);
   // A pull without changes shows the stored images.
-  const unchanged = ({ id, pull }) => JSON.stringify({ id, pull: { pages: pull.map(() => ({ cursor: '' })), state: 'complete' } });
+  const unchanged = ({ id, pull }) =>
+    JSON.stringify({ id, pull: { pages: pull.map(() => ({ cursor: '' })), state: 'complete' } });
   client.network.intercept = (text, deliver) => (JSON.parse(text).push ? deliver(text) : unchanged(JSON.parse(text)));
   await client.sync.now();
   assert.deepEqual([await client.items(), await site.ids()], [[task('counter', { n: 1 })], ['counter', 'last']]);
