@@ -108,7 +108,9 @@ function bundleLinks(name) {
  */
 function sharedWithIndex(publicNames) {
   const isOwn = (id) =>
-    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live)[\\/][\w-]+|base64-json|host-buffers)\.js$/.test(id);
+    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|base64-json|host-buffers)\.js$/.test(
+      id,
+    );
   const reexports = [];
   const importer = {
     name: 'import-from-index',

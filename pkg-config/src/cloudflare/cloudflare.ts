@@ -4,6 +4,7 @@ export type * from '../database/status/types.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
+export type { SyncOptions } from './object-sync.js';
 export { watchRemovals } from './removals.js';
 export type { RequestEvent, RequestEventHandler } from './request-event.js';
 export { rootIdOf } from './spread/begin.js';

@@ -23,6 +23,7 @@ import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js'
 import { Cleanup } from './cleanup.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
+import { ObjectSync, type SyncOptions } from './object-sync.js';
 import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame, withUnits } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
@@ -50,6 +51,9 @@ export interface Application {
   readonly template: string | object | undefined;
   readonly onStream: StreamHandler | undefined;
   readonly stream: SubscribeOptions;
+  readonly syncOptions?: (() => SyncOptions | Promise<SyncOptions>) | undefined;
+  /** Whether the object is about to become a shard, and cannot look up its tenant yet. */
+  readonly awaitsRoot?: boolean;
   /** `static spread`, and the object's bindings. */
   readonly spread?: unknown;
   readonly env?: unknown;
@@ -67,6 +71,9 @@ export interface Instance {
 
 /** The wait before a template is applied again that the storage or the memory had no room for. */
 const TEMPLATE_RETRY_MS = 10 * 60_000;
+
+/** During a deployment, the root may serve replicas before another shard has registered this subscription. */
+const SYNC_STREAM = { name: 'snowglobe:sync', startingPosition: 'TRIM_HORIZON', batchSize: 1_000 } as const;
 
 const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
@@ -99,6 +106,7 @@ async function toleratedConflict(ctx: ObjectState, { spread, options }: Applicat
 export class ObjectHost {
   readonly alarm: SharedAlarm;
   readonly spread: Spread | undefined;
+  sync: ObjectSync | undefined;
   readonly #ctx: ObjectState;
   readonly #storing: LazyModules['storing'];
   readonly #storage: DurableObjectStorage;
@@ -106,11 +114,11 @@ export class ObjectHost {
   readonly #maintenance: Maintenance;
   /** Undefined with a virtual clock, which does not advance by waiting. */
   readonly #cleanup: Cleanup | undefined;
-  readonly #trigger: StreamTrigger | undefined;
+  readonly #triggers: readonly StreamTrigger[];
   readonly #archive: ObjectArchive;
   readonly #services: Services;
   readonly #serviceHost: ServiceHost;
-  readonly #template: Application['template'];
+  #template: Application['template'];
   readonly #parseHint = hintParser();
   readonly #queue = new RequestQueue();
   readonly #newKey: () => Promise<Settings['encryptionKey']>;
@@ -132,6 +140,7 @@ export class ObjectHost {
     const conflict = await toleratedConflict(ctx, application);
     const members = conflict === undefined ? application : { ...application, spread: undefined };
     const host = new ObjectHost(ctx, members, await lazyModule('storing'));
+    if (!application.awaitsRoot) await host.#configureSync(application, host.#settings);
     await host.#loadFirst().catch((error) => {
       host.#loadError = error;
       console.error('snowglobe: the database could not be loaded', error);
@@ -180,7 +189,20 @@ export class ObjectHost {
     });
     this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
     this.#cleanup = isVirtual(this.#settings.clock) ? undefined : new Cleanup(this.alarm);
-    this.#trigger = onStream && new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised);
+    const trigger =
+      onStream &&
+      new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised, {
+        skipsRecord: (record, feed) => this.sync?.owns(record, feed) === true,
+      });
+    // The filters and failures of `onStream()` must not affect replicas. Nor does the order of keys matter, so a split needs no handover.
+    const syncTrigger =
+      application.syncOptions &&
+      new StreamTrigger(ctx.storage, this.alarm, (event) => this.sync!.server.onStream(event), SYNC_STREAM, initialised, {
+        retriesKey: 'snowglobe/sync-retries',
+        functionName: SYNC_STREAM.name,
+        skipsTable: (table) => !this.sync?.tables.includes(table),
+      });
+    this.#triggers = [trigger, syncTrigger].filter((one) => one !== undefined);
     const serviceHost: ServiceHost = {
       ctx,
       alarm: this.alarm,
@@ -205,15 +227,30 @@ export class ObjectHost {
         ...serviceHost,
         archive: this.#archive,
         shardOperations: this.#services.shardOperations,
-        template,
-        trigger: this.#trigger,
+        template: () => this.#template,
+        trigger,
         initialised,
         hasStarted: () => this.#hasStarted,
         erase: () => this.#eraseAll(),
-        settingsFor: async (root) =>
-          settingsFrom((await application.newOptions?.(spread.namespace.idFromString(root))) ?? options),
+        settingsFor: async (root) => {
+          const settings = settingsFrom((await application.newOptions?.(spread.namespace.idFromString(root))) ?? options);
+          await this.#configureSync(application, settings);
+          return settings;
+        },
         restart: (settings, store) => this.#erase(() => this.#replaceDatabase(settings).then(store)),
       });
+  }
+
+  async #configureSync({ syncOptions, template }: Application, settings: Settings): Promise<void> {
+    if (syncOptions === undefined) return;
+    const feeds = () =>
+      this.#loaded(async (session) => {
+        await this.#upgrade?.run();
+        return session.feeds();
+      });
+    const host = { ...this.#serviceHost, template, isSpread: this.spread !== undefined, feeds };
+    this.sync = await ObjectSync.create(host, settings, await syncOptions());
+    this.#template = this.sync.template;
   }
 
   get instance(): Instance {
@@ -223,7 +260,7 @@ export class ObjectHost {
 
   #open(): Instance {
     if (this.#state === 'loaded') this.#state = 'loading';
-    this.#trigger?.stop();
+    for (const trigger of this.#triggers) trigger.stop();
     this.#instance?.sockets.closeAll({ name: 'ServiceUnavailable', status: 503, message: 'The database is restarting' });
     // `db.changeKey()` may have replaced the key.
     const settings = this.#instance?.database.settings ?? this.#settings;
@@ -242,7 +279,7 @@ export class ObjectHost {
     database.onLoad = async (session) => {
       if (this.spread === undefined) this.#upgrade?.attach(session);
       else this.spread.attach(session);
-      this.#trigger?.attach(backend, session);
+      for (const trigger of this.#triggers) trigger.attach(backend, session);
       const caughtUp = this.#maintenance.catchUp(session);
       this.#cleanup?.attach(session);
       const attached = this.#services.attach(session);
@@ -281,7 +318,7 @@ export class ObjectHost {
     try {
       const schema = template === undefined ? undefined : await Schema.ifChanged(storage, settings, template);
       this.#upgrade = await this.spread?.prepare(session, schema, mayApply);
-      await this.#trigger?.prepare(session);
+      for (const trigger of this.#triggers) await trigger.prepare(session);
       // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
       clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
       if (schema === undefined || this.#upgrade !== undefined || (mayApply && (await schema.apply(session)))) return true;
@@ -374,8 +411,8 @@ export class ObjectHost {
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
     if (!isKnown) return undefined;
-    const times = [this.#trigger?.nextTime, this.#upgrade?.nextTime, this.spread?.nextTime, this.#cleanup?.nextTime];
-    return Math.min(this.#maintenance.nextTime, this.#services.nextTime, ...times.map((time) => time ?? NEVER));
+    const times = [...this.#triggers, this.#upgrade, this.spread, this.#cleanup].map((part) => part?.nextTime ?? NEVER);
+    return Math.min(this.#maintenance.nextTime, this.#services.nextTime, ...times);
   }
 
   async #work(until: number, interrupted: Promise<void>): Promise<void> {
@@ -403,7 +440,7 @@ export class ObjectHost {
         timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
       });
       const work = Promise.all([
-        this.#trigger?.run(backend),
+        ...this.#triggers.map((trigger) => trigger.run(backend)),
         this.spread?.run(),
         this.#upgrade?.run(),
         this.#services.run(until),
@@ -446,11 +483,12 @@ export class ObjectHost {
   async #erase(remove: () => Promise<unknown>): Promise<void> {
     const { database, sockets } = this.instance;
     sockets.closeAll(DELETED);
+    this.sync?.sockets.closeAll();
     await database.discard(async () => {
       const wasEmpty = this.#state === 'destroyed';
       this.#state = 'destroyed';
       this.#queue.rejectAll(DELETED);
-      this.#trigger?.stop();
+      for (const trigger of this.#triggers) trigger.stop();
       this.#maintenance.reset();
       this.#services.reset();
       try {

@@ -59,11 +59,15 @@ function mix([low, high]: Row['hash'], value: number): Row['hash'] {
   return [a ^ (b >>> 15), b ^ (a >>> 13)];
 }
 
-function rowOf(item: unknown): Row {
-  const text = JSON.stringify(item, toBase64);
+export function hashOf(text: string): Row['hash'] {
   let hash: Row['hash'] = [1, 2];
   for (let at = 0; at < text.length; at += 1) hash = mix(hash, text.charCodeAt(at));
-  return { text, hash };
+  return hash;
+}
+
+function rowOf(item: unknown): Row {
+  const text = JSON.stringify(item, toBase64);
+  return { text, hash: hashOf(text) };
 }
 
 const listOf = (rows: readonly Row[]): string => `[${rows.map(({ text }) => text).join()}]`;

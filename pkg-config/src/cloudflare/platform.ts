@@ -50,6 +50,7 @@ export interface ObjectState {
   blockConcurrencyWhile<Result>(work: () => Promise<Result>): Promise<Result>;
   acceptWebSocket(socket: HibernatingSocket, tags?: string[]): void;
   getWebSockets(tag?: string): HibernatingSocket[];
+  getTags(socket: HibernatingSocket): string[];
   getWebSocketAutoResponse(): AutoResponse | null;
   setWebSocketAutoResponse(pair: AutoResponse): void;
 }

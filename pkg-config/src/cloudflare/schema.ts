@@ -37,6 +37,28 @@ export async function digestOf(template: string | object): Promise<Uint8Array> {
   return digest;
 }
 
+/** @throws Error if the template is invalid */
+export async function readTemplate(settings: Settings, template: string | object): Promise<TableDefinition[]> {
+  if (typeof template === 'string' && !/^\s*[{[]|\n/.test(template)) {
+    throw new TypeError('static template must be the template itself, not a path: import the file as text or JSON');
+  }
+  const { region, account = '000000000000' } = settings;
+  return (await lazyModule('template')).readDefinitions({ region, account }, template, {});
+}
+
+/** Tables that were derived from several templates. */
+export class MergedTemplate {
+  constructor(
+    readonly sources: readonly unknown[],
+    readonly tables: readonly TableDefinition[],
+  ) {}
+
+  /** The input of the digest, which must not depend on the release. */
+  toJSON(): unknown {
+    return this.sources;
+  }
+}
+
 /** A template that a loaded database has yet to get. */
 export class Schema {
   /** By table, the names of its GSIs and vector indexes. It is empty before {@link read}. */
@@ -64,13 +86,11 @@ export class Schema {
   async read(): Promise<readonly TableDefinition[]> {
     if (this.#tables !== undefined) return this.#tables;
     const { template } = this;
-    if (typeof template === 'string' && !/^\s*[{[]|\n/.test(template)) {
-      throw new TypeError('static template must be the template itself, not a path: import the file as text or JSON');
-    }
-    const { region, account = '000000000000' } = this.settings;
-    const { lintTemplate, readDefinitions } = await lazyModule('template');
-    for (const mistake of lintTemplate(template)) console.warn(`snowglobe: check the template: ${mistake}`);
-    this.#tables = await readDefinitions({ region, account }, template, {});
+    const { lintTemplate } = await lazyModule('template');
+    const sources = template instanceof MergedTemplate ? template.sources : [template];
+    for (const mistake of new Set(sources.flatMap((source) => lintTemplate(source))))
+      console.warn(`snowglobe: check the template: ${mistake}`);
+    this.#tables = template instanceof MergedTemplate ? template.tables : await readTemplate(this.settings, template);
     for (const { create } of this.#tables) {
       const indexes = [...(create.GlobalSecondaryIndexes ?? []), ...(create.VectorIndexes ?? [])];
       this.indexes.set(

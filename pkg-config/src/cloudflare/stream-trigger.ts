@@ -9,7 +9,7 @@ import { type Position, Positions } from '../streams/positions.js';
 import { type HandlerAnswer, lambdaDelivery, type StreamHandler, type SubscribeOptions } from '../streams/streams.js';
 import { type Activity, type Reach, StreamSubscription } from '../streams/subscription.js';
 import type { Feed, FeedShard } from '../types/feed.js';
-import type { StreamEvent } from '../types/streams.js';
+import type { ChangeRecord, StreamEvent } from '../types/streams.js';
 import { NEVER, RECOVERY_MS, type SharedAlarm } from './alarm.js';
 import { withinDepth } from './call-depth.js';
 import type { ObjectStorage } from './platform.js';
@@ -30,6 +30,14 @@ interface Invocation {
   reject(error: Error): void;
 }
 
+/** Separates the triggers of one object. */
+interface Scope {
+  readonly retriesKey?: string;
+  readonly functionName?: string;
+  skipsTable?(table: string): boolean;
+  skipsRecord?(record: ChangeRecord, feed: Feed): boolean;
+}
+
 const tableStreams = (feeds: readonly Feed[]): Feed[] => feeds.filter(({ kinesis }) => kinesis === undefined);
 
 export class StreamTrigger {
@@ -39,6 +47,8 @@ export class StreamTrigger {
   readonly #alarm: SharedAlarm;
   readonly #handler: StreamHandler;
   readonly #options: SubscribeOptions;
+  readonly #scope: Scope;
+  readonly #retriesKey: string;
   readonly #delivery: ReturnType<typeof lambdaDelivery>;
   /** By shard, the failed batch. It is stored, because the object is evicted during a long backoff. */
   #retries = new Map<string, Retry>();
@@ -58,7 +68,10 @@ export class StreamTrigger {
     handler: StreamHandler,
     options: SubscribeOptions,
     gate: Promise<unknown>,
+    scope: Scope,
   ) {
+    this.#scope = scope;
+    this.#retriesKey = scope.retriesKey ?? RETRIES_KEY;
     this.#delivery = lambdaDelivery(handler, options);
     this.#storage = storage;
     this.#alarm = alarm;
@@ -80,7 +93,7 @@ export class StreamTrigger {
   async prepare(session: Session): Promise<void> {
     // The session's steps may delete expired items.
     session.onRecord(() => this.#expectDelivery());
-    this.#retries = ((await this.#storage.get(RETRIES_KEY)) as Map<string, Retry> | undefined) ?? new Map();
+    this.#retries = ((await this.#storage.get(this.#retriesKey)) as Map<string, Retry> | undefined) ?? new Map();
     this.#isNewDatabase ||= !(await new Positions(session).run({ action: 'list', source: SOURCE })).includes(this.#name);
     const skipped = this.#options.startingPosition === 'TRIM_HORIZON' ? [] : tableStreams(session.feeds());
     await this.#position(session).open(new Map(skipped.flatMap(({ shards }) => shards.map(({ id, newest }) => [id, newest]))));
@@ -117,14 +130,15 @@ export class StreamTrigger {
         ...this.#delivery,
         delivery: {
           ...this.#delivery.delivery,
-          functionName: 'onStream',
+          functionName: this.#scope.functionName ?? 'onStream',
           invoke: async (Records) => {
             await this.#gate;
             const invoke = () => (subscription.isClosed ? undefined : this.#invoke({ Records }));
             return withinDepth(this.#alarm, invoke, (retries) => retries < DEPTH_RETRIES_MAX);
           },
         },
-        select: (feeds) => (this.isHeld() ? [] : tableStreams(feeds)),
+        select: (feeds) => (this.isHeld() ? [] : tableStreams(feeds).filter(({ table }) => !this.#scope.skipsTable?.(table))),
+        render: (record, feed) => (this.#scope.skipsRecord?.(record, feed) ? undefined : this.#delivery.render(record, feed)),
         isReadFromOldest: () => true,
         position: { open: this.#position(backend).open, advance },
         backoff: {
@@ -184,7 +198,8 @@ export class StreamTrigger {
   /** A failure only causes additional retries. */
   async #storeRetries(): Promise<void> {
     const retries = this.#retries;
-    const stored = retries.size === 0 ? this.#storage.delete(RETRIES_KEY) : putRecord(this.#storage, RETRIES_KEY, retries);
+    const stored =
+      retries.size === 0 ? this.#storage.delete(this.#retriesKey) : putRecord(this.#storage, this.#retriesKey, retries);
     await stored.catch(() => {});
   }
 

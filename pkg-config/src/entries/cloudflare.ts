@@ -7,17 +7,19 @@ import {
   type ObjectOptions,
   rootIdOf,
   type SpreadOptions,
+  type SyncOptions,
   watchRemovals,
 } from '../cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
 import type { Snowglobe } from '../database/snowglobe.js';
 import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
+import type { SyncUser } from '../sync/server/types.js';
 import type { GetInput, QueryInput, ScanInput } from '../types/document.js';
 import type { StreamEvent } from '../types/streams.js';
 import './workerd.js';
 
 export * from './cloudflare-client.js';
-export type { DestroyOptions, ObjectOptions, SpreadOptions };
+export type { DestroyOptions, ObjectOptions, SpreadOptions, SyncOptions };
 
 type State = ConstructorParameters<typeof DurableObject>[0];
 /** `DurableObjectId`, for an application that has Cloudflare's types. */
@@ -39,10 +41,14 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
   }
 }
 
-function fetchOfClass(object: object, request: Request): unknown {
-  const method: unknown = Reflect.get(Object.getPrototypeOf(object), 'fetch', object);
-  if (typeof method !== 'function') throw new TypeError(`${object.constructor.name} has no fetch() method`);
-  return method.call(object, request);
+const defineOwn = (object: object, name: string, value: unknown) =>
+  Object.defineProperty(object, name, { value, configurable: true, writable: true });
+
+/** Calls the method that an own property hides. */
+function callOfClass(object: object, name: string, ...args: unknown[]): unknown {
+  const method: unknown = Reflect.get(Object.getPrototypeOf(object), name, object);
+  if (typeof method !== 'function') throw new TypeError(`${object.constructor.name} has no ${name}() method`);
+  return method.apply(object, args);
 }
 
 /**
@@ -74,13 +80,18 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     const state = ctx as unknown as ObjectState;
     watchRemovals(state.storage);
     this.#rootId = state.id;
-    // It returns secrets, and RPC does not expose own properties.
-    Object.defineProperty(this, 'options', { value: this.options, configurable: true, writable: true });
+    // They return secrets and rules, and RPC does not expose own properties.
+    defineOwn(this, 'options', this.options);
+    if (typeof this.syncOptions === 'function') defineOwn(this, 'syncOptions', this.syncOptions);
+    // An override need not call the inherited method. The host looks this one up before it is known whether a field opts in to sync.
+    defineOwn(this, 'webSocketMessage', (socket: WebSocket, message: unknown) =>
+      this.#receiveSync(socket, message) ? undefined : callOfClass(this, 'webSocketMessage', socket, message),
+    );
     const { template, stream = {}, spread } = new.target as typeof SnowglobeObject;
     if (spread !== undefined) {
       // A socket can only be opened through `fetch`, and other shards forward live queries.
-      const value = (request: Request) => this.#host.spread?.live.redeem(request) ?? fetchOfClass(this, request);
-      Object.defineProperty(this, 'fetch', { value, configurable: true, writable: true });
+      const value = (request: Request) => this.#host.spread?.live.redeem(request) ?? callOfClass(this, 'fetch', request);
+      defineOwn(this, 'fetch', value);
       this.#shardFetch = value;
     }
     const started = state.blockConcurrencyWhile(async () => {
@@ -100,6 +111,8 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         template,
         onStream: this.onStream?.bind(this),
         stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,
+        syncOptions: typeof this.syncOptions === 'function' ? this.syncOptions.bind(this) : undefined,
+        awaitsRoot: spread !== undefined && this.#rootId === undefined,
         spread,
         env,
         initialised,
@@ -139,6 +152,13 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return {};
   }
 
+  /**
+   * Define it to serve offline sync, which is a preview. The object adds the synchronized tables, their streams and `SnowglobeSync`. Like
+   * {@link options}, it runs at each wake, and cannot use the database; its rules can.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: an override chooses the type of its users.
+  syncOptions?(): SyncOptions<any> | Promise<SyncOptions<any>>;
+
   /** Define it to receive the changes of all tables with a stream, as a Lambda function does: at least once, and in order for each item. */
   onStream?(event: StreamEvent): HandlerAnswer | Promise<HandlerAnswer>;
 
@@ -170,6 +190,21 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   }
 
   /**
+   * Serves a replica's POST request, or its WebSocket for hints. `user` is the authenticated user, or undefined if nobody is signed in.
+   *
+   * @throws TypeError if the class has no {@link syncOptions}, or `user` is invalid
+   */
+  async acceptSync<User extends SyncUser>(request: Request, user: User | null | undefined): Promise<Response> {
+    const { sync } = this.#host;
+    if (sync === undefined) throw new TypeError(`acceptSync() requires a syncOptions() method in ${this.constructor.name}`);
+    return sync.accept(request, user);
+  }
+
+  #receiveSync(socket: WebSocket, message: unknown): boolean {
+    return this.#started?.sync?.sockets.receive(socket as unknown as HibernatingSocket, message) === true;
+  }
+
+  /**
    * Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. With
    * `spread`, it does so for every shard. An archive gets the last writes and is retained, unless `archive` is `'delete'`.
    */
@@ -190,8 +225,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.alarm.run(info?.isRetry === true, () => this.onAlarm?.());
   }
 
-  /** Live queries expect no messages. Override it for your own sockets. */
-  webSocketMessage(_socket: WebSocket, _message: string | ArrayBuffer): void | Promise<void> {}
+  /** Override it for your own sockets. A field that replaces it has to call it, for those of {@link acceptSync}. */
+  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void | Promise<void> {
+    this.#receiveSync(socket, message);
+  }
 
   /** Completes the closing handshake, and ends a live query. If you override it, call it too. */
   webSocketClose(socket: WebSocket, _code?: number, _reason?: string, _wasClean?: boolean): void | Promise<void> {

@@ -1,6 +1,13 @@
 // snowglobe/cloudflare and snowglobe/live. Must compile with Cloudflare's types and no others.
 import type { StreamEvent } from 'snowglobe';
-import { connect, type ObjectConnection, type ObjectOptions, type Shard, SnowglobeObject } from 'snowglobe/cloudflare';
+import {
+  connect,
+  type ObjectConnection,
+  type ObjectOptions,
+  type Shard,
+  SnowglobeObject,
+  type SyncOptions,
+} from 'snowglobe/cloudflare';
 import { connect as connectWithoutWasm } from 'snowglobe/cloudflare/client';
 import { followLive } from 'snowglobe/live';
 
@@ -101,6 +108,18 @@ export default {
     return request.method === 'POST' ? connection.fetch(request) : Response.json([total, count, status, Item?.id, shards]);
   },
 } satisfies ExportedHandler<Env>;
+
+export class Synced extends SnowglobeObject {
+  override syncOptions(): SyncOptions<{ id: string; lists: string[] }> {
+    return { authorize: ({ user, Key }) => user.lists.includes(Key['list']) && 'write' };
+  }
+
+  override async fetch(request: Request): Promise<Response> {
+    // @ts-expect-error: a user has an id.
+    await this.acceptSync(request, 'ada');
+    return this.acceptSync(request, { id: 'ada', lists: [] });
+  }
+}
 
 /** Its members predate the archive. */
 export class Account extends SnowglobeObject {

@@ -29,7 +29,7 @@ import { SpreadTemplate } from './template.js';
 export interface ShardObject extends ServiceHost {
   readonly archive: ObjectArchive;
   readonly shardOperations: ReadonlyMap<string, OperationHandler>;
-  readonly template: string | object | undefined;
+  template(): string | object | undefined;
   readonly trigger: StreamTrigger | undefined;
   /** Resolves after the application's constructor. */
   readonly initialised: Promise<unknown>;
@@ -37,7 +37,7 @@ export interface ShardObject extends ServiceHost {
   hasStarted(): boolean;
   /** Deletes all stored values and the alarm. */
   erase(): Promise<void>;
-  /** Calls `options()` again, for the database of that root. */
+  /** Calls `options()` and `syncOptions()` again, for the database of that root. */
   settingsFor(root: string): Promise<Settings>;
   /** Deletes only the database, and changes {@link settings}. No load begins before `store` has ended. */
   restart(settings: Settings, store: () => Promise<void>): Promise<void>;

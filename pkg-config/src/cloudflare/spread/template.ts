@@ -83,7 +83,7 @@ export class SpreadTemplate {
 
   /** Clients with a map may never call the root, which applies the template when it wakes. */
   async #askRoot(session: Session, schema: Schema): Promise<boolean> {
-    const digest = await digestOf(this.#object.template!);
+    const digest = await digestOf(this.#object.template()!);
     const confirmation = decodeJson<Confirmation>(await this.#peers.call(identityOf(session)!, ROOT, 'template', digest));
     if (confirmation === false) throw new Error('The root object has another template. A deployment may be in progress');
     if (confirmation === true) await schema.markApplied();
@@ -92,7 +92,7 @@ export class SpreadTemplate {
 
   /** On the root. It responds when its own requests stop waiting. */
   async confirm(digest: Uint8Array): Promise<Confirmation> {
-    const { template } = this.#object;
+    const template = this.#object.template();
     await this.#mayServe?.promise;
     if (template === undefined || (await digestOf(template)).join() !== digest.join()) return false;
     return this.#upgrade?.isFinished === false ? 'upgrading' : true;
