@@ -307,16 +307,12 @@ impl Region {
         Some(ticket)
     }
 
-    /// Whether a write has not started.
+    /// Whether a pending write has not started. Writes start in order, and each commit asks this for all of a burst.
     #[inline(never)]
     pub fn is_queued(&self, ticket: Ticket) -> bool {
         let Scheduler { writes, blocked, .. } = &self.scheduler;
-        let write = writes.get(writes.partition_point(|write| write.queued.precedes(ticket)));
-        let behind = blocked.get(blocked.partition_point(|queued| queued.precedes(ticket)));
-        write
-            .map(|write| &write.queued)
-            .or(behind)
-            .is_some_and(|queued| queued.ticket == ticket)
+        let first = writes.front().map(|write| &write.queued).or(blocked.front());
+        first.is_some_and(|first| first.ticket == ticket || first.precedes(ticket))
     }
 
     /// Fails a write that is still queued for its blocks, so that it delays no other request. Returns whether it was, in which case

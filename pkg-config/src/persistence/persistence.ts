@@ -8,7 +8,7 @@ import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '.
 import { hasTimers, nextTurn } from '../base/next-turn.js';
 import { beforePageLeft, isPage } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
-import { hasSlices } from '../base/time-slice.js';
+import { hasSlices, isUnlimited } from '../base/time-slice.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
@@ -477,7 +477,13 @@ export class Persistence<Engine extends StoredEngine> {
       if (revision === seen) break;
       seen = revision;
     }
-    if (this.#slices?.isBlocked) await this.#slices.add(() => {}).promise();
+    const begin = () => this.#beginNow();
+    // A page's last commit must follow the queued calls of its session.
+    if (this.#slices?.isBlocked) this.#slices.add(() => (isUnlimited() ? hostMicrotask(begin) : begin()));
+    else begin();
+  }
+
+  #beginNow(): void {
     this.#isBeginning = false;
     if (this.#driver.begin()) return;
     this.#working?.resolve();
