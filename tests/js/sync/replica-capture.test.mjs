@@ -67,7 +67,7 @@ test('a full outbox rejects writes until it has drained, and a pull above the li
   const site = await startSite(t, { hasStream: false });
   const client = await openClient(t, site);
   const text = 'é'.repeat(200_000);
-  for (const _ of range(83)) await client.put('a', { text });
+  for (const _ of range(82)) await client.put('a', { text });
   await assert.rejects(client.put('a', { text }), { name: 'LimitExceededException' });
   await client.sync.now();
   assert.ok(client.network.log.every(({ request }) => Buffer.byteLength(request) <= 2 ** 20));

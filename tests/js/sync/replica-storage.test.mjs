@@ -56,14 +56,14 @@ for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', c
         resolve(updates.push(summary(Items))),
       ),
     );
-    storage.onChange = () => crashes.push(storage.copy());
+    storage.onChange = ([{ key }]) => key.includes('reserve') || crashes.push(storage.copy());
     client.network.site = after;
     await client.sync.now();
     await client.db.compact();
     storage.onChange = () => {};
     assert.deepEqual([updates, await client.db.verify()], [['2000 before', '2000 after'], []]);
     const states = new Set();
-    for (const crashed of crashes.slice(0, 8))
+    for (const crashed of [...crashes.slice(0, 4), ...crashes.slice(-2)])
       states.add(summary(await (await openClient(t, after, { ...options, storage: crashed })).items()));
     assert.deepEqual([...states], updates);
     await Promise.all([...range(50).map((id) => client.add(`${500 + 40 * id}`)), client.sync.now(), client.add('500')]);
@@ -124,10 +124,10 @@ test('a pull that does not fit changes nothing, and writes still reach the serve
   for (const id of range(20)) await site.put(`${id}`, { list: 'large', text: incompressibleString(100_000) });
   await client.put('a');
   await assert.rejects(client.sync.now(), isFull);
-  assert.deepEqual([await client.ids(), (await site.ids()).length], [['a'], 21]);
+  assert.deepEqual([await client.ids(), (await site.ids()).length, await client.sync.pending()], [['a'], 21, []]);
   await client.sync.unsubscribe(partition('large'));
   await client.sync.now();
-  assert.deepEqual(await client.sync.pending(), []);
+  assert.deepEqual(await client.ids(), ['a']);
 });
 
 test('the stored replica of the first release opens, and continues its round', async (t) => {

@@ -78,3 +78,21 @@ function prepare(store: ReplicaStore, changed: Changed, rows: Map<string, Row>):
   };
   return { rows: rows.values(), apply };
 }
+
+/**
+ * If the outbox has filled the storage, the rebase that would empty it may never fit. So this drops the accepted writes alone. Their items
+ * stay as they are, and a reload replaces them. Returns false if there are none.
+ */
+export async function dropAccepted(store: ReplicaStore): Promise<boolean> {
+  const { outbox } = store;
+  const { writes, outcomes, images, subscriptions } = outbox;
+  const { accepted } = outbox.classify();
+  const apply = (): void => {
+    for (const id of outbox.partitionsOf(accepted)) subscriptions.set(id, { ...subscriptions.get(id)!, cursor: undefined });
+    for (const id of accepted.keys()) for (const section of [writes, outcomes]) section.delete(id);
+    const inUse = new Set(outbox.pending.flatMap(([, { actions }]) => outbox.targets(actions).map(({ id }) => id)));
+    for (const id of images.keys()) if (!inUse.has(id)) images.delete(id);
+  };
+  if (accepted.size > 0) await store.commit(() => ({ apply }));
+  return accepted.size > 0;
+}

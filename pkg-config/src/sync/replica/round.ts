@@ -14,7 +14,7 @@ import {
   type WireItem,
 } from '../protocol.js';
 import type { Write } from './outbox.js';
-import { rebase, type Staged } from './rebase.js';
+import { dropAccepted, rebase, type Staged } from './rebase.js';
 import { byteLength } from './state.js';
 import type { ReplicaStore } from './store.js';
 
@@ -42,7 +42,12 @@ export class Round {
     await this.#push();
     for (let isDone = false; !isDone; ) {
       const pulled = await this.#pull();
-      isDone = await store.exclusive(() => rebase(store, pulled));
+      isDone = await store.exclusive(() =>
+        rebase(store, pulled).catch(async (error) => {
+          if (error?.cause?.reason === 'full' && (await dropAccepted(store))) return false;
+          throw error;
+        }),
+      );
     }
   }
 
@@ -99,7 +104,7 @@ export class Round {
       .filter(([id, { isLeaving }]) => !isLeaving || inUse.has(id))
       .map(([id, subscription]): [string, Staged] => [
         id,
-        { subscription, cursor: subscription.cursor, isReset: false, rows: new Map() },
+        { subscription, cursor: subscription.cursor, isReset: typeof subscription.cursor !== 'string', rows: new Map() },
       ]);
     this.#receivedBytes = 0;
     for (let responses = 0, busy = 0; responses < PULL_RESPONSES_MAX && busy < BUSY_RESPONSES_MAX; responses++) {
