@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
-// capacity,10gb,large-object,shared,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
+// capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -35,6 +35,7 @@ import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.m
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
+import { measureSync } from './sync.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
 
@@ -64,7 +65,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -118,6 +119,7 @@ if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', {
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
+if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9 });
 if (sections.has('live')) await measureLive({ rounds });
 if (sections.has('long-tasks')) await measureLongTasks({ storages: options.subjects?.split(',') });
 if (sections.has('memory')) await memory();
