@@ -10,7 +10,7 @@ export type { SyncChange, SyncPartition, SyncServer, SyncServerOptions, SyncUser
 export function createSyncServer<User extends SyncUser = SyncUser & Attributes>(
   options: SyncServerOptions<User>,
 ): SyncServer<User> {
-  const openScratch = async () => (await import('snowglobe/core')).Snowglobe.open();
+  const openScratch = async () => (await import('snowglobe/core')).Snowglobe.open({ storage: 'memory' });
   const { handle, fetch, transactWrite, onStream, onChange } = createServer(options as SyncServerOptions, { openScratch });
   return { handle, fetch, transactWrite, onStream, onChange };
 }

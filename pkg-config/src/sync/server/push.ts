@@ -95,7 +95,7 @@ class Push {
       if (!this.rules.options.validate || !Array.isArray(decision)) return;
       const [writes, images] = await this.#readImages(decision);
       const texts = images.map((image) => JSON.stringify(image ?? null));
-      decision = texts.every((text, index) => text === validated[index]) ? writes : await this.rules.validate(writes, images);
+      decision = texts.every((text, index) => text === validated[index]) ? writes : await this.rules.validate(writes, texts);
       validated = texts;
     };
     // A slow rule holds the lock only if its items have changed meanwhile.

@@ -47,14 +47,17 @@ export async function readBody({ method, headers, body }: Request, bytesMax: num
   if (Number(headers.get('content-length')) > bytesMax) throw tooLarge();
   const chunks: Uint8Array[] = [];
   let bytes = 0;
+  const reader = body?.getReader();
   try {
-    for await (const chunk of body ?? []) {
-      bytes += chunk.length;
+    for (let chunk = await reader?.read(); chunk?.value; chunk = await reader?.read()) {
+      bytes += chunk.value.length;
       if (bytes > bytesMax) throw tooLarge();
-      chunks.push(chunk);
+      chunks.push(chunk.value);
     }
     return new TextDecoder('utf-8', { fatal: true }).decode(joined(chunks));
   } catch {
+    // Not awaited: for a cloned request, it waits for the other copy.
+    reader?.cancel().catch(() => {});
     throw bytes > bytesMax ? tooLarge() : malformed('The body is incomplete, or not UTF-8');
   }
 }

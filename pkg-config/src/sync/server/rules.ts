@@ -1,6 +1,6 @@
 // Applies `authorize` and `validate` for one request. Each call of a rule gets its own copy of the values.
 import { actionParts } from '../keys.js';
-import type { SyncError } from '../protocol.js';
+import type { Action, SyncError } from '../protocol.js';
 import { fromWire, plainKey } from '../values.js';
 import { ACCESS_DENIED, invalid, verdictOf } from './errors.js';
 import type { Write } from './reader.js';
@@ -25,6 +25,12 @@ async function decide(batch: Write[], rule: (write: Write) => Promise<SyncError 
   return (await verdicts[0]) ?? (end < 0 ? batch : batch.slice(0, end));
 }
 
+/** The AWS SDK does not return an attribute named `__proto__`, so an update could copy a value that `validate` has not seen. */
+function copiesHiddenAttribute({ Update }: Action): boolean {
+  const [, ...operands] = Update?.UpdateExpression?.replace(/[\w#.[\]]+\s*=/g, '=').split('=') ?? [];
+  return (operands.join().match(/#\w+/g) ?? []).some((name) => Update?.ExpressionAttributeNames?.[name] === '__proto__');
+}
+
 export class Rules {
   #scratch: Promise<Scratch> | undefined;
   readonly #scratchTables = new Map<Table, PromiseLike<unknown>>();
@@ -36,7 +42,7 @@ export class Rules {
   ) {}
 
   async access(partition: Partition): Promise<'read' | 'write' | undefined> {
-    const access = await this.options.authorize({ user: this.user, ...plainPartition(partition) });
+    const access: unknown = await this.options.authorize({ user: this.user, ...plainPartition(partition) });
     return access === 'read' || access === 'write' ? access : undefined;
   }
 
@@ -49,13 +55,14 @@ export class Rules {
     });
   }
 
-  /** @param images the stored item of each action in the batch */
-  validate(batch: Write[], images: readonly Image[]): Promise<Decision> {
-    const remaining = [...images];
+  /** @param images the stored item of each action in the batch, as JSON, which omits the values that the AWS SDK leaves undefined */
+  validate(batch: Write[], images: readonly string[]): Promise<Decision> {
+    const remaining = images.map((text): Image => JSON.parse(text) ?? undefined);
     return decide(batch, async (write) => {
       const before = remaining.splice(0, write.used.length);
       const after = await this.#evaluate(write, before);
       if (!Array.isArray(after)) return after;
+      if (write.actions.some(copiesHiddenAttribute)) return invalid('An update cannot read an attribute named __proto__');
       const changes = write.written.map((key) => {
         const index = write.used.indexOf(key);
         const plain = (image: Image) => image && { ...fromWire(image), ...plainKey(key.Key) };

@@ -24,7 +24,8 @@ export interface SyncChange {
   newItem: Attributes | undefined;
 }
 
-type Access = 'read' | 'write' | false | null | undefined;
+/** TypeScript widens the result of a rule to `string` if the rule is declared on its own. */
+type Access = 'read' | 'write' | (string & {}) | false | null | undefined;
 
 /** Rules get plain values and may run repeatedly. If one throws, the request fails and its writes stay pending. */
 export interface SyncServerOptions<User extends SyncUser = SyncUser & Attributes> {
