@@ -29,6 +29,8 @@ test('an entry and the index are all that an import reads', () => {
       'live.js',
       'sync.js',
       'sync-browser.js',
+      'sync-server.js',
+      'sync-server-workerd.js',
       'react.js',
       'schema.js',
       'testing.js',

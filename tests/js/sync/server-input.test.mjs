@@ -219,6 +219,7 @@ test('mutated messages cause no internal error, and stay within their partitions
   const numeric = { TableName: 'Numbers', Key: { list: { N: '1' }, id: { N: '1' } } };
   const outcomes = new Set();
   let cursor = {};
+  world.calls.length = 0;
   for (let run = 0; run < Number(process.env.SYNC_MUTATIONS ?? 1500); run++) {
     const push = pushOf([pick([put(1, attributes), [add(2), check('public')], add(3)]), { Delete: numeric }], `w${run}`);
     const pull = [

@@ -93,6 +93,17 @@ test('all spellings of a number are one key', async (t) => {
   assert.deepEqual(reader.items, [{ list: { N: '10' }, id: { N: '10' }, n: { N: '4' } }]);
 });
 
+test('a key that the database rejects does not fail later pulls', async (t) => {
+  for (const validate of [undefined, () => true]) {
+    const list = { N: '1' };
+    const { world, reader } = await subscribed(t, { validate }, [{ TableName: 'Numbers', Key: { list } }]);
+    const writes = ['0e999', '-1.5e-130', '9.9e125'].map((N) => add(0, { TableName: 'Numbers', Key: { list, id: { N } } }));
+    assert.deepEqual(verdicts(await world.push(writes)), ['1 Validation']);
+    await reader.sync();
+    assert.deepEqual([reader.resets, reader.items], [1, await world.items('Numbers')]);
+  }
+});
+
 test('a reload that outlasts the ring does not start again', async (t) => {
   const { world, reader } = await subscribed(t, { logLength: 4 }, [partition('a'), partition('b')]);
   for (const id of range(40)) await world.push([put(id, text(35_000, '€'))]);

@@ -20,6 +20,7 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
+import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
   type RehearsalReport,
@@ -217,4 +218,11 @@ export async function handles(start: () => WorkerPort): Promise<Snowglobe> {
   const db = Snowglobe.lazy({ name: 'notes' });
   Snowglobe.serve(db, start());
   return db;
+}
+
+export async function serveSync(request: Request): Promise<Response> {
+  const db = await Snowglobe.open({ template: [syncTable] });
+  const server = createSyncServer({ db, template: [], authorize: ({ user, Key }) => Key.list === user.id && 'write' });
+  db.streams.subscribe('Tasks', server.onStream);
+  return server.fetch(request, { id: 'ann', role: 'admin' });
 }

@@ -1,10 +1,10 @@
 // The synchronized tables, and the validation of their keys.
 import { expect, isRecord } from '../../base/checks.js';
-import { fitsNumberType } from '../../formats/numbers.js';
+import { fitsNumberType, isPlainNumber, significand } from '../../formats/numbers.js';
 import type { CreateTableInput, ScalarAttributeType } from '../../types/api.js';
 import { itemId, keyOf, partitionId } from '../keys.js';
-import type { WireItem, WirePartition } from '../protocol.js';
-import { plainKey } from '../values.js';
+import type { WireItem, WirePartition, WireValue } from '../protocol.js';
+import { mapValues, plainKey } from '../values.js';
 import type { SyncPartition, SyncServerOptions } from './types.js';
 
 export const SYNC_TABLE = 'SnowglobeSync';
@@ -21,6 +21,14 @@ export function isScalar(type: string, text: unknown): text is string {
   if (type === 'N') return /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text) && fitsNumberType(text);
   if (type === 'B') return text.length % 4 === 0 && !/[^A-Za-z\d+/]/.test(text.replace(/==?$/, ''));
   return type === 'S' && text.search(LONE_SURROGATE) < 0;
+}
+
+/** A database rejects some spellings of a valid number, such as `0e999`. In the log, such a key would fail every pull. */
+function normalized(value: WireValue): WireValue {
+  const { N } = value;
+  if (typeof N !== 'string' || isPlainNumber(N)) return value;
+  const { digits, exponent } = significand(N);
+  return { N: digits ? `${N.startsWith('-') ? '-' : ''}${digits.replace(/^\d(?=\d)/, '$&.')}e${exponent}` : '0' };
 }
 
 export interface Partition extends WirePartition {
@@ -68,16 +76,20 @@ export class Table {
     );
   }
 
+  #key(names: readonly string[], item: WireItem): WireItem {
+    return this.keyTypes.includes('N') ? mapValues(keyOf(names, item), normalized) : keyOf(names, item);
+  }
+
   partitionOf(item: unknown): Partition | undefined {
     if (!this.#hasKey(item, 0)) return undefined;
     const { name, keyNames } = this;
-    return { id: partitionId(name, keyNames, item), TableName: name, Key: keyOf(keyNames.slice(0, 1), item), table: this };
+    return { id: partitionId(name, keyNames, item), TableName: name, Key: this.#key(keyNames.slice(0, 1), item), table: this };
   }
 
   keyOf(item: unknown, partition = this.partitionOf(item)): ItemKey | undefined {
     const { name, keyNames } = this;
     if (!partition || !this.#hasKey(item, keyNames.length - 1)) return undefined;
-    return { id: itemId(name, keyNames, item), TableName: name, Key: keyOf(keyNames, item), partition };
+    return { id: itemId(name, keyNames, item), TableName: name, Key: this.#key(keyNames, item), partition };
   }
 
   /** Log entries and cursors have only this part of a key, so they cannot name another partition. Empty without a sort key. */
