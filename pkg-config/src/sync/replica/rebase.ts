@@ -19,7 +19,7 @@ export async function deletionsOf(store: ReplicaStore, subscription: Subscriptio
   return new Map((await store.keysOf(subscription)).map((key) => [itemId(table, names, key), { table, key, item: null }]));
 }
 
-/** `pulled` is by partition id. Returns false, and changes nothing, if the subscriptions have changed so that it lacks an accepted write. */
+/** `pulled` is by partition id. Returns false, and changes nothing, if the subscriptions have changed so that it lacks a partition. */
 export async function rebase(store: ReplicaStore, pulled: Map<string, Staged>): Promise<boolean> {
   const { outbox } = store;
   const { accepted, open } = outbox.classify();
@@ -31,7 +31,7 @@ export async function rebase(store: ReplicaStore, pulled: Map<string, Staged>): 
     if (subscription.isLeaving && !inUse.has(id)) changed.set(id, undefined);
     else if (!staged || staged.subscription.cursor !== subscription.cursor) {
       // It was subscribed again during the pull.
-      if (written.has(id)) return false;
+      if (written.has(id) || typeof subscription.cursor === 'string') return false;
     } else if (staged.cursor !== subscription.cursor || staged.rows.size > 0 || (staged.isReset && staged.cursor !== null))
       changed.set(id, staged);
     if (isEmptied(changed, id)) for (const [key, row] of await deletionsOf(store, subscription)) rows.set(key, row);
