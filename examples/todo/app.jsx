@@ -1,9 +1,16 @@
 import { useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { useQuery } from 'snowglobe/react';
+import { SHARED_OWNER } from './schema.js';
+import { DemoControls } from './sync/demo.jsx';
+import { SyncStatus } from './sync/status.jsx';
+
+// A build-time constant, so the default build contains no sync code.
+const HAS_SYNC = import.meta.env.MODE === 'sync';
 
 // Snowglobe's script is larger than React's, so the form does not wait for it either.
 const tasksModule = import('./tasks.js');
+const openStore = () => tasksModule.then(({ openTasks }) => openTasks());
 
 let lastMade = 0;
 
@@ -14,9 +21,9 @@ function newTask(owner, text) {
 }
 
 function App({ owner }) {
-  const [{ doc, tasksOf, check, remove, importError }, setModule] = useState({});
-  useEffect(() => void tasksModule.then(setModule, (importError) => setModule({ importError })), []);
-  const { Items, error = importError } = useQuery(doc, tasksOf?.(owner));
+  const [{ db, doc, tasksOf, check, rename, remove, openError }, setStore] = useState({});
+  useEffect(() => void openStore().then(setStore, (openError) => setStore({ openError })), []);
+  const { Items, error = openError } = useQuery(doc, tasksOf?.(owner));
   const [unsaved, setUnsaved] = useState([]);
   const [writeError, setWriteError] = useState();
   useLeaveWarning(unsaved.length > 0);
@@ -29,8 +36,9 @@ function App({ owner }) {
       );
     replace({ task });
     try {
-      const { add } = await tasksModule;
-      await add(task);
+      const store = await openStore();
+      setStore(store);
+      await store.add(task);
       replace();
     } catch (error) {
       replace({ task, hasFailed: true });
@@ -42,7 +50,9 @@ function App({ owner }) {
   const pending = unsaved.filter(({ task }) => !Items?.some(({ made }) => made === task.made));
   return (
     <>
+      {HAS_SYNC && <DemoControls db={db} />}
       <NewTask onAdd={(text) => report(save(newTask(owner, text)))} />
+      {HAS_SYNC && !openError && <SyncStatus db={db} tasks={Items} onDismiss={(id) => report(db.sync.dismiss(id))} />}
       {error && <p role="alert">Your tasks could not be loaded: {error.message}</p>}
       {writeError && !error && <p role="alert">Your change could not be saved: {writeError.message}</p>}
       <ul>
@@ -54,6 +64,7 @@ function App({ owner }) {
             key={task.made}
             task={task}
             onCheck={(done) => report(check(task, done))}
+            onRename={(text, onSaved) => report(rename(task, text).then(onSaved))}
             onRemove={() => report(remove(task))}
           />
         ))}
@@ -63,16 +74,59 @@ function App({ owner }) {
   );
 }
 
-function Task({ task, onCheck, onRemove }) {
+const focus = (element) => element?.focus();
+
+function Task({ task, onCheck, onRename, onRemove }) {
+  const [mode, setMode] = useState('initial');
+  if (mode === 'editing') return <TaskEditor task={task} onRename={onRename} onClose={() => setMode('edited')} />;
   return (
     <li>
       <label>
         <input type="checkbox" checked={task.done} onChange={(event) => onCheck(event.target.checked)} />
         {task.text}
       </label>
+      <button
+        type="button"
+        className="edit"
+        aria-label={`Edit ${task.text}`}
+        ref={mode === 'edited' ? focus : undefined}
+        onClick={() => setMode('editing')}
+      />
       <button type="button" aria-label={`Remove ${task.text}`} onClick={onRemove}>
         ×
       </button>
+    </li>
+  );
+}
+
+function TaskEditor({ task, onRename, onClose }) {
+  const [original] = useState(task.text);
+  const [text, setText] = useState(task.text);
+  const submit = (event) => {
+    event.preventDefault();
+    const newText = text.trim();
+    if (newText === '' || newText === task.text) onClose();
+    else onRename(newText, onClose);
+  };
+  return (
+    <li className="editor">
+      <form onSubmit={submit} onKeyDown={({ key }) => key === 'Escape' && onClose()}>
+        <input
+          name="text"
+          aria-label="Task text"
+          autoComplete="off"
+          ref={focus}
+          value={text}
+          onChange={(event) => setText(event.target.value)}
+        />
+        <button type="submit">Save</button>
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+      </form>
+      {task.text !== original && task.text !== text.trim() && (
+        <p role="alert">This task was just renamed to “{task.text}”. Saving overwrites that.</p>
+      )}
     </li>
   );
 }
@@ -119,12 +173,4 @@ function useLeaveWarning(isActive) {
   }, [isActive]);
 }
 
-createRoot(document.getElementById('app')).render(<App owner="me" />);
-
-// Precaching any earlier would compete with the download of the wasm module.
-if (import.meta.env.PROD) {
-  tasksModule
-    .then(({ db }) => db.ready())
-    .then(() => navigator.serviceWorker?.register('sw.js'))
-    .catch(console.error);
-}
+createRoot(document.getElementById('app')).render(<App owner={HAS_SYNC ? SHARED_OWNER : 'me'} />);

@@ -1,54 +1,78 @@
-// The tasks are in this browser. All tabs see the same ones.
+// The database and its requests, which are the same with and without a server.
 import { Snowglobe } from 'snowglobe/core';
+import { template } from './schema.js';
 
-// Requests wait until the database is open, so the page does not have to.
-export const db = Snowglobe.lazy({
-  name: 'todo',
-  version: 1,
-  template: {
+let opening;
+
+/** Opens the database once. After a failure, the next call retries. */
+export function openTasks() {
+  opening ??= open().catch((error) => {
+    opening = undefined;
+    throw error;
+  });
+  return opening;
+}
+
+async function open() {
+  const db =
+    import.meta.env.MODE === 'sync'
+      ? await import('./sync/replica.js').then(({ openSharedList }) => openSharedList())
+      : Snowglobe.lazy({ name: 'todo', version: 1, template });
+
+  // The database was upgraded, deleted or cleared.
+  db.on('versionchange', () => location.reload());
+
+  if (import.meta.env.DEV) {
+    import('snowglobe/console').then(({ openConsole }) => openConsole(db, { collapsed: true }));
+  } else {
+    // Precaching any earlier would compete with the download of the wasm module. A replica is already open.
+    Promise.resolve(db.ready?.())
+      .then(() => navigator.serviceWorker?.register('sw.js'))
+      .catch(console.error);
+  }
+
+  const doc = db.documentClient();
+  return { db, doc, ...requests(doc) };
+}
+
+// With sync, the server evaluates each condition again, so the conditions define which concurrent edits conflict.
+const requests = (doc) => ({
+  /** All tasks of an owner, newest first. */
+  tasksOf: (owner) => ({
     TableName: 'Task',
-    BillingMode: 'PAY_PER_REQUEST',
-    AttributeDefinitions: [
-      { AttributeName: 'owner', AttributeType: 'S' },
-      { AttributeName: 'made', AttributeType: 'N' },
-    ],
-    KeySchema: [
-      { AttributeName: 'owner', KeyType: 'HASH' },
-      { AttributeName: 'made', KeyType: 'RANGE' },
-    ],
-  },
-});
+    KeyConditionExpression: '#owner = :owner',
+    ExpressionAttributeNames: { '#owner': 'owner' },
+    ExpressionAttributeValues: { ':owner': owner },
+    ScanIndexForward: false,
+  }),
 
-export const doc = db.documentClient();
+  /** Does not overwrite a task that another device created in the same millisecond. */
+  add: (task) => doc.put({ TableName: 'Task', Item: task, ConditionExpression: 'attribute_not_exists(made)' }),
 
-// The database was upgraded, deleted or cleared.
-db.on('versionchange', () => location.reload());
+  remove: ({ owner, made }) => doc.delete({ TableName: 'Task', Key: { owner, made } }),
 
-if (import.meta.env.DEV) import('snowglobe/console').then(({ openConsole }) => openConsole(db, { collapsed: true }));
-
-/** All tasks of somebody, the newest first. */
-export const tasksOf = (owner) => ({
-  TableName: 'Task',
-  KeyConditionExpression: '#owner = :owner',
-  ExpressionAttributeNames: { '#owner': 'owner' },
-  ExpressionAttributeValues: { ':owner': owner },
-  ScanIndexForward: false,
-});
-
-export const add = (task) => doc.put({ TableName: 'Task', Item: task });
-
-export const remove = ({ owner, made }) => doc.delete({ TableName: 'Task', Key: { owner, made } });
-
-/** Another tab may have removed the task: it must not come back. */
-export const check = ({ owner, made }, done) =>
-  doc
-    .update({
+  /** Fails if the task was renamed or removed after it was read. */
+  rename: ({ owner, made, text }, newText) =>
+    doc.update({
       TableName: 'Task',
       Key: { owner, made },
-      UpdateExpression: 'SET done = :done',
-      ConditionExpression: 'attribute_exists(made)',
-      ExpressionAttributeValues: { ':done': done },
-    })
-    .catch((error) => {
-      if (error.name !== 'ConditionalCheckFailedException') throw error;
-    });
+      UpdateExpression: 'SET #text = :new',
+      ConditionExpression: '#text IN (:old, :new)',
+      ExpressionAttributeNames: { '#text': 'text' },
+      ExpressionAttributeValues: { ':old': text, ':new': newText },
+    }),
+
+  /** Merges with a concurrent rename, and does not recreate a removed task. */
+  check: ({ owner, made }, done) =>
+    doc
+      .update({
+        TableName: 'Task',
+        Key: { owner, made },
+        UpdateExpression: 'SET done = :done',
+        ConditionExpression: 'attribute_exists(made)',
+        ExpressionAttributeValues: { ':done': done },
+      })
+      .catch((error) => {
+        if (error.name !== 'ConditionalCheckFailedException') throw error;
+      }),
+});

@@ -20,8 +20,9 @@ const compressedWasm = {
 };
 
 export default {
-  // The service worker precaches the page, its scripts and the wasm module. app.jsx registers it.
-  plugins: [VitePWA({ injectRegister: false }), compressedWasm],
+  // The service worker precaches the page, its scripts and the wasm module. tasks.js registers it.
+  // The module of an unoptimized Snowglobe build exceeds the default size limit.
+  plugins: [VitePWA({ injectRegister: false, workbox: { maximumFileSizeToCacheInBytes: 25_000_000 } }), compressedWasm],
   // A `file:` dependency is a link: its files are outside this directory, beside another React.
   resolve: { dedupe: ['react'] },
   server: { fs: { allow: ['.', dirname(createRequire(import.meta.url).resolve('snowglobe/package.json'))] } },

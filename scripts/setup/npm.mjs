@@ -81,3 +81,18 @@ export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, 
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
 export const ensureTools = () => install('scripts/tools', 'publint and TypeDoc');
 export const ensurePeers = () => install('bench', 'the databases to measure beside', { built: ['better-sqlite3'] });
+
+/** Examples have no lock file, because users copy them. This one links pkg/, so build that first. */
+export function ensureTodoExample() {
+  const cwd = inRoot('examples', 'todo');
+  const flags = ['--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
+  return unlessDone(
+    {
+      name: 'npm-todo',
+      print: fingerprint(['examples/todo/package.json'], [process.version, process.platform, process.arch]),
+      outputs: [join(cwd, 'node_modules', 'wrangler')],
+      stamp: join(cwd, 'node_modules', '.snowglobe-stamp'),
+    },
+    () => run('npm dependencies: examples/todo', ...npmCommand('install', ...flags), { cwd, hint: 'check the network.' }),
+  );
+}

@@ -100,6 +100,46 @@ describe('examples/todo', () => {
     await page.getByRole('alert').waitFor({ state: 'detached' });
   });
 
+  test('existing tasks open, and a rename does not silently overwrite that of another tab', async (t) => {
+    const { server, page } = await start(t);
+    await page.route('**/pkg/**', (route) =>
+      route.fulfill({ path: join(project.installed, route.request().url().split('/pkg/')[1]) }),
+    );
+    await page.route('**/empty', (route) => route.fulfill({ contentType: 'text/html', body: '' }));
+    await page.goto(`${server.address}/empty`);
+    // Users have databases with this name, version, table and owner.
+    await page.evaluate(async () => {
+      const { Snowglobe } = await import('/pkg/dist/core/entries/browser.js');
+      const template = {
+        TableName: 'Task',
+        BillingMode: 'PAY_PER_REQUEST',
+        AttributeDefinitions: Object.entries({ owner: 'S', made: 'N' }).map(([AttributeName, AttributeType]) => ({
+          AttributeName,
+          AttributeType,
+        })),
+        KeySchema: Object.entries({ owner: 'HASH', made: 'RANGE' }).map(([AttributeName, KeyType]) => ({
+          AttributeName,
+          KeyType,
+        })),
+      };
+      const db = await Snowglobe.open({ name: 'todo', version: 1, template });
+      await db.documentClient().put({ TableName: 'Task', Item: { owner: 'me', made: 1, text: 'Buy figs', done: false } });
+      await db.close();
+    });
+    const other = await browser.context.newPage();
+    t.after(() => other.close());
+    for (const [text, tab] of Object.entries({ 'Buy dates': page, 'Buy plums': other })) {
+      await tab.goto(server.address);
+      await tab.getByRole('button', { name: 'Edit Buy figs' }).click();
+      await tab.getByLabel('Task text').fill(text);
+    }
+    await other.keyboard.press('Enter');
+    await other.locator('[aria-label="Edit Buy plums"]:focus').waitFor();
+    await page.getByText('renamed to “Buy plums”').waitFor();
+    await page.getByRole('button', { name: 'Save' }).click();
+    await removeButton(other, 'Buy dates').waitFor();
+  });
+
   test('two tabs of the development server show the same, also when the first is gone', async (t) => {
     const { server, page: second } = await start(t, 'dev');
     const first = await browser.context.newPage();

@@ -1,12 +1,9 @@
 // examples/cloudflare and examples/deno with the packed package, started as their READMEs say.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { cp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { AxeBuilder } from '@axe-core/playwright';
 import { inRoot } from '../../scripts/lib/paths.mjs';
@@ -14,6 +11,7 @@ import { launchChromium } from '../support/chromium.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { openTable } from '../support/console-panel.mjs';
 import { startProxy } from '../support/console-proxy.mjs';
+import { serve } from '../support/example-server.mjs';
 import { packedProject } from '../support/packed.mjs';
 
 /** What running an example in the checkout leaves behind. */
@@ -21,25 +19,6 @@ const GENERATED = /^(?:node_modules|\.wrangler|links\.sqlite.*)$/;
 
 const copyExample = (name, project) =>
   cp(inRoot('examples', name), project, { recursive: true, filter: (path) => !GENERATED.test(basename(path)) });
-
-/** Starts a server in a process group of its own, and waits for the line with its address. */
-async function serve(command, args, cwd, env) {
-  const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', command, ...args], { cwd, env, detached: true });
-  const closed = once(child, 'close');
-  const printed = [];
-  for await (const line of createInterface({ input: child.stdout })) {
-    printed.push(line);
-    const [, origin] = /(?:Ready|Listening) on (http:\/\/[\w.]+:\d+)/.exec(line) ?? [];
-    if (origin === undefined) continue;
-    child.stdout.resume();
-    const stop = async () => {
-      process.kill(-child.pid, 'SIGKILL');
-      await closed;
-    };
-    return { origin, stop };
-  }
-  throw new Error(`${command} did not start:\n${printed.join('\n')}`);
-}
 
 describe('examples/cloudflare', () => {
   let app;

@@ -72,6 +72,13 @@ class Browser {
     return tab;
   }
 
+  /** Another instance of this browser with a separate profile, until the test ends. */
+  newProfile(t) {
+    const other = new Browser(this.name, this.#options);
+    t.after(() => other.quit());
+    return other;
+  }
+
   async #launch() {
     const programs = findBrowser(this.name);
     if (programs === undefined) throw missingBrowser(this.name);

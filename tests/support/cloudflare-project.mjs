@@ -9,21 +9,12 @@ import { packedProject } from './packed.mjs';
 
 const tools = inRoot('tests', 'runtimes', 'node_modules');
 
-export async function cloudflareProject() {
-  const packed = await packedProject();
-  const { project } = packed;
-  const modules = join(project, 'node_modules');
-  for (const name of await readdir(tools)) {
-    if (!name.startsWith('.')) await symlink(join(tools, name), join(modules, name));
-  }
-  for (const name of ['wrangler', 'vitest', 'esbuild']) await symlink(join(tools, '.bin', name), join(modules, '.bin', name));
-  await symlink(inRoot('node_modules', 'typescript', 'bin', 'tsc'), join(modules, '.bin', 'tsc'));
-
-  // The tools contact no other host, and see none of the user's accounts.
+/** The tools contact no other host, and see none of the user's accounts. */
+export function cloudflareEnvironment(project) {
   const isInherited = ([name]) => !/^(?:AWS_|CLOUDFLARE_|NODE_TEST_CONTEXT$)/.test(name);
-  const environment = {
+  return {
     ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
-    PATH: [join(modules, '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
+    PATH: [join(project, 'node_modules', '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
     NODE_OPTIONS: `--require ${JSON.stringify(inRoot('tests', 'support', 'workerd-flags.cjs'))}`,
     NO_COLOR: '1',
     CI: 'true',
@@ -40,6 +31,19 @@ export async function cloudflareProject() {
     npm_config_offline: 'true',
     npm_config_update_notifier: 'false',
   };
+}
+
+export async function cloudflareProject() {
+  const packed = await packedProject();
+  const { project } = packed;
+  const modules = join(project, 'node_modules');
+  for (const name of await readdir(tools)) {
+    if (!name.startsWith('.')) await symlink(join(tools, name), join(modules, name));
+  }
+  for (const name of ['wrangler', 'vitest', 'esbuild']) await symlink(join(tools, '.bin', name), join(modules, '.bin', name));
+  await symlink(inRoot('node_modules', 'typescript', 'bin', 'tsc'), join(modules, '.bin', 'tsc'));
+
+  const environment = cloudflareEnvironment(project);
   return {
     ...packed,
     environment,

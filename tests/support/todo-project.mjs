@@ -6,7 +6,7 @@ import { toolProject } from './tool-project.mjs';
 
 export async function todoProject() {
   const project = await toolProject();
-  const filter = (path) => !['node_modules', 'dist'].includes(basename(path));
+  const filter = (path) => !['node_modules', 'dist', 'dist-sync', '.wrangler'].includes(basename(path));
   await cp(new URL('../../examples/todo', import.meta.url), project.project, { recursive: true, filter });
   await project.link();
   return project;

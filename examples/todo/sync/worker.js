@@ -1,0 +1,45 @@
+// The server. One Durable Object holds the authoritative database, and executes each page's writes again.
+import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { SHARED_OWNER, template } from '../schema.js';
+
+const MEMBERS = ['alice', 'bob'];
+const TEXT_LENGTH_MAX = 80;
+
+/** DEMO ONLY: anyone can claim any name. Verify a session cookie instead, and return undefined if it is invalid. */
+function authenticate(request) {
+  const id = new URL(request.url).searchParams.get('user');
+  return id ? { id } : undefined;
+}
+
+/** Pages are untrusted. Returns true, or the reason for the rejection. */
+function validate({ changes }) {
+  for (const { newItem } of changes) {
+    if (!newItem) continue;
+    const { owner: _, made, text, done, ...unknown } = newItem;
+    const isTask = Number.isSafeInteger(made) && typeof text === 'string' && typeof done === 'boolean';
+    if (!isTask || Object.keys(unknown).length > 0) return 'The item is not a task.';
+    if (text.trim() === '' || text.length > TEXT_LENGTH_MAX) return `A task must have 1 to ${TEXT_LENGTH_MAX} characters.`;
+  }
+  return true;
+}
+
+export class TodoList extends SnowglobeObject {
+  syncOptions() {
+    return {
+      template,
+      authorize: ({ user, Key }) => Key.owner === SHARED_OWNER && MEMBERS.includes(user.id) && 'write',
+      validate,
+    };
+  }
+
+  fetch(request) {
+    return this.acceptSync(request, authenticate(request));
+  }
+}
+
+export default {
+  fetch(request, env) {
+    if (new URL(request.url).pathname !== '/sync') return new Response('Not found', { status: 404 });
+    return env.TODO_LIST.getByName(SHARED_OWNER).fetch(request);
+  },
+};
