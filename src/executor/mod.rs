@@ -34,7 +34,7 @@ use crate::cluster::{Cluster, Committed, Completion, ImageVersion, Ticket, fix_r
 use crate::error::{AccessFault, Error, Unavailable};
 use crate::features::Feature;
 use crate::request::Operation;
-use crate::request::plan::{Control, Plan, TableAsk, Work};
+use crate::request::plan::{Control, Outcome, Plan, TableAsk, Work};
 use crate::request::respond::respond;
 use crate::table::{Catalog, IndexName, Origin, TableName};
 use crate::time::{Span, Time};
@@ -57,6 +57,8 @@ pub struct Executor {
     pub shared_catalog: Option<Rc<Catalog>>,
     /// Admits the writes of a stored database.
     pub gate: Gate,
+    /// Whether the last request that completed at once has only repeated a ClientRequestToken.
+    pub was_replay: bool,
     origin: Origin,
     seed: u64,
     memory: Rc<dyn HostMemory>,
@@ -80,6 +82,7 @@ impl Executor {
             observer: None,
             shared_catalog: None,
             gate: Gate::default(),
+            was_replay: false,
             origin,
             seed,
             memory,
@@ -240,6 +243,7 @@ impl Executor {
                     }
                     let (counters, end) = (&mut self.cluster.counters(), (&reply, &completion.result));
                     self.pending.receipts.issue(counters, meter, None, completion.at, end);
+                    self.was_replay = matches!(completion.result, Ok(Outcome::Replayed(_)));
                     if is_watched {
                         self.report(&completion);
                     }

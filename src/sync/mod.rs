@@ -7,7 +7,7 @@ mod state;
 
 pub use state::SyncState;
 
-use crate::cluster::{Cluster, Ticket, local};
+use crate::cluster::{Cluster, local};
 use crate::error::Error;
 use crate::executor::restore::BATCH_ROWS;
 use crate::executor::{CallResult, Executor, MemoryEstimate, Request, Response};
@@ -70,7 +70,7 @@ impl SyncHooks {
         // An invalid action cancels its transaction.
         let is_invalid = matches!(&plan.work, Work::TransactWrite(work) if work.actions.iter().any(Result::is_err));
         if is_invalid || MemoryEstimate::of(&plan.work, &executor.cluster) == MemoryEstimate::Read {
-            return Ok(run(executor, now, request, plan, None));
+            return Ok(executor.execute(now, request, Ok(plan)));
         }
         let is_control = matches!(plan.work, Work::Control(_));
         if !is_control && !local::completes_writes(&mut executor.cluster, now) {
@@ -88,29 +88,16 @@ impl SyncHooks {
         let json = describe(&executor.cluster, request, &plan.work)?;
         executor.check_resources(MemoryEstimate::Grow(3 * json.len()))?;
         host.admit(&json)?;
-        let result = run(executor, now, request, plan, (!is_control).then_some(&mut None));
+        let result = executor.execute(now, request, Ok(plan));
         assert!(
             is_control || !matches!(result.response, Response::Pending(_)),
             "a write is captured in its own commit"
         );
-        // A repeated ClientRequestToken writes nothing.
-        if (executor.next_report()).is_some_and(|report| !matches!(report.result, Err(_) | Ok(Outcome::Replayed(_)))) {
+        if !is_control && matches!(result.response, Response::Done(_)) && !executor.was_replay {
             self.store(executor, &host.confirm(false));
         }
         Ok(result)
     }
-}
-
-#[inline(never)]
-fn run(
-    executor: &mut Executor,
-    now: Time,
-    request: Request<'_>,
-    plan: Plan,
-    watch: Option<&mut Option<Ticket>>,
-) -> CallResult {
-    while executor.next_report().is_some() {}
-    executor.execute_watched(now, request, Ok(plan), watch)
 }
 
 fn commit(executor: &mut Executor, now: Time, work: &Work) -> Result<(), Error> {
