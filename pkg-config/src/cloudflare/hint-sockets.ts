@@ -1,4 +1,5 @@
 // Sends the hints of offline sync on hibernating WebSockets. Each hint is authorized when it is sent, so grants and revocations apply at once.
+import { delay } from '../base/host-timers.js';
 import { HINT, SUBSCRIPTIONS_MAX } from '../sync/protocol.js';
 import type { InternalServer } from '../sync/server/server.js';
 import type { Partition } from '../sync/server/tables.js';
@@ -9,6 +10,8 @@ import { type HibernatingSocket, type ObjectState, runtime } from './platform.js
 const TAG = 'snowglobe:sync';
 /** The login, and the claims in `user`, can expire. So an older socket has to reconnect. */
 const LIFETIME_MS = 15 * 60_000;
+/** A socket pauses for the rest of the period after so many hints. A lone push and its echo stay below it, and so set no timer. */
+const BURST = { hints: 3, ms: 200 };
 const CLOSE = { deleted: 1001, invalid: 1008, failed: 1011, expired: 1012 };
 
 interface Attachment {
@@ -21,7 +24,8 @@ interface Attachment {
 interface Watcher extends Attachment {
   /** The changed partitions that await authorization, by hash. */
   readonly changed: Map<number, Partition>;
-  isAuthorizing: boolean;
+  isDraining: boolean;
+  burst?: { readonly end: number; hints: number };
 }
 
 const partitionHash = (id: string): number => hashOf(id)[0] || 1;
@@ -70,7 +74,7 @@ export class HintSockets {
       this.#watchers.set(socket, {
         ...(socket.deserializeAttachment() as Attachment),
         changed: new Map(),
-        isAuthorizing: false,
+        isDraining: false,
       });
     return this.#watchers.get(socket)!;
   }
@@ -80,13 +84,13 @@ export class HintSockets {
     for (const socket of this.ctx.getWebSockets(TAG)) {
       const watcher = this.#watcher(socket);
       for (const [hash, partition] of hashed) if (watcher.watched.includes(hash)) watcher.changed.set(hash, partition);
-      if (watcher.changed.size > 0 && !watcher.isAuthorizing) void this.#authorize(socket, watcher);
+      if (watcher.changed.size > 0 && !watcher.isDraining) void this.#drain(socket, watcher);
     }
   }
 
-  async #authorize(socket: HibernatingSocket, watcher: Watcher): Promise<void> {
+  async #drain(socket: HibernatingSocket, watcher: Watcher): Promise<void> {
     const { user, changed } = watcher;
-    watcher.isAuthorizing = true;
+    watcher.isDraining = true;
     for (const [hash, partition] of changed) {
       changed.delete(hash);
       // If the rule throws, closing the socket would reveal the change. The next pull reports the error.
@@ -94,8 +98,11 @@ export class HintSockets {
       // The client pulls all of its partitions.
       changed.clear();
       this.#send(socket);
+      const now = Date.now();
+      if (watcher.burst === undefined || watcher.burst.end <= now) watcher.burst = { end: now + BURST.ms, hints: 0 };
+      if (++watcher.burst.hints >= BURST.hints) await delay(Math.min(watcher.burst.end - now, BURST.ms));
     }
-    watcher.isAuthorizing = false;
+    watcher.isDraining = false;
   }
 
   #send(socket: HibernatingSocket): void {
