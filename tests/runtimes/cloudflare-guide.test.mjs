@@ -9,6 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connect } from 'snowglobe/cloudflare/client';
+import { openClient, partition, TASKS } from '../js/sync/support.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { blocksOf, filesOf, page } from '../support/manual.mjs';
 import { startServer } from '../support/server.mjs';
@@ -44,6 +45,7 @@ async function start(file, options) {
     namespace,
     stub: (name = 'acme') => namespace.getByName(name),
     doc: (name = 'acme') => connect(namespace, name).documentClient(),
+    kv: (binding) => miniflare.getKVNamespace(binding),
     stop: () => miniflare.dispose(),
   };
 }
@@ -135,6 +137,18 @@ test('the stream handler records each change', { timeout }, () =>
     await doc().delete({ TableName: 'Orders', Key: { id: '1' } });
     await until(async () => (await scan(doc(), 'Audit')).length >= 2);
     assert.deepEqual((await scan(doc(), 'Audit')).map(({ eventName }) => eventName).sort(), ['INSERT', 'REMOVE']);
+  }),
+);
+
+test('a signed-in replica gets the tasks of its user', { timeout }, (t) =>
+  withWorker('src/synced.ts', { kvNamespaces: ['SESSIONS'] }, async ({ origin, stub, kv }) => {
+    const options = { transport: undefined, url: origin, headers: () => ({ Cookie: 'session=secret' }) };
+    const client = await openClient(t, { template: [TASKS] }, { ...options, partitions: ['ada', 'bob'].map(partition) });
+    await assert.rejects(client.sync.now(), { name: 'UnauthorizedException' });
+    await (await kv('SESSIONS')).put('secret', 'ada');
+    for (const list of ['ada', 'bob']) await stub().addTasks(list, [`${list} 1`, `${list} 2`]);
+    await client.sync.now();
+    assert.deepEqual(await client.ids(), ['ada 1', 'ada 2']);
   }),
 );
 
