@@ -26,10 +26,26 @@ export const reasonsOf = (error: unknown): CancellationReason[] => Object(error)
 export const isConditionFailure = (reason?: CancellationReason): boolean => reason?.Code === 'ConditionalCheckFailed';
 export const isConflict = (error: unknown): boolean => reasonsOf(error).some(({ Code }) => Code === 'TransactionConflict');
 
+/** The database errors whose names a client may see, each with its code in a cancelled transaction. Messages can contain ARNs. */
+const VISIBLE_ERRORS: [name: string, code?: string][] = [
+  ['ThrottlingException', 'ThrottlingError'],
+  ['ProvisionedThroughputExceededException', 'ProvisionedThroughputExceeded'],
+  ['ItemCollectionSizeLimitExceededException', 'ItemCollectionSizeLimitExceeded'],
+  ['RequestLimitExceeded'],
+  ['ResourceNotFoundException'],
+];
+
+export function unavailable(cause: unknown): RequestError {
+  const names = [Object(cause).name, ...reasonsOf(cause).map(({ Code }) => Code)];
+  const name = VISIBLE_ERRORS.find((aliases) => aliases.some((alias) => names.includes(alias)))?.[0] ?? 'ServiceUnavailable';
+  return new RequestError(503, name, 'The sync server could not complete the request; its log has the cause');
+}
+
 /** The verdict in a transaction's error, if there is one. Only its first `count` actions are the client's. */
 export function verdictOf(error: unknown, count: number): SyncError | undefined {
   const { name, message, $metadata } = Object(error);
-  if (name === 'ValidationException') return invalid(message);
+  // An inaccessible KMS key is an outage, although it has this name.
+  if (name === 'ValidationException') return /^KMS /.test(message) ? undefined : invalid(message);
   if ($metadata?.httpStatusCode === 413) return invalid('The write exceeds the request size limit');
   const reasons = reasonsOf(error);
   if (reasons.slice(count).some(({ Code }) => Code !== 'None')) return undefined;

@@ -9,11 +9,15 @@ import { distinct, type ItemKey, type Partition } from './tables.js';
 
 export type Heads = ReadonlyMap<string, Head | undefined>;
 
+const COMMITTED_TOKENS_MAX = 4096;
+
 const partitionsOf = (keys: readonly ItemKey[]) => distinct(keys.map(({ partition }) => partition));
 
 export class Log {
   /** Passes a head on to the next commit in the queue, which saves it a read. A stale one causes a conflict. */
   readonly #recent = new Map<string, Head>();
+  /** The tokens of entries whose transactions are known to have finished. */
+  readonly #committed = new Set<string>();
   readonly locks = new Locks((id) => this.#recent.delete(id));
 
   constructor(
@@ -40,6 +44,25 @@ export class Log {
   async slots(partition: Partition, numbers: readonly number[]): Promise<Entry[]> {
     const items = await this.store.get(numbers.map((number) => slotKey(partition, number % this.length)));
     return items.flatMap((item) => (item ? entryOf(item) : []));
+  }
+
+  /** Reads the entries' items in transactions, but only once: that can take all the read capacity, and leave none for the reload. */
+  async awaitCommitted(partition: Partition, entries: readonly Entry[]): Promise<void> {
+    if (this.#committed.size > COMMITTED_TOKENS_MAX) this.#committed.clear();
+    const sortKeys = new Set<string>();
+    const ends = new Map<string, number>();
+    for (const { token, keys } of entries) {
+      if (this.#committed.has(token)) continue;
+      for (const sortKey of keys) sortKeys.add(sortKey);
+      ends.set(token, sortKeys.size);
+    }
+    // An invalid or repeated key only delays the marking of an entry.
+    const keys = distinct([...sortKeys].flatMap((sortKey) => partition.table.keyIn(partition, sortKey) ?? []));
+    let count = 0;
+    for await (const images of this.store.read(keys)) {
+      count += images.length;
+      for (const [token, end] of ends) if (end <= count) this.#committed.add(token);
+    }
   }
 
   /** The entries after `from`, up to `head` or about 1 MB. Undefined if there is a gap or a foreign token. */

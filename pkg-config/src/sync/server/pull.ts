@@ -5,7 +5,7 @@ import type { Log } from './log.js';
 import { isCount, isId, parseJson, type Subscription } from './reader.js';
 import type { Head } from './records.js';
 import type { Rules } from './rules.js';
-import { byteLength, distinct, type ItemKey, type Partition } from './tables.js';
+import { byteLength, type ItemKey, type Partition } from './tables.js';
 
 const BARRIER_ENTRIES = 8;
 const CONCURRENT_LOGS = 10;
@@ -187,8 +187,7 @@ class PageReader {
       partition,
       Array.from({ length }, (_, age) => head.number - age),
     );
-    const keys = entries.flatMap((entry) => entry.keys).flatMap((sortKey) => partition.table.keyIn(partition, sortKey) ?? []);
-    for await (const _ of this.log.store.read(distinct(keys)));
+    await this.log.awaitCommitted(partition, entries);
   }
 
   async reload(page: Page): Promise<void> {

@@ -2,7 +2,7 @@
 import { bodyBytesMax } from '../../base/bytes.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { MESSAGE_BYTES_MAX, PROTOCOL } from '../protocol.js';
-import { malformed, RequestError, unauthorized } from './errors.js';
+import { malformed, RequestError, unauthorized, unavailable } from './errors.js';
 import { Log } from './log.js';
 import { pull } from './pull.js';
 import { push } from './push.js';
@@ -23,14 +23,6 @@ export interface InternalServer extends SyncServer {
   mayRead(user: SyncUser, partition: Partition): Promise<boolean>;
   onCommit(handler: (partitions: readonly Partition[]) => unknown): () => void;
 }
-
-/** The names of database errors that a client may see. Their messages can contain ARNs. */
-const VISIBLE_ERRORS = [
-  'ThrottlingException',
-  'ProvisionedThroughputExceededException',
-  'RequestLimitExceeded',
-  'ResourceNotFoundException',
-];
 
 export function createServer(options: SyncServerOptions, host: Host): InternalServer {
   expect(isRecord(options), 'options', options, 'an object');
@@ -62,8 +54,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
   function visibleError(error: unknown): RequestError {
     if (error instanceof RequestError) return error;
     report(error);
-    const name = VISIBLE_ERRORS.find((visible) => visible === Object(error).name) ?? 'ServiceUnavailable';
-    return new RequestError(503, name, 'The sync server could not complete the request; its log has the cause');
+    return unavailable(error);
   }
 
   function checkEnvelope(message: Record<string, unknown>, user: Caller): asserts user is SyncUser {
