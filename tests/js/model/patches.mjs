@@ -6,7 +6,8 @@
 //
 // `find` must occur once in the file; any whitespace matches any other. In `replace`, `$&` is the match, and `CANARY` is true while the
 // canary is active. `seed` is tried first. The optional lists `with` and `without` name features to switch on and off, which shortens the
-// search for another seed. The export `common` adds to the lists of all canaries in the file.
+// search for another seed. The export `common` adds to the lists of all canaries in the file. With `failsWith`, only a failure whose message
+// starts with that text counts.
 
 import { readFileSync } from 'node:fs';
 import { createRequire, register } from 'node:module';

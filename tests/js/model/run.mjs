@@ -163,7 +163,7 @@ async function watch(world) {
 }
 
 /** Sends the package's log to the trace, and takes an unhandled error for a failure of this seed. Returns what undoes that. */
-function intercept(world) {
+export function intercept(world) {
   const { warn, error } = console;
   console.warn = console.error = (...parts) => {
     const line = parts.join(' ');
