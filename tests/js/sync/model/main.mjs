@@ -1,0 +1,65 @@
+// The process of one deployment: `node main.mjs NAME` runs its seeds and canaries.
+
+import { host } from '../../model/host.mjs';
+import { imports, installPatches, switches } from '../../model/patches.mjs';
+import { intercept } from '../../model/run.mjs';
+import { checkCoverage, checkSeeds, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { load } from '../../support/compiled.mjs';
+import { templateOf } from './application.mjs';
+import { CANARIES } from './canaries.mjs';
+import { World } from './world.mjs';
+
+/** A run that takes longer hangs. */
+const TIMEOUT_MS = 60 * 60_000;
+
+/** They apply to every seed. */
+const PATCHES = [
+  // Smaller limits give a few small writes several pages and writers.
+  { file: 'sync/protocol.js', find: 'const MESSAGE_BYTES_MAX', replace: 'let MESSAGE_BYTES_MAX' },
+  {
+    file: 'sync/protocol.js',
+    find: 'export const WRITER_WRITES_MAX',
+    replace: `modelSwitches.setLimits = (config) => ({ messageBytes: MESSAGE_BYTES_MAX, writerWrites: WRITER_WRITES_MAX } = config); export let WRITER_WRITES_MAX`,
+  },
+  // Virtual time would not wait for an import.
+  { file: 'entries/sync-server.js', find: "import('snowglobe/core')", replace: 'modelSwitches.core' },
+];
+
+const canaries = name === 'adapter' ? CANARIES : {};
+const patchErrors = installPatches({ always: { patches: PATCHES }, ...canaries });
+if (patchErrors.has('always')) throw patchErrors.get('always');
+const { default: Deployment } = await import(`./deployments/${name}.mjs`);
+globalThis.setImmediate = (call) => setTimeout(call);
+switches.core = await import('snowglobe/core');
+const product = { ...switches.core, ...(await load('sync/replica/open.js')), ...(await load('entries/sync-server.js')) };
+for (const module of imports) await module;
+await host.until(product.Snowglobe.open({ storage: 'memory', template: templateOf(1) }).then((db) => db.close()));
+
+async function runSeed(seed, { forced, canary }) {
+  host.reset(seed);
+  const world = new World(product, Deployment, seed, forced);
+  const { deployment, config, trace, coverage } = world;
+  host.use(deployment.scheduler);
+  switches.canary = canary;
+  switches.setLimits(config);
+  const restore = intercept(world);
+  let isDone = false;
+  deployment
+    .run(() => world.play())
+    .then(
+      () => (isDone = true),
+      (error) => world.report(String(error), error),
+    );
+  void host.sleep(TIMEOUT_MS).then(() => world.report(`the run hangs in: ${world.requestsInFlight()}`));
+  await host.run(() => isDone || world.failure).catch((error) => world.report(`a timer threw ${error}`, error));
+  const { failure } = world;
+  await host.until(deployment.run(() => world.stop())).catch(() => {});
+  restore();
+  return { failure, config, trace, coverage };
+}
+
+async function checkWorkloads() {
+  checkCoverage('seeds', await checkSeeds(seeds(Deployment.seeds), selection, 'seeds'), Deployment.coverage);
+}
+
+await runModel({ file: 'tests/js/sync/model/model.test.mjs', canaries, patchErrors, runSeed, checkWorkloads });

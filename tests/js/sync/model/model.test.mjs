@@ -1,0 +1,5 @@
+// The seeded model test of offline sync. See docs/internals/sync-model.md.
+
+import { testDeployments } from '../../model/processes.mjs';
+
+testDeployments('offline sync keeps its guarantees through faults and crashes', import.meta.url);

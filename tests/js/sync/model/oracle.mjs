@@ -1,0 +1,247 @@
+// What one replica has promised, and the checks of its observations against that and the server's history.
+
+import { isDeepStrictEqual } from 'node:util';
+import { isTask, KEYS, nameOf, PARTITIONS, partitionOf, permits, showItems } from './application.mjs';
+import { explain } from './views.mjs';
+
+const DEPENDENCY = 'DependencyRejectedException';
+export const TASKS = KEYS.filter(isTask);
+
+export class Oracle {
+  /**
+   * By write, in call order. A flag that is undefined is unknown.
+   *
+   * - `isQueued`, `isSettled`: it has entered the outbox; it has left it.
+   * - `error`, `isDismissed`: its rejection.
+   * - `mayFollow`, `follows`: the writes of its items that may have been, and that were, pending when it was made.
+   */
+  entries = new Map();
+  /** By partition: `isActive`, the number of its `firstWrite`, and `isPulled` after a whole round. Each change replaces the object. */
+  subscriptions = Object.fromEntries(PARTITIONS.map((name) => [name, { isActive: false }]));
+  /** In a full storage, accepted writes may leave the outbox without a rebase. Their partitions are then loading again. */
+  wasFull = false;
+  /** The oldest server state that the replica may show, and the one at the start of its last successful round. */
+  #since = 0;
+  #roundAt = 0;
+  /** With relaxed durability, what a crash cannot undo. */
+  #flushed;
+  #world;
+
+  constructor(world, name, user) {
+    this.#world = world;
+    Object.assign(this, { name, user });
+    this.noteFlushed();
+  }
+
+  #require(number, holds, message) {
+    this.#world.guarantee(number, holds, `${this.name}: ${message}`);
+  }
+
+  #copy() {
+    const entries = new Map([...this.entries].map(([write, entry]) => [write, { ...entry }]));
+    return { entries, subscriptions: { ...this.subscriptions }, since: this.#since, roundAt: this.#roundAt };
+  }
+
+  cloneFrom(other) {
+    ({ entries: this.entries, subscriptions: this.subscriptions, since: this.#since, roundAt: this.#roundAt } = other.#copy());
+    this.#flushed = other.#flushed;
+    this.wasFull = other.wasFull;
+    for (const write of this.entries.keys()) write.isShared = true;
+  }
+
+  noteFlushed() {
+    this.#flushed = this.#copy();
+  }
+
+  /** A write that was sent must survive: the server could apply it after later ones, or reject it unnoticed. */
+  forgetUnflushed() {
+    const { entries, subscriptions, since, roundAt } = this.#flushed;
+    [this.#since, this.#roundAt] = [since, roundAt];
+    for (const [write, entry] of this.entries) {
+      const stored = entries.get(write) ?? { isDismissed: false };
+      if (entry.isQueued && !stored.isQueued && !entry.isSent) entry.isQueued = undefined;
+      if (entry.isDismissed !== stored.isDismissed) entry.isDismissed = undefined;
+      entry.isSettled = stored.isSettled;
+      if (entry.isDismissed === false) entry.error = stored.error;
+    }
+    for (const [name, subscription] of Object.entries(this.subscriptions)) {
+      if (subscription !== subscriptions[name]) this.subscriptions[name] = {};
+    }
+  }
+
+  writesWhere(predicate) {
+    return [...this.entries.keys()].filter((write) => predicate(this.entries.get(write), write));
+  }
+
+  /** The writes of one request, which have no order among themselves. */
+  noteCalled(writes) {
+    const predecessors = [...this.entries.keys()];
+    for (const write of writes) {
+      write.predecessors = predecessors;
+      const mayFollow = this.writesWhere(({ isSettled }, earlier) => !isSettled && write.dependsOn(earlier));
+      this.entries.set(write, { mayFollow, isDismissed: false });
+    }
+  }
+
+  noteQueued(write, isQueued = true) {
+    const entry = this.entries.get(write);
+    this.#require(1, entry !== undefined && entry.isQueued !== !isQueued, `${write} is queued although its request has failed`);
+    entry.isQueued = isQueued;
+    return entry;
+  }
+
+  noteSubscription(name, isActive, isDone) {
+    const old = this.subscriptions[name];
+    if (old.isActive !== isActive)
+      this.subscriptions[name] = {
+        isActive: isDone ? isActive : undefined,
+        firstWrite: isDone ? this.#world.writes.all.length : undefined,
+      };
+  }
+
+  /** Returns the function to call if the round succeeds. */
+  beginRound() {
+    const startedAt = this.#world.history.now;
+    const writes = this.writesWhere(({ isQueued }) => isQueued);
+    const before = { ...this.subscriptions };
+    return () => {
+      this.#roundAt = startedAt;
+      this.#since = Math.max(this.#since, startedAt);
+      for (const write of writes) this.entries.get(write).isSettled = true;
+      for (const [name, now] of Object.entries(this.subscriptions)) {
+        if (now === before[name] && now.isActive !== undefined && !now.isPulled)
+          this.subscriptions[name] = { ...now, isPulled: true };
+      }
+    };
+  }
+
+  /** The writes in a result of `pending()` or `rejected()`. */
+  #identify(list) {
+    const writes = list.map(({ id, TransactItems }) => {
+      const write = this.#world.writes.identify(TransactItems[0]);
+      const entry = this.noteQueued(write);
+      if (entry.id === undefined)
+        this.#require(1, isDeepStrictEqual(TransactItems, write.TransactItems), `${write} is listed with other actions`);
+      entry.id ??= id;
+      this.#require(1, entry.id === id, `${write} has the ids ${entry.id} and ${id}`);
+      return write;
+    });
+    this.#require(1, new Set(writes).size === writes.length, `a write is listed twice: ${writes}`);
+    this.#require(1, !writes.some((write, at) => writes[at - 1]?.predecessors.includes(write)), `out of order: ${writes}`);
+    return writes;
+  }
+
+  checkPending(list) {
+    const pending = this.#identify(list);
+    for (const [at, write] of pending.entries()) {
+      const entry = this.entries.get(write);
+      this.#require(1, !entry.isSettled, `${write} is pending after its round`);
+      entry.follows ??= pending.slice(0, at).filter((earlier) => write.dependsOn(earlier));
+    }
+    return pending;
+  }
+
+  /** Checks one state of the replica. `queued` are the writes that were known to be queued before it was read. Returns its view. */
+  check({ items, status, ...lists }, queued) {
+    const world = this.#world;
+    const pending = this.checkPending(lists.pending);
+    const rejected = this.#identify(lists.rejected);
+    const states = Object.fromEntries(status.subscriptions.map(({ Key, state }) => [nameOf(Key), state]));
+    world.detail(
+      `${this.name} shows ${showItems(items)}; pending ${pending}; rejected ${rejected}; ${Object.entries(states).join(' ')}`,
+    );
+    this.#require(1, status.pending === pending.length && status.rejected === rejected.length, 'status() has other counts');
+    for (const [at, write] of rejected.entries()) {
+      this.#require(1, !pending.includes(write), `${write} is both pending and rejected`);
+      this.#checkRejection(write, lists.rejected[at].error);
+    }
+    for (const write of queued) if (!pending.includes(write)) this.#checkSettled(write, rejected.includes(write), states);
+    const bases = Object.fromEntries(PARTITIONS.map((name) => [name, this.#baseOf(name, states[name], pending, items)]));
+    const since = explain(world.history.states, { since: this.#since, items, pending, bases });
+    this.#require(
+      2,
+      since >= 0,
+      `no server state from ${this.#since} on, with [${pending}] pending, gives ${showItems(items)}`,
+    );
+    this.#since = since;
+    world.count(pending.length > 0 ? 'views with pending writes' : 'views without pending writes');
+    return { since, items, pending, bases, called: this.entries.size };
+  }
+
+  #checkRejection(write, error) {
+    const entry = this.entries.get(write);
+    this.#require(1, entry.isDismissed !== true, `${write} is listed after its dismissal`);
+    if (entry.error?.name === error.name) return;
+    entry.error = error;
+    this.#world.count(error.name);
+    if (write.isAmbiguous) return;
+    if (error.name !== DEPENDENCY) return this.#world.history.checkVerdict(write, error);
+    this.#require(
+      3,
+      entry.mayFollow.some((earlier) => this.entries.get(earlier).error),
+      `${write} depends on no rejected write`,
+    );
+  }
+
+  #checkSettled(write, isListed, states) {
+    const entry = this.entries.get(write);
+    entry.isSettled = true;
+    if (entry.error) this.#require(1, isListed || entry.isDismissed !== false, `the rejection of ${write} is lost`);
+    if (write.isAmbiguous) return;
+    if (entry.error)
+      return this.#require(1, !this.#world.history.current.applied.has(write), `${write} is rejected and applied`);
+    this.#require(1, write.appliedAt !== undefined, `${write} is neither pending, applied nor rejected`);
+    const cause = entry.follows?.find((earlier) => this.entries.get(earlier).error);
+    this.#require(3, cause === undefined, `${write} is applied although ${cause} is rejected`);
+    if (!this.wasFull || write.keys.some((key) => states[partitionOf(key)] === 'loaded'))
+      this.#since = Math.max(this.#since, write.appliedAt);
+  }
+
+  /** Checks the state of a subscription, and returns what `explain()` may assume about its partition. */
+  #baseOf(name, state, pending, items) {
+    const world = this.#world;
+    const { isActive, isPulled, firstWrite } = this.subscriptions[name];
+    const isInside = (key) => partitionOf(key) === name;
+    const isUsed = pending.some(({ keys }) => keys.some(isInside));
+    this.#require(2, isActive !== (state === undefined), `the subscription of ${name} is ${state}`);
+    if (state === undefined) {
+      if (isUsed) world.count('unsubscribed partitions with pending writes');
+      return isUsed ? 'unknown' : 'empty';
+    }
+    if (state === 'loading') {
+      if (this.wasFull && isPulled) world.count('reloads for lack of space');
+      if (this.wasFull) return 'unknown';
+      this.#require(2, !isPulled, `${name} is loading after a round`);
+
+      const hidden = this.writesWhere(
+        ({ isSettled, error }, { number, written }) => number >= firstWrite && isSettled && !error && written.some(isInside),
+      );
+      this.#require(2, hidden.length === 0, `${hidden} has left the outbox before ${name} is loaded`);
+      return 'empty';
+    }
+    const isLoaded = state === 'loaded';
+    const isRight = world.history.heldSince(isPulled ? this.#roundAt : 0, (one) => permits(one, this.user, name) === isLoaded);
+    this.#require(5, isRight, `${name} is ${state}, against the user's access`);
+    if (isLoaded) return 'server';
+    world.count('denied partitions');
+    this.#require(5, isUsed || !Object.keys(items).some(isInside), `${name} is denied, but has items`);
+    return 'empty';
+  }
+
+  /** The results of a live query between two views, with at most one rebase between them. None may lack a write that an earlier one had. */
+  checkLive(results, before, after) {
+    const called = [...this.entries.keys()];
+    const added = called.slice(before.called).filter((write) => this.entries.get(write).isQueued);
+    const views = [{ ...before, pending: [...before.pending, ...added] }, after];
+    let count = 0;
+    for (const items of results) {
+      const fits = (view) => {
+        const pending = view.pending.filter((write) => !added.includes(write, count));
+        return explain(this.#world.history.states, { ...view, pending, items, shown: TASKS }) >= 0;
+      };
+      while (count <= added.length && !views.some(fits)) count += 1;
+      this.#require(2, count <= added.length, `a live query has shown ${showItems(items)}`);
+      this.#world.count('live results');
+    }
+  }
+}

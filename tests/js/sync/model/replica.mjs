@@ -1,0 +1,297 @@
+// One stored replica and its user. The user's operations run one at a time, which gives the oracle their order. Rounds and faults run beside them.
+
+import { isDeepStrictEqual } from 'node:util';
+import { host } from '../../model/host.mjs';
+import { addressOf, byName, KEYS, partitionOf, showItems, templateOf } from './application.mjs';
+import { Client } from './client.mjs';
+import { Mutex } from './mutex.mjs';
+import { Network } from './network.mjs';
+import { Oracle, TASKS } from './oracle.mjs';
+
+const LOCAL_ERRORS = [
+  'ConditionalCheckFailedException',
+  'TransactionCanceledException',
+  'ValidationException',
+  'NotSubscribedException',
+];
+const ALL_ITEMS = { TransactItems: KEYS.map((key) => ({ Get: addressOf(key) })) };
+/** Half of a token's lifetime. */
+const TOKEN_MS = 5 * 60_000;
+
+async function listsOf({ sync }) {
+  const [status, pending, rejected] = await Promise.all([sync.status(), sync.pending(), sync.rejected()]);
+  return { pending, rejected, status };
+}
+
+function batchOf(writes) {
+  const RequestItems = {};
+  for (const { Put, Delete } of writes.flatMap((write) => write.TransactItems)) {
+    const { TableName, ...input } = Put ?? Delete;
+    RequestItems[TableName] = [...(RequestItems[TableName] ?? []), { [Put ? 'PutRequest' : 'DeleteRequest']: input }];
+  }
+  return { RequestItems };
+}
+
+export class Replica {
+  clients = [];
+  version = 1;
+  /** Whether local requests may fail. */
+  isDisturbed = false;
+  hadOutage = false;
+  isSyncing = false;
+  #world;
+  #mutex = new Mutex();
+  #opened = 0;
+  /** A guess at its items, so that most conditions hold locally. */
+  #items = {};
+  /** The last view, unless something other than writes and one rebase has happened since. */
+  #view;
+  #tokens = [];
+
+  constructor(world, user) {
+    this.#world = world;
+    this.name = `${user}${++world.devices}`;
+    this.user = user;
+    this.device = world.deployment.device(this.name);
+    this.oracle = new Oracle(world, this.name, user);
+    this.network = new Network(world, this);
+  }
+
+  /** Queues an operation for a random client. It is dropped if a fault keeps the replica from opening. */
+  use(work) {
+    return this.#mutex.run(async () => {
+      const client = this.#world.random.pick(this.clients.filter(({ process }) => !process.isFrozen())) ?? (await this.open());
+      if (!client) return undefined;
+      const result = await work(client);
+      if (!client.isAlive) await this.device.drain();
+      return result;
+    });
+  }
+
+  async open() {
+    const world = this.#world;
+    const { has, random, seed } = world;
+    if (has.relaxed) this.oracle.forgetUnflushed();
+    const client = new Client(world, this, `${this.name}.${++this.#opened}`);
+    const { isDone } = await client.open({
+      name: 'db',
+      seed,
+      user: this.user,
+      version: this.version,
+      template: templateOf(this.version),
+      durability: has.relaxed ? 'relaxed' : 'strict',
+      ...(has.tinyCache && { cacheBytes: random.pick([0, 0, 10_000]) }),
+      ...(has.encryption && { encryptionKey: new Uint8Array(32).fill(7) }),
+    });
+    if (!isDone || !client.isAlive) return this.crash(client);
+    client.version = this.version;
+    this.clients.push(client);
+    return client;
+  }
+
+  crash(client) {
+    if (!client.isAlive) return;
+    this.#world.detail(`${client.name} ends`);
+    if (this.isSyncing)
+      this.#world.count(
+        this.clients.length > 1 && client.process.isOwner() ? 'failovers during a round' : 'crashes during a round',
+      );
+    this.clients = this.clients.filter((other) => other !== client);
+    if (this.#world.deployment.hasTabs) this.disturb();
+    this.#view = undefined;
+    client.kill();
+  }
+
+  disturb() {
+    this.isDisturbed = true;
+    this.#view = undefined;
+  }
+
+  async close(client) {
+    if (this.clients.length > 1) this.disturb();
+    await this.flush(client, 'close');
+    this.crash(client);
+  }
+
+  async flush(client, method = 'flush') {
+    const { isDone } = await client.request(`calls ${method}()`, ({ db }) => db[method]());
+    if (isDone) this.oracle.noteFlushed();
+  }
+
+  async clone(client) {
+    this.crash(client);
+    const clone = new Replica(this.#world, this.user);
+    clone.version = this.version;
+    clone.oracle.cloneFrom(this.oracle);
+    if (await this.device.copyTo(clone.device)) this.#world.replicas.push(clone);
+  }
+
+  async setSubscription(client, name, isActive) {
+    const method = isActive ? 'subscribe' : 'unsubscribe';
+    if (this.isSyncing) this.#world.count(`${method}s during a round`);
+    this.#view = undefined;
+    const { isDone } = await client.request(`${method}s ${name}`, ({ db }) => db.sync[method](addressOf(name)));
+    this.oracle.noteSubscription(name, isActive, isDone);
+  }
+
+  /** Sends requests without awaiting the earlier ones. */
+  async write(client, count) {
+    await Promise.all(Array.from({ length: count }, () => this.#writeOnce(client)));
+    const { value } = await client.request('calls pending()', ({ db }) => this.#stored(db, db.sync.pending()));
+    if (value) this.oracle.checkPending(value);
+  }
+
+  /** During a storage outage, `db.sync` reports changes that are not stored yet, while items are read from the stored state. */
+  #stored(db, result) {
+    return result.finally(() => this.hadOutage && db.flush());
+  }
+
+  async #writeOnce(client) {
+    const { oracle } = this;
+    const world = this.#world;
+    const isActive = (key) => oracle.subscriptions[partitionOf(key)].isActive;
+    const kind = world.random.pick(['single', 'single', 'single', 'transaction', 'transaction', 'batch']);
+    const keys = world.pickKeys(kind === 'single' ? 1 : 3, (key) => isActive(key) !== false || world.chance(0.2));
+    if (keys.length === 0) return;
+    const writes =
+      kind === 'batch' ? keys.map((key) => world.writes.drawForBatch(key)) : [world.writes.draw(keys, this.#items)];
+    for (const write of writes) {
+      Object.assign(write, { user: this.user, version: client.version });
+      if (write.errorsOn(this.#items).length === 0) this.#items = write.applyTo(this.#items);
+    }
+    oracle.noteCalled(writes);
+    const what = `writes ${kind} ${writes.map((write) => write.describe()).join(' ')}`;
+    const isLocal = (error) => LOCAL_ERRORS.includes(error?.name);
+    const { isDone, value, error } = await client.request(what, this.#callOf(kind, writes), isLocal);
+    world.check(!isDone || !keys.some((key) => isActive(key) === false), `${writes} is accepted outside the subscriptions`);
+    if (error?.name === 'NotSubscribedException') {
+      world.check(!keys.every(isActive), `${writes} is within the subscriptions, but gets ${error}`);
+      world.count(error.name);
+    }
+    if (!isDone && !isLocal(error)) return world.count('writes with an unknown outcome');
+    const unprocessed = Object.values(value?.UnprocessedItems ?? {}).flat();
+    const skipped = byName(unprocessed.map(({ PutRequest, DeleteRequest }) => PutRequest?.Item ?? DeleteRequest.Key));
+    for (const write of writes) oracle.noteQueued(write, isDone === true && !skipped[write.keys[0]]);
+    if (isDone) world.count(`${kind} writes${this.isSyncing ? ' during a round' : ''}`);
+  }
+
+  #callOf(kind, writes) {
+    const [write] = writes;
+    const { TransactItems } = write;
+    if (kind === 'batch') return ({ doc }) => doc.batchWrite(batchOf(writes));
+    const [[action, input]] = Object.entries(TransactItems[0]);
+    if (kind === 'single') return ({ doc }) => doc[action.toLowerCase()](input);
+    if (this.#world.chance(0.5)) return ({ doc }) => doc.transactWrite({ TransactItems });
+    const call = ({ doc }) => doc.transactWrite({ TransactItems, ClientRequestToken: write.label });
+    this.#tokens.push({ write, call, untilMs: host.elapsed + TOKEN_MS });
+    return call;
+  }
+
+  async repeatToken(client) {
+    const world = this.#world;
+    const token = world.random.pick(
+      this.#tokens.filter(({ write, untilMs }) => this.oracle.entries.get(write).isQueued && host.elapsed < untilMs),
+    );
+    if (!token) return;
+    const { isDone } = await client.request(
+      `repeats ${token.write}`,
+      token.call,
+      ({ name }) => name === 'NotSubscribedException',
+    );
+    if (isDone) world.count('repeated tokens');
+  }
+
+  async dismiss(client) {
+    const write = this.#world.random.pick(
+      this.oracle.writesWhere(({ error, isSettled, isDismissed }) => error && isSettled && !isDismissed),
+    );
+    if (!write) return;
+    const entry = this.oracle.entries.get(write);
+    entry.isDismissed = (await client.request(`dismisses ${write}`, ({ db }) => db.sync.dismiss(entry.id))).isDone;
+    this.#world.count('dismissals');
+  }
+
+  /** Runs a round, or two that overlap, and checks the result. */
+  async sync(isOverlapping) {
+    const world = this.#world;
+    if (this.isSyncing) return;
+    this.isSyncing = true;
+    const rounds = [this.#round()];
+    if (isOverlapping) rounds.push(world.pause(40).then(() => this.#round()));
+    const outcomes = await Promise.all(rounds);
+    await this.use((client) => {
+      if (isOverlapping) this.#view = undefined;
+      for (const record of outcomes) record?.();
+      return this.observe(client);
+    });
+    this.isSyncing = false;
+  }
+
+  async #round() {
+    const world = this.#world;
+    const client = await this.use((one) => one);
+    if (!client) return undefined;
+    const record = this.oracle.beginRound();
+    const { isDone, error } = await client.request(
+      'calls now()',
+      ({ db }) => db.sync.now(),
+      () => !world.isCalm,
+    );
+    world.count(isDone ? 'successful rounds' : 'failed rounds');
+    if (['UnauthorizedException', 'UpgradeRequiredException'].includes(error?.name)) world.count(error.name);
+    return () => isDone && (client.isAlive || !world.has.relaxed) && record();
+  }
+
+  /** No call returns both the items and the outbox, so it discards them if a rebase has changed the status meanwhile. */
+  async observe(client) {
+    const queued = this.oracle.writesWhere(({ isQueued }) => isQueued);
+    const { value } = await client.request('reads', async ({ db, doc }) => {
+      const lists = await this.#stored(db, listsOf(db));
+      const results = client.results.splice(0);
+      const { Responses } = await doc.transactGet(ALL_ITEMS);
+      const items = byName(Responses.flatMap(({ Item }) => Item ?? []));
+      return isDeepStrictEqual(lists.status, await db.sync.status()) && { ...lists, items, results };
+    });
+    const before = this.#view;
+    this.#view = undefined;
+    if (!value) return undefined;
+    const view = this.oracle.check(value, queued);
+    this.#items = view.items;
+    if (before?.client === client) this.oracle.checkLive(value.results, before, view);
+    const isCurrent = client.latest.table && showItems(client.latest.table) === showItems(view.items, TASKS);
+    if (isCurrent && this.device.isHealthy()) this.#view = { ...view, client };
+    client.results = [];
+    return value;
+  }
+
+  /** After the last round, every client and observer must show the same. */
+  async audit() {
+    const world = this.#world;
+    for (const client of this.clients) {
+      const { items, status } = await this.observe(client);
+      world.check(status.pending === 0 && !status.error, `${client.name} ends with ${JSON.stringify(status)}`);
+      const compare = (what, found, keys) =>
+        world.guarantee(2, showItems(found) === showItems(items, keys), `${what} of ${client.name} has ${showItems(found)}`);
+      for (const { TableName } of templateOf(this.version).filter((table) => table.GlobalSecondaryIndexes)) {
+        const { value } = await client.request('scans an index', ({ doc }) => doc.scan({ TableName, IndexName: 'ByLabel' }));
+        world.guarantee(
+          2,
+          value.Count === Object.keys(byName(value.Items)).length,
+          `the index of ${TableName} has an item twice`,
+        );
+        compare(
+          `the index of ${TableName}`,
+          byName(value.Items),
+          KEYS.filter((key) => addressOf(key).TableName === TableName),
+        );
+      }
+      if (!world.has.observers || client.hasLostObserver) continue;
+      compare('the live query', client.latest.table, TASKS);
+      compare('the live query of the index', client.latest.index, TASKS);
+      world.check(
+        isDeepStrictEqual(client.latest.status ?? status, status),
+        `the last event of ${client.name} is ${JSON.stringify(client.latest.status)}`,
+      );
+    }
+  }
+}

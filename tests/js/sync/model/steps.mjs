@@ -1,0 +1,157 @@
+// The random steps of a run. Each gets a random replica, and runs in the background.
+
+import { host } from '../../model/host.mjs';
+import { PARTITIONS, USERS } from './application.mjs';
+
+const REPLICAS_MAX = 4;
+const TABS_MAX = 3;
+
+/** A step that is an operation of the replica's user. */
+const operation = (work) => (world, replica) => replica.use((client) => work(world, replica, client));
+
+/** Mostly the owner. */
+const victimOf = (world, { clients }) =>
+  (clients.length > 1 && world.chance(0.7) && clients.find(({ process }) => process.isOwner())) || world.random.pick(clients);
+
+async function changeSubscription(world, replica, client) {
+  const name = world.random.pick(world.chance(0.8) ? world.config.partitions : PARTITIONS);
+  const isEnding = replica.oracle.subscriptions[name].isActive && world.chance(0.8);
+  if (isEnding) await replica.setSubscription(client, name, false);
+  if (!isEnding || world.chance(0.5)) await replica.setSubscription(client, name, true);
+}
+
+/** Unsubscribes with pending writes, and subscribes again while the pull is in flight. */
+async function leaveAndReturn(world, replica) {
+  const name = world.random.pick(world.config.partitions);
+  await replica.use(async (client) => {
+    await replica.write(client, 1);
+    await replica.setSubscription(client, name, false);
+  });
+  const pulled = new Promise((resolve) => (replica.network.onPull = resolve));
+  await Promise.race([pulled, world.spawn(() => replica.sync())]);
+  await replica.use((client) => replica.setSubscription(client, name, true));
+}
+
+async function crash(world, replica) {
+  await world.pause(2 * world.config.networkMs);
+  const client = victimOf(world, replica);
+  if (!client) return;
+  replica.crash(client);
+  await replica.use((next) => replica.observe(next));
+}
+
+async function freeze(world, replica) {
+  const tab = victimOf(world, replica)?.process.tab;
+  if (!tab || tab.isFrozen) return;
+  world.detail(`${tab.name} freezes`);
+  replica.disturb();
+  tab.freeze();
+  await host.sleep(world.random.pick([500, 9_000]));
+  world.detail(`${tab.name} resumes`);
+  tab.thaw();
+}
+
+async function outage(world, replica) {
+  const kind = world.random.pick(['full', 'down', 'flaky', 'slow']);
+  world.detail(`the storage of ${replica.name} is ${kind}`);
+  world.count(`${kind} storages`);
+  for (const hit of world.deployment.hasTabs ? world.replicas : [replica]) {
+    hit.disturb();
+    hit.hadOutage = true;
+    hit.oracle.wasFull ||= kind === 'full';
+  }
+  const end = replica.device.inject(kind);
+  await world.pause(world.random.pick([100, 1_000, 5_000]));
+  world.detail(`the storage of ${replica.name} is not ${kind} any more`);
+  end();
+}
+
+async function expireLogin(world, { network, user }) {
+  network.login = world.random.pick([undefined, USERS.find((other) => other !== user)]);
+  await world.pause(600);
+  network.login = user;
+}
+
+async function changeAccess(world, { user }) {
+  const partition = world.random.pick(world.config.partitions);
+  // `true` denies, too.
+  world.history.grant(user, partition, world.random.pick(['read', false, true]));
+  await world.pause(1_500);
+  if (world.chance(0.7)) world.history.grant(user, partition, 'write');
+}
+
+async function upgrade(world, replica, client) {
+  replica.version = Math.max(replica.version + 1, world.backend.minVersion);
+  const older = replica.clients;
+  // A new version closes the older tabs by itself.
+  if (world.deployment.hasTabs) replica.disturb();
+  else await replica.close(client);
+  await replica.open();
+  for (const one of older) replica.crash(one);
+}
+
+async function requireVersion(world, outdated) {
+  const version = outdated.version + 1;
+  world.backend.minVersion = version;
+  world.backend.restartAll();
+  await outdated.sync();
+  await world.pause(600);
+  for (const replica of world.replicas)
+    await replica.use((client) => replica.version < version && upgrade(world, replica, client));
+}
+
+/** `isAimed` steps also run between a request of the replica and its response. */
+export const STEPS = {
+  write: {
+    weight: 30,
+    isAimed: true,
+    run: operation((world, replica, client) => replica.write(client, world.random.pick([1, 1, 2, 3]))),
+  },
+  sync: { weight: 26, run: (world, replica) => replica.sync(world.chance(0.15)) },
+  syncAll: { weight: 4, run: (world) => Promise.all(world.replicas.map((replica) => replica.sync())) },
+  observe: { weight: 3, isAimed: true, run: operation((_, replica, client) => replica.observe(client)) },
+  repeatToken: { weight: 3, run: operation((_, replica, client) => replica.repeatToken(client)) },
+  dismiss: { weight: 3, run: operation((_, replica, client) => replica.dismiss(client)) },
+  changeSubscription: { weight: 8, needs: 'subscriptionChanges', isAimed: true, run: operation(changeSubscription) },
+  leaveAndReturn: { weight: 5, needs: 'subscriptionChanges', run: leaveAndReturn },
+  close: { weight: 2, isAimed: true, run: operation((_, replica, client) => replica.close(client)) },
+  flush: { weight: 4, needs: 'relaxed', run: operation((_, replica, client) => replica.flush(client)) },
+  compact: {
+    weight: 6,
+    needs: 'compactions',
+    isAimed: true,
+    run: (world, replica) =>
+      victimOf(world, replica)?.request(
+        'compacts',
+        ({ db }) => db.compact(),
+        ({ name }) => name === 'DatabaseClosedError',
+      ),
+  },
+  crash: { weight: 5, needs: 'crashes', isAimed: true, run: crash },
+  outage: { weight: 4, needs: 'outages', isAimed: true, run: outage },
+  openTab: { weight: 10, needs: 'tabs', run: operation((_, replica) => replica.clients.length < TABS_MAX && replica.open()) },
+  freeze: { weight: 4, needs: 'freezes', isAimed: true, run: freeze },
+  clone: {
+    weight: 4,
+    needs: 'clones',
+    run: operation((world, replica, client) => world.devices < REPLICAS_MAX && replica.clone(client)),
+  },
+  expireLogin: { weight: 3, needs: 'logins', run: expireLogin },
+  changeAccess: { weight: 5, needs: 'revocations', isAimed: true, run: changeAccess },
+  upgrade: { weight: 3, needs: 'upgrades', run: operation(upgrade) },
+  requireVersion: { weight: 4, needs: 'upgrades', run: requireVersion },
+  trustedWrite: {
+    weight: 8,
+    needs: 'trustedWrites',
+    isAimed: true,
+    run: (world) => world.backend.writeTrusted(world.pickKeys(3)),
+  },
+  directWrite: { weight: 6, needs: 'directWrites', run: (world) => world.backend.writeDirectly(world.pickKeys(2)) },
+  stream: {
+    weight: 6,
+    needs: 'directWrites',
+    run: ({ backend, random }) => backend.deliverStream(1 + random.below(20), random.below(4)),
+  },
+  backUp: { weight: 3, needs: 'restores', run: ({ backend }) => backend.backUp() },
+  restore: { weight: 3, needs: 'restores', isAimed: true, run: ({ backend }) => backend.restore() },
+};
