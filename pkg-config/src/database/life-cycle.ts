@@ -26,6 +26,12 @@ import { migrate, readTemplate } from './migration.js';
 import type { DatabaseHandle } from './open.js';
 import { OpeningProgress } from './opening-progress.js';
 
+/** A replica always belongs to `snowglobe/core`, whose open databases a deletion by `snowglobe` does not know. Browsers notify their tabs. */
+const CLOSE_REPLICAS = 'snowglobe.closeReplicas';
+
+const closeForDeletion = (settings: Settings) =>
+  Location.use(settings, true, async (location) => location?.closeOutdated(null));
+
 /**
  * Opens a database, and migrates it before other tabs can use it. If another tab or process takes over meanwhile, it starts again, once:
  * two upgrades that block their threads would displace each other forever.
@@ -63,6 +69,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       settings.replica?.onOpen();
       handle.serve();
       resumeTtl(settings, handle);
+      if (isCore && !isPageBuild && settings.replica) Reflect.set(globalThis, Symbol.for(CLOSE_REPLICAS), closeForDeletion);
       if (settings.persistentStorage) requestPersistence(settings);
       return handle.db;
     }
@@ -128,6 +135,7 @@ async function deleteAt(location: Location | undefined, settings: Settings): Pro
   const { name, storage } = settings;
   const closeAll = async (): Promise<void> => {
     await location?.closeOutdated(null);
+    if (!isCore) await Reflect.get(globalThis, Symbol.for(CLOSE_REPLICAS))?.(settings);
     await abandonedStores();
   };
   if (storage === 'opfs') return deleteFromOpfs(name, () => location!.closeOutdated(null));

@@ -1,9 +1,9 @@
-// Which requests enter a replica's outbox, and which it rejects.
+// Which requests enter a replica's outbox, which it rejects, and its limits.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { range } from '../support/quota-storage.mjs';
-import { openClient, partition, startSite, TASKS, TableName, tableOf, task } from './support.mjs';
+import { offline, openClient, partition, startSite, TASKS, TableName, tableOf, task } from './support.mjs';
 
 const actionsOf = async ({ sync }) => (await sync.pending()).map(({ TransactItems }) => TransactItems);
 const putOf = (id, more) => ({ Put: { TableName, Item: task(id, more) } });
@@ -115,4 +115,15 @@ test('closing ends a round that waits for the server', async (t) => {
   const client = await openClient(t, await startSite(t));
   client.network.intercept = () => new Promise(() => client.db.close());
   for (const method of ['now', 'status']) await assert.rejects(client.sync[method](), { name: 'DatabaseClosedError' });
+});
+
+test('a pull of many pages ends although each round gets only one', async (t) => {
+  const site = await startSite(t, { hasStream: false });
+  for (const id of range(10)) await site.put(`${id}`, { text: 'x'.repeat(300_000) });
+  const client = await openClient(t, site);
+  let pulls = 0;
+  client.network.intercept = (text, deliver) => (JSON.parse(text).pull && pulls++ % 2 ? offline() : deliver(text));
+  for (const _ of range(3)) await assert.rejects(client.add('!').then(client.sync.now), /offline/);
+  await client.sync.now();
+  assert.deepEqual([await client.items(), await client.sync.pending()], [await site.items(), []]);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { Snowglobe as Core, StorageError } from 'snowglobe/core';
+import { Snowglobe as Core } from 'snowglobe/core';
 import { REPLICA } from '../../released/replica.mjs';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
@@ -87,28 +87,20 @@ test("the server's items arrive even if they do not fit the replica's indexes, a
   }
 });
 
-/** `StorageError` is a class of each entry. */
-class CoreQuota extends QuotaStorage {
-  batch(operations) {
-    return super.batch(operations).catch(({ reason, message }) => Promise.reject(new StorageError(reason, message)));
-  }
-}
-
 for (const [quota, bytes] of [
   [MB / 2, 100],
   [2 * MB, 2000],
   [12 * MB, 100_000],
 ]) {
   test(`an outbox of ${bytes}-byte writes that has filled the storage drains after a crash, and frees its space`, async (t) => {
-    const [site, storage] = [await startSite(t), new CoreQuota(quota)];
+    const [site, storage] = [await startSite(t), new QuotaStorage(quota)];
     const first = await openClient(t, site, { storage });
     first.db.on('storage', () => {});
     let count = 0;
     await assert.rejects(async () => {
       for (; ; count++) await first.put(`${count}`, { text: incompressibleString(bytes) });
     }, isFull);
-    t.diagnostic(`${count} writes`);
-    const client = await openClient(t, site, { storage: new CoreQuota(quota, true, new Map(storage.entries)) });
+    const client = await openClient(t, site, { storage: new QuotaStorage(quota, true, new Map(storage.entries)) });
     client.db.on('storage', () => {});
     await site.put('remote');
     for (const { sync } of [first, client]) await sync.now();
@@ -119,7 +111,7 @@ for (const [quota, bytes] of [
 
 test('a pull that does not fit changes nothing, and writes still reach the server', async (t) => {
   const site = await startSite(t, { hasStream: false });
-  const client = await openClient(t, site, { storage: new CoreQuota(MB), partitions: ['home', 'large'].map(partition) });
+  const client = await openClient(t, site, { storage: new QuotaStorage(MB), partitions: ['home', 'large'].map(partition) });
   client.db.on('storage', () => {});
   for (const id of range(20)) await site.put(`${id}`, { list: 'large', text: incompressibleString(100_000) });
   await client.put('a');
@@ -149,4 +141,25 @@ test('the stored replica of the first release opens, and continues its round', a
   await client.sync.now();
   assert.deepEqual([await client.items(), await site.ids()], [[task('counter', { n: 1 })], ['counter', 'last']]);
   assert.deepEqual(await verdicts(client), ['ValidationException', 'ValidationException']);
+});
+
+test('a deletion by either entry closes an open replica', async (t) => {
+  for (const entry of [Snowglobe, Core]) {
+    const storage = new QuotaStorage();
+    const client = await openClient(t, await startSite(t), { storage });
+    await entry.delete({ storage });
+    await assert.rejects(client.put('a'), { name: 'DatabaseClosedError' });
+  }
+});
+
+test('the status is available while a storage write hangs', async (t) => {
+  const storage = new QuotaStorage();
+  const client = await openClient(t, await startSite(t), { storage });
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  storage.batch = (operations) => released.then(() => QuotaStorage.prototype.batch.call(storage, operations));
+  const put = client.put('a').then();
+  assert.equal((await client.sync.status()).pending, 1);
+  release();
+  await put;
 });

@@ -66,7 +66,10 @@ export class Capture {
   /** Returns the function that adds the request to the outbox once it has succeeded. @throws the request's error */
   admit(json: Uint8Array): (() => void) | undefined {
     const [operation, input, ...oldItems]: Request = JSON.parse(decoder.decode(json));
-    if (oldItems.length === 0) return void this.#checkControl(operation, input);
+    if (operation === 'UpdateTimeToLive') throw invalid('A replica has no TTL: enable it on the server');
+    // If only pending writes prevented it, an upgrade that passes its tests would lock out the users who have some.
+    if (operation === 'DeleteTable') throw invalid('A replica cannot delete a table: unsubscribe from its partitions instead');
+    if (oldItems.length === 0) return undefined;
     if (this.isOpening) throw invalid('An upgrade cannot write the items of a replica: migrate them on the server');
     if (json.length > WRITE_BYTES_MAX) throw invalid('A write to a replica and its old items may take at most 16 MB as JSON');
     const writes = writesOf(operation, input);
@@ -98,15 +101,5 @@ export class Capture {
       throw invalid(
         `In a replica, a transaction's actions plus twice its written partitions cannot exceed ${WRITE_ACTIONS_MAX}`,
       );
-  }
-
-  /** Items must not leave a replica behind the back of its cursors. */
-  #checkControl(operation: string, input: Input): void {
-    const { subscriptions, keyNames } = this.outbox;
-    if (operation === 'UpdateTimeToLive') throw invalid('A replica has no TTL: enable it on the server');
-    if (operation !== 'DeleteTable') return;
-    if ([...subscriptions.values()].some(({ TableName }) => TableName === tableOf(input)))
-      throw invalid('A table with subscriptions or pending writes cannot be deleted');
-    keyNames.delete(tableOf(input));
   }
 }

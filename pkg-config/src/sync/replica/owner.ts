@@ -1,6 +1,6 @@
 // A replica in the thread that has its engine: runs the rounds and the methods of `db.sync`, and reports the status. Arguments and results
 // are wire values, because they may come from another tab.
-import { hostMicrotask } from '../../base/host-timers.js';
+import { deadlineTimer, hostMicrotask } from '../../base/host-timers.js';
 import type { Operations } from '../../client/operations.js';
 import type { EncodedResponse, Subscriber } from '../../engine/backend.js';
 import type { ReplicaOwner } from '../../engine/replica-hooks.js';
@@ -9,10 +9,12 @@ import { partitionId } from '../keys.js';
 import { type Envelope, SUBSCRIPTIONS_MAX, type SyncError, syncError, type WirePartition } from '../protocol.js';
 import type { Subscription } from './outbox.js';
 import { deletionsOf } from './rebase.js';
-import { Round } from './round.js';
+import { Rounds } from './round.js';
 import { Scheduler } from './scheduler.js';
 import { ReplicaStore } from './store.js';
 import type { Link } from './transport.js';
+
+const STORAGE_WAIT_MS = 2000;
 
 export interface OwnerOptions {
   readonly auto: boolean;
@@ -25,6 +27,7 @@ export type Methods = Owner['methods'];
 
 export class Owner implements ReplicaOwner {
   readonly #store: ReplicaStore;
+  readonly #rounds: Rounds;
   readonly #stopped = new AbortController();
   /** Each with the last status that it has received. */
   readonly #subscribers = new Map<Subscriber, string>();
@@ -42,6 +45,7 @@ export class Owner implements ReplicaOwner {
       else this.#watch();
       this.#reportSoon();
     });
+    this.#rounds = new Rounds(this.#store, options.envelope, (text) => options.link.send(text, this.#stopped.signal));
   }
 
   /** Ends the opening. */
@@ -63,9 +67,8 @@ export class Owner implements ReplicaOwner {
   }
 
   async #round(): Promise<void> {
-    const { link, envelope } = this.options;
     try {
-      await new Round(this.#store, envelope, (text) => link.send(text, this.#stopped.signal)).run();
+      await this.#rounds.run();
       this.#error = undefined;
     } catch (error) {
       const { name = 'Error', message = error } = Object(error);
@@ -81,7 +84,8 @@ export class Owner implements ReplicaOwner {
     session.check();
     const result = await this.methods[method as keyof Methods](argument as never);
     // A tab that has been superseded must not report its outdated outbox. In an outage, the status is needed most.
-    await session.whenStored('state')?.catch(() => {});
+    const stored = session.whenStored('state')?.catch(() => {});
+    if (stored) await new Promise<void>((resolve) => stored.then(deadlineTimer(resolve, STORAGE_WAIT_MS)).then(resolve));
     if (session.isSuperseded) session.check();
     return result;
   }

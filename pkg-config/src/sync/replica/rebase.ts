@@ -80,7 +80,7 @@ function prepare(store: ReplicaStore, changed: Changed, rows: Map<string, Row>):
 }
 
 /**
- * If the outbox has filled the storage, the rebase that would empty it may never fit. So this drops the accepted writes alone. Their items
+ * If the outbox has filled the storage or the memory, the rebase that would empty it may never fit. So this drops the accepted writes alone. Their items
  * stay as they are, and a reload replaces them. Returns false if there are none.
  */
 export async function dropAccepted(store: ReplicaStore): Promise<boolean> {

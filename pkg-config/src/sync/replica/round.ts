@@ -1,4 +1,4 @@
-// One round of a replica: push, pull, rebase. No response is used before it is checked, because a malformed one must not cost a write.
+// The rounds of a replica: push, pull, rebase. No response is used before it is checked, because a malformed one must not cost a write.
 import { itemId } from '../keys.js';
 import {
   type Envelope,
@@ -22,14 +22,20 @@ const STAGED_BYTES_MAX = 32 * 1024 * 1024;
 const BUSY_RESPONSES_MAX = 8;
 const PULL_RESPONSES_MAX = 1000;
 
-const malformed = (): Error => syncError('ServiceUnavailable', 'The sync response is malformed');
+const malformed = (): Error =>
+  syncError('ServiceUnavailable', "The sync response is malformed, or its keys do not match the replica's template");
+
+const lacksRoom = ({ cause, message }: Error): boolean => Object(cause).reason === 'full' || /^Not enough memory/.test(message);
 
 function check(isValid: boolean): void {
   if (!isValid) throw malformed();
 }
 
-export class Round {
-  #receivedBytes = 0;
+export class Rounds {
+  /** The size of the current pull's responses. */
+  #stagedBytes = 0;
+  /** The pages of a pull whose next request has failed. Otherwise a long one might never end on a poor link or a throttled table. */
+  #interrupted: [string, Staged][] | undefined;
 
   constructor(
     private readonly store: ReplicaStore,
@@ -44,7 +50,7 @@ export class Round {
       const pulled = await this.#pull();
       isDone = await store.exclusive(() =>
         rebase(store, pulled).catch(async (error) => {
-          if (error?.cause?.reason === 'full' && (await dropAccepted(store))) return false;
+          if (lacksRoom(error) && (await dropAccepted(store))) return false;
           throw error;
         }),
       );
@@ -54,17 +60,16 @@ export class Round {
   /** `read` may throw anything for a malformed response. */
   async #exchange<Result>(
     body: { push: Push } | { pull: Pull },
-    read: (response: { push: PushResult; pull: PullResult }) => Result,
+    read: (response: { push: PushResult; pull: PullResult }, text: string) => Result,
   ): Promise<Result> {
     const envelope = this.envelope();
     const text = await this.send(JSON.stringify({ ...envelope, ...body }));
-    this.#receivedBytes += byteLength(text);
     let error: SyncError | undefined;
     try {
       const response = JSON.parse(text);
       error = response.error;
       check(!error && response.id === envelope.id);
-      return read(response);
+      return read(response, text);
     } catch {
       throw typeof error?.name === 'string' ? syncError(error.name, String(error.message)) : malformed();
     }
@@ -100,26 +105,32 @@ export class Round {
   async #pull(): Promise<Map<string, Staged>> {
     const { outbox } = this.store;
     const inUse = outbox.partitionsOf(outbox.classify().open);
-    const pulled = [...outbox.subscriptions]
+    let pulled = [...outbox.subscriptions]
       .filter(([id, { isLeaving }]) => !isLeaving || inUse.has(id))
       .map(([id, subscription]): [string, Staged] => [
         id,
         { subscription, cursor: subscription.cursor, isReset: typeof subscription.cursor !== 'string', rows: new Map() },
       ]);
-    this.#receivedBytes = 0;
+    const interrupted = this.#interrupted;
+    const isSame = ([, { subscription }]: [string, Staged], at: number) => subscription === pulled[at]![1].subscription;
+    if (interrupted?.length === pulled.length && interrupted.every(isSame)) pulled = interrupted;
+    else this.#stagedBytes = 0;
     for (let responses = 0, busy = 0; responses < PULL_RESPONSES_MAX && busy < BUSY_RESPONSES_MAX; responses++) {
       const pull = pulled.map(([, { subscription, cursor }]) => ({
         TableName: subscription.TableName,
         Key: subscription.Key,
         cursor: cursor ?? undefined,
       }));
-      const state = await this.#exchange({ pull }, ({ pull: { pages, state } }) => {
+      this.#interrupted = pulled;
+      const state = await this.#exchange({ pull }, ({ pull: { pages, state } }, text) => {
+        this.#interrupted = undefined;
+        this.#stagedBytes += byteLength(text);
         check(pages.length === pulled.length && ['complete', 'more', 'busy'].includes(state));
         for (const [at, page] of pages.entries()) if (page !== null) stage(...pulled[at]!, page);
         check(state !== 'complete' || pulled.every(([, { cursor }]) => cursor !== undefined));
         return state;
       });
-      if (this.#receivedBytes > STAGED_BYTES_MAX)
+      if (this.#stagedBytes > STAGED_BYTES_MAX)
         throw syncError('LimitExceededException', 'The changes of one round exceed 32 MB: subscribe to less data');
       if (state === 'complete') return new Map(pulled);
       if (state === 'busy') busy += 1;
