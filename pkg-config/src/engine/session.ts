@@ -510,6 +510,12 @@ export class Session extends Backend implements EncodedResponse {
     return run(this);
   }
 
+  /** Queues new calls until `work` has ended, which must have a deadline. */
+  holdCalls(work: Promise<void>): void {
+    if (this.clock.isReal) this.queue ??= new SliceQueue();
+    this.queue?.yieldTo(work);
+  }
+
   /** Runs the calls that wait for a time slice, unless the request area is in use. */
   runQueue(): void {
     if (!this.busy) this.queue?.runAll();

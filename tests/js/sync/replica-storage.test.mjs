@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
 import { REPLICA } from '../../released/replica.mjs';
@@ -162,4 +163,28 @@ test('the status is available while a storage write hangs', async (t) => {
   assert.equal((await client.sync.status()).pending, 1);
   release();
   await put;
+});
+
+test('a round ends although writes are always waiting for blocks', async (t) => {
+  const [site, storage] = [await startSite(t, { hasStream: false }), new QuotaStorage()];
+  for (const id of range(400)) await site.put(`${id}`, { text: incompressibleString(10_000) });
+  const client = await openClient(t, site, { storage, cacheBytes: 0 });
+  await client.sync.now();
+  await client.db.compact();
+  const writes = [];
+  let isDone = false;
+  // A write starts in every turn, and a read takes three.
+  storage.get = async (key) => {
+    for (const _ of range(3)) await setImmediate();
+    return storage.entries.get(key);
+  };
+  void (async () => {
+    for (; !isDone && writes.length < 399; await setImmediate()) writes.push(client.add(`${(writes.length * 37) % 400}`));
+  })();
+  await client.sync.now();
+  isDone = true;
+  assert.ok(writes.length > 2 && writes.length < 399, String(writes.length));
+  await Promise.all(writes);
+  await client.sync.now();
+  assert.equal((await site.items()).filter(({ n }) => n === 1).length, writes.length);
 });

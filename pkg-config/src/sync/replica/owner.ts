@@ -1,6 +1,6 @@
 // A replica in the thread that has its engine: runs the rounds and the methods of `db.sync`, and reports the status. Arguments and results
 // are wire values, because they may come from another tab.
-import { deadlineTimer, hostMicrotask } from '../../base/host-timers.js';
+import { hostMicrotask } from '../../base/host-timers.js';
 import type { Operations } from '../../client/operations.js';
 import type { EncodedResponse, Subscriber } from '../../engine/backend.js';
 import type { ReplicaOwner } from '../../engine/replica-hooks.js';
@@ -11,10 +11,8 @@ import type { Subscription } from './outbox.js';
 import { deletionsOf } from './rebase.js';
 import { Rounds } from './round.js';
 import { Scheduler } from './scheduler.js';
-import { ReplicaStore } from './store.js';
+import { briefly, ReplicaStore } from './store.js';
 import type { Link } from './transport.js';
-
-const STORAGE_WAIT_MS = 2000;
 
 export interface OwnerOptions {
   readonly auto: boolean;
@@ -84,8 +82,8 @@ export class Owner implements ReplicaOwner {
     session.check();
     const result = await this.methods[method as keyof Methods](argument as never);
     // A tab that has been superseded must not report its outdated outbox. In an outage, the status is needed most.
-    const stored = session.whenStored('state')?.catch(() => {});
-    if (stored) await new Promise<void>((resolve) => stored.then(deadlineTimer(resolve, STORAGE_WAIT_MS)).then(resolve));
+    const stored = session.whenStored('state');
+    if (stored) await briefly(stored);
     if (session.isSuperseded) session.check();
     return result;
   }
@@ -110,9 +108,7 @@ export class Owner implements ReplicaOwner {
     },
     dismiss: (id: string) => {
       const { writes, rejections } = this.#store.outbox;
-      return this.#store.exclusive(() =>
-        this.#store.commit(() => ({ apply: () => rejections.delete(id) && writes.delete(id) })),
-      );
+      return this.#store.exclusive(() => this.#store.commit(() => rejections.delete(id) && writes.delete(id)));
     },
   };
 
@@ -145,7 +141,7 @@ export class Owner implements ReplicaOwner {
       keyNames.set(subscription.TableName, subscription.names);
       subscriptions.set(id, { ...subscription, cursor: known?.cursor });
     };
-    await store.commit(() => ({ apply }));
+    await store.commit(apply);
   }
 
   async #unsubscribe(partition: WirePartition): Promise<void> {
@@ -155,7 +151,7 @@ export class Owner implements ReplicaOwner {
     const known = outbox.subscriptions.get(id);
     if (!known) return store.session.flush();
     const deletions = await deletionsOf(store, known);
-    await store.commit(() =>
+    await store.commitRows(() =>
       outbox.partitionsOf(outbox.pending).has(id)
         ? { apply: () => outbox.subscriptions.set(id, { ...known, isLeaving: true }) }
         : { rows: deletions.values(), apply: () => outbox.subscriptions.delete(id) },

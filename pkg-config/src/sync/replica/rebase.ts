@@ -36,7 +36,7 @@ export async function rebase(store: ReplicaStore, pulled: Map<string, Staged>): 
       changed.set(id, staged);
     if (isEmptied(changed, id)) for (const [key, row] of await deletionsOf(store, subscription)) rows.set(key, row);
   }
-  if (changed.size + outbox.outcomes.size > 0) await store.commit(() => prepare(store, changed, rows));
+  if (changed.size + outbox.outcomes.size > 0) await store.commitRows(() => prepare(store, changed, rows));
   return true;
 }
 
@@ -93,6 +93,6 @@ export async function dropAccepted(store: ReplicaStore): Promise<boolean> {
     const inUse = new Set(outbox.pending.flatMap(([, { actions }]) => outbox.targets(actions).map(({ id }) => id)));
     for (const id of images.keys()) if (!inUse.has(id)) images.delete(id);
   };
-  if (accepted.size > 0) await store.commit(() => ({ apply }));
+  if (accepted.size > 0) await store.commit(apply);
   return accepted.size > 0;
 }

@@ -94,7 +94,7 @@ export class Rounds {
       const writes = sent.map(([, { seq, version, actions }]) => ({ seq, version, actions }));
       const outcomes = await this.#exchange({ push: { writer, writes } }, ({ push }) => outcomesOf(sent, push));
       const apply = () => outcomes.map((outcome, at) => outbox.outcomes.set(sent[at]![0], outcome));
-      await store.exclusive(() => store.commit(() => ({ apply })));
+      await store.exclusive(() => store.commit(apply));
       due = due.slice(outcomes.length);
       const open = outcomes.some(Boolean) && outbox.classify().open;
       if (open) due = due.filter(([id]) => open.has(id));

@@ -1,5 +1,6 @@
 // A replica's access to its engine: commits that change items and the outbox together, and the reads that prepare them.
 
+import { deadlineTimer } from '../../base/host-timers.js';
 import type { Operations } from '../../client/operations.js';
 import { fromBase64, toBase64 } from '../../codec/base64-json.js';
 import type { Engine } from '../../engine/engine.js';
@@ -30,11 +31,17 @@ export interface Commit {
 
 const decode = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes);
 
+const STORAGE_WAIT_MS = 2000;
+
+/** Resolves when work of the storage has ended in any way, or seems to hang. */
+export const briefly = (work: Promise<void>) =>
+  new Promise<void>((resolve) => work.finally(deadlineTimer(resolve, STORAGE_WAIT_MS)).then(resolve, () => resolve()));
+
 export class ReplicaStore implements OutboxHooks {
   readonly outbox: Outbox;
   readonly capture: Capture;
   #admitted: (() => void) | undefined;
-  #committing: Commit | undefined;
+  #apply: Commit['apply'] | undefined;
   #tail: Promise<unknown> = Promise.resolve();
 
   /** `onChange` is called within the engine. */
@@ -64,7 +71,7 @@ export class ReplicaStore implements OutboxHooks {
   }
 
   confirm(isCommit: boolean): string {
-    if (isCommit) this.#committing!.apply();
+    if (isCommit) this.#apply!();
     else this.#admitted!();
     this.#admitted = undefined;
     this.onChange(!isCommit);
@@ -79,18 +86,29 @@ export class ReplicaStore implements OutboxHooks {
   }
 
   /** Commits and stores what `prepare` returns. No write is executed between the two. Call it within {@link exclusive}. */
-  async commit(prepare: () => Commit): Promise<void> {
+  async commitRows(prepare: () => Commit): Promise<void> {
     const { session } = this;
     // The engine executes writes in order, so one that is queued would come first.
-    for (let queued = session.whenExecuted(); queued; queued = session.whenExecuted()) await queued;
-    try {
-      this.#committing = prepare();
-      const rows = new TextEncoder().encode(this.#batchOf(this.#committing.rows ?? []));
-      await session.executeOnce(SYNC_COMMIT, rows, { read: () => undefined })?.promise();
-    } finally {
-      this.#committing = undefined;
+    for (let waits = 0, queued = session.whenExecuted(); queued; queued = session.whenExecuted()) {
+      // Overlapping cache misses may never leave the queue empty.
+      if (waits++ > 0) session.holdCalls(briefly(queued));
+      await queued;
     }
-    await session.flush();
+    const { apply, rows } = prepare();
+    await this.commit(apply, rows);
+  }
+
+  /** The same for a change that does not depend on the writes before it. */
+  async commit(apply: Commit['apply'], rows: Commit['rows'] = []): Promise<void> {
+    this.#apply = apply;
+    try {
+      await this.session
+        .executeOnce(SYNC_COMMIT, new TextEncoder().encode(this.#batchOf(rows)), { read: () => undefined })
+        ?.promise();
+    } finally {
+      this.#apply = undefined;
+    }
+    await this.session.flush();
   }
 
   #batchOf(rows: Iterable<Row>): string {
