@@ -94,7 +94,7 @@ export const CANARIES = {
     0,
     'replica/rebase',
     'if (changed.size + outbox.outcomes.size > 0)',
-    'if (CANARY) await store.commit(() => ({ rows: rows.values(), apply() {} })); $&',
+    'if (CANARY) await store.commit(() => {}, rows.values()); $&',
     'observers',
   ),
   'a rebase needs every loaded partition': canary(
