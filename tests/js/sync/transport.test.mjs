@@ -132,7 +132,10 @@ describe('transport and scheduler', () => {
     globalThis.fetch = async (url, { headers }) => Response.json({ url, ...Object.fromEntries(headers) });
     globalThis.location = { href: 'blob:http://127.0.0.1:1/uuid' };
     let count = 0;
-    const target = link({ url: 'sync#top', headers: async () => ({ token: String(++count), 'Content-Type': 'text/plain' }) });
+    const target = link({
+      url: 'sync#top',
+      headers: async () => ({ token: String(++count), absent: undefined, 'Content-Type': 'text/plain' }),
+    });
     globalThis.location = { href: 'http://127.0.0.1:1/other/page' };
     for (const token of ['1', '2']) {
       const expected = { url: 'http://127.0.0.1:1/sync', token, 'content-type': 'application/json' };
@@ -276,6 +279,14 @@ describe('transport and scheduler', () => {
     const run = start({ round: () => Promise.reject({ name: 'PartitionBusyException' }) });
     await advance(MINUTE);
     assert.ok(await roundsAfter(run, () => run.scheduler.wake(), SECOND));
+  });
+
+  test('a pull that does not fit is rarely repeated, but writes are still pushed', async () => {
+    for (const error of [{ name: 'LimitExceededException' }, { name: 'ServiceUnavailable', cause: { reason: 'full' } }]) {
+      const run = start({ round: () => Promise.reject(error) });
+      assert.ok((await roundsAfter(run, () => {}, HOUR)) < 15);
+      assert.equal(await roundsAfter(run, () => run.scheduler.wake(), 15 * SECOND), 1);
+    }
   });
 
   test('the online event ends the backoff, also during a round that then fails', async () => {

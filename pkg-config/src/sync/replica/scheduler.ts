@@ -6,6 +6,8 @@ import { backoffMs, type Link } from './transport.js';
 /** Collects a burst of writes or hints into one round. */
 const WAKE_MS = 10;
 const BACKOFF_MS_MAX = 15_000;
+/** For a pull that does not fit: each retry downloads all of it again. */
+const OVERSIZED_BACKOFF_MS_MAX = 3_600_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const EVENTS = ['online', 'pagehide', 'pageshow'];
 
@@ -25,6 +27,7 @@ export class Scheduler {
   /** The requested round that has not started. */
   #next: Promise<void> | undefined;
   #failures = 0;
+  #isOversized = false;
   /** Whether there was a wake-up, or a reconnection, since the last round started. */
   #isWoken = false;
   #isReconnected = false;
@@ -60,7 +63,7 @@ export class Scheduler {
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
-    if (this.#failures === 0) this.#schedule();
+    if (this.#failures === 0 || this.#isOversized) this.#schedule();
   }
 
   /** Takes effect when the next round starts, so a burst of subscriptions opens one socket. */
@@ -89,8 +92,10 @@ export class Scheduler {
       if (this.#failures > 0 && this.#isSocketOpen === false) this.#startWatch();
       this.#failures = 0;
     } catch (error) {
+      const { name, cause } = Object(error);
+      this.#isOversized = name === 'LimitExceededException' || cause?.reason === 'full';
       // A busy partition is not an outage: pushes must continue.
-      this.#failures = (error as Error | undefined)?.name === 'PartitionBusyException' ? 1 : this.#failures + 1;
+      this.#failures = name === 'PartitionBusyException' ? 1 : this.#failures + 1;
       throw error;
     }
   }
@@ -100,8 +105,9 @@ export class Scheduler {
     clearHostTimeout(this.#timer);
     const start = (): void => void this.now();
     const pollMs = Math.min(this.#options.pollMs * (this.#isSocketOpen ? 10 : 1), TIMER_MS_MAX);
+    const maxMs = this.#isOversized && !this.#isWoken ? OVERSIZED_BACKOFF_MS_MAX : BACKOFF_MS_MAX;
     if (this.#isReconnected || (this.#isWoken && this.#failures === 0)) this.#timer = hostTimeout(start, WAKE_MS);
-    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? backoffMs(this.#failures, BACKOFF_MS_MAX) : pollMs);
+    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? backoffMs(this.#failures, maxMs) : pollMs);
   }
 
   #reconnected(): void {

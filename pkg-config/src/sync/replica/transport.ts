@@ -2,7 +2,7 @@
 import { expect } from '../../base/checks.js';
 import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../base/host-timers.js';
 import { type Envelope, HINT, MESSAGE_BYTES_MAX, syncError, type WirePartition } from '../protocol.js';
-import { fromWire } from '../values.js';
+import { plainKey } from '../values.js';
 
 /** Replaces the built-in HTTP transport. */
 export interface SyncTransport {
@@ -21,7 +21,7 @@ export interface LinkOptions {
   readonly transport?: SyncTransport | undefined;
 }
 
-type HeaderList = Record<string, string> | Iterable<readonly [string, string]> | undefined;
+type HeaderList = Record<string, string | null | undefined> | Iterable<readonly [string, string]> | undefined;
 
 /** These declarations must compile without DOM types. */
 type Signal = typeof globalThis extends { AbortSignal: { prototype: infer Instance } } ? Instance : never;
@@ -95,7 +95,9 @@ function errorName(body: string): unknown {
 const post =
   (url: string, getHeaders: LinkOptions['headers']): Exchange =>
   async (text, signal, onProgress) => {
-    const headers = new Headers((await getHeaders?.()) as HeadersInit);
+    const given = (await getHeaders?.()) || {};
+    const entries = Symbol.iterator in Object(given) ? [...(given as Headers)] : Object.entries(given);
+    const headers = new Headers(entries.filter(([, value]) => value !== undefined && value !== null));
     headers.set('content-type', 'application/json');
     const response = await fetch(url, { method: 'POST', headers, body: text, signal });
     const reader = response.body?.getReader();
@@ -191,7 +193,7 @@ export function linkOf({ url, headers, transport }: LinkOptions, envelope: () =>
       transport.watch,
       'a function',
     );
-    const plain = ({ TableName, Key }: WirePartition) => ({ TableName, Key: fromWire(Key) });
+    const plain = ({ TableName, Key }: WirePartition) => ({ TableName, Key: plainKey(Key) });
     return {
       send: withTimeout(async (text) => transport.send(text)),
       watch: transport.watch && ((partitions, wake) => transport.watch!(partitions.map(plain), wake)),
