@@ -31,6 +31,16 @@ export const onPageRestored = (restored: () => void): (() => void) =>
     if (isCached) restored();
   });
 
+/** Calls `changed` when the browser freezes or resumes this page. Returns a function that removes the listeners. */
+export function onPageFrozen(changed: (isFrozen: boolean) => void): () => void {
+  const types = ['freeze', 'resume'];
+  const listener = ({ type }: Event): void => changed(type === 'freeze');
+  for (const type of types) globalThis.document?.addEventListener?.(type, listener);
+  return () => {
+    for (const type of types) globalThis.document?.removeEventListener?.(type, listener);
+  };
+}
+
 /**
  * Calls `leaving` when this page may be unloaded soon. WebKit drops a transaction that starts at `pagehide`, and commits one that starts now.
  * Returns a function that removes the listeners.

@@ -19,7 +19,14 @@ export const PROTOCOL = 3;
 export type SharedOptions = Readonly<Record<string, unknown>>;
 
 /** Asks who the owner is. A tab that is opening the database adds its option `version`. */
-export type Hello = { readonly kind: 'who'; readonly from: number; readonly protocol: number; readonly version?: number };
+export type Hello = {
+  readonly kind: 'who';
+  readonly from: number;
+  readonly protocol: number;
+  readonly version?: number;
+  /** With `version`: the user, if the sender opens a replica. */
+  readonly replica?: unknown;
+};
 
 export type ClientMessage = Readonly<
   (

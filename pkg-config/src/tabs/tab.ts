@@ -5,7 +5,7 @@
 
 import { isRecord } from '../base/checks.js';
 import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../base/host-timers.js';
-import { isPage, isWebKit, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
+import { isPage, isWebKit, onPageFrozen, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
 import { INCOMPLETE, newerVersionError, schemaState } from '../engine/schema-version.js';
 import type { Settings } from '../options/options.js';
@@ -143,11 +143,18 @@ export class Tab {
   /** Changes when this tab leaves or rejoins. The browser may have dropped a lock that was requested before. */
   #visit = 0;
   #ignoreLeaving: () => void = () => {};
+  /** Chromium delivers messages to a frozen page, but none of its storage's events. A response would keep the followers waiting. */
+  #isPageFrozen = false;
+  readonly #ignoreFreezing = onPageFrozen((isFrozen) => (this.#isPageFrozen = isFrozen));
   readonly #ignoreRestoring = onPageRestored(() => this.#rejoin());
   /** Whether a leader has responded since the last election began. */
   #hasHeardLeader = false;
   #heartbeat: ReturnType<typeof hostTimeout> | undefined;
   #missedHeartbeats = 0;
+  /** Since the leader's last message. */
+  #silentHeartbeats = 0;
+  /** It grows with each term, or tabs whose rebase blocks for long would displace each other forever. */
+  #silentHeartbeatsMax = MISSED_HEARTBEATS_MAX;
   /** Set while this worker's page is frozen, or about to be. */
   #frozenHeartbeats: number | undefined;
   /** When this worker last ran a heartbeat or served a follower. */
@@ -290,7 +297,10 @@ export class Tab {
   /** Older tabs close when they receive it. */
   #sayHello(): void {
     const version = this.#identity === undefined ? this.#version : undefined;
-    this.#broadcast.send({ ...this.backend.hello, ...(version !== undefined && { version }) });
+    this.#broadcast.send({
+      ...this.backend.hello,
+      ...(version !== undefined && { version, replica: this.#options['replica'] }),
+    });
   }
 
   /** Whether this tab may use the database that it has found. If not, it is disconnected. */
@@ -317,16 +327,17 @@ export class Tab {
   #receive(message: unknown): void {
     if (isOwnerMessage(message) && message.kind === 'welcome' && message.protocol === PROTOCOL && this.#isFollower) {
       const found = identityOf(message.options);
-      if ((this.#identity === undefined && !this.#mayJoin(found)) || !this.#admit(found)) return;
+      if ((this.#identity === undefined && !this.#mayJoin(found, message.options)) || !this.#admit(found)) return;
       this.wrappedKey = message.options?.['wrappedKey'] as Uint8Array | undefined;
     }
     this.backend.receive(message);
   }
 
   /** Whether a leader's welcome counts for a tab that is opening the database. */
-  #mayJoin({ version, instance }: Identity): boolean {
+  #mayJoin({ version, instance }: Identity, options: SharedOptions | undefined): boolean {
     // An older leader is about to close, or has been fenced. One that cannot tell its version loses the lock.
-    if (version < (this.#version ?? 0) || version === INCOMPLETE) return false;
+    const isOutdated = version < (this.#version ?? 0) || version === INCOMPLETE;
+    if (isOutdated && options?.['replica'] === this.#options['replica']) return false;
     if (instance === undefined || instance === this.#verifiedInstance) return true;
     // The leader responds from memory, and may not know yet that the site's data was cleared.
     this.#missedHeartbeats = 0;
@@ -506,6 +517,7 @@ export class Tab {
 
   #lead(term: Term, local: LockedDatabase): void {
     term.local = local;
+    this.#silentHeartbeatsMax += MISSED_HEARTBEATS_MAX;
     local.ownership.onLost = () => {
       this.#wasFenced = this.#site.exclusive === undefined;
       void this.#resign(term);
@@ -638,9 +650,11 @@ export class Tab {
       else this.#term?.local?.ownership.confirm().catch(() => {});
     } else if (isClientMessage(message) && message.kind === 'who') {
       // A tab that is still opening the database finishes first. The sender repeats its hello.
-      const { version = 0 } = message;
-      if (this.#served !== undefined && version > this.#identity!.version) this.#outdate(version);
-      else if (this.#isLeader) this.#accept(message);
+      const { version = 0, replica } = message;
+      // An opening that will be rejected, such as another user's, upgrades nothing.
+      if (this.#served !== undefined && version > this.#identity!.version && replica === this.#options['replica'])
+        this.#outdate(version);
+      else if (this.#isLeader && !this.#isPageFrozen) this.#accept(message);
     }
   }
 
@@ -679,6 +693,7 @@ export class Tab {
       whenReady: (request) => {
         hasSent = true;
         this.#noteActivity();
+        if (this.#isPageFrozen) this.#dropFollowers();
         return this.backend.whenRetried(request);
       },
       onEnd,
@@ -715,7 +730,7 @@ export class Tab {
   }
 
   #onLeaderMessage(message: OwnerMessage): void {
-    this.#missedHeartbeats = 0;
+    this.#missedHeartbeats = this.#silentHeartbeats = 0;
     this.#hasHeardLeader = true;
     if (message.kind !== 'status') this.backend.isSubscribing = false;
     if (message.kind === 'leave' && this.#site.exclusive && this.#isFollower) this.#sayHello();
@@ -743,7 +758,10 @@ export class Tab {
       if (!isPage()) this.#rejoinIfDropped().catch(() => {});
       if (this.#isFollower || !isPage()) this.#scheduleHeartbeat();
       if (!this.#isFollower) return;
-      const isNeeded = this.#opening !== undefined || this.backend.isWaiting || this.backend.isSubscribing;
+      // Even an idle replica needs a leader that runs rounds. In OPFS, a frozen one resigns by itself.
+      const needsRounds =
+        this.#options['replica'] && !this.#site.exclusive && ++this.#silentHeartbeats > this.#silentHeartbeatsMax;
+      const isNeeded = needsRounds || this.#opening !== undefined || this.backend.isWaiting || this.backend.isSubscribing;
       this.#missedHeartbeats = isNeeded ? this.#missedHeartbeats + 1 : 0;
       if (isNeeded || !this.backend.hasOwner) this.#sayHello();
       if (this.#missedHeartbeats <= MISSED_HEARTBEATS_MAX) return;
@@ -809,6 +827,7 @@ export class Tab {
       this.#dropFollowers();
       this.#ignoreLeaving();
       this.#ignoreRestoring();
+      this.#ignoreFreezing();
       void this.backend.close();
       this.#broadcast.close();
       for (const channel of this.#channels) channel.close();
