@@ -273,7 +273,7 @@ export class DatabaseClosedError extends Error {
   readonly code = 'DatabaseClosedError';
 
   constructor() {
-    super('The database is closed: reopen it with Snowglobe.open()');
+    super('The database is closed: open it again');
   }
 }
 

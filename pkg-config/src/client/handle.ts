@@ -112,8 +112,9 @@ export class Handle<Database extends HandleTarget> {
   }
 
   on(event: string, handler: () => void): () => void {
+    // Only a connection can lead to a replica.
+    checkHandler(event === 'sync' && event in this ? 'storage' : event, handler);
     if (this.db !== undefined) return this.db.on(event, handler);
-    checkHandler(event, handler);
     let stop: (() => void) | undefined;
     const register = ({ db, events: { latest } }: Opened<Database>): void => {
       stop = db.on(event, handler);

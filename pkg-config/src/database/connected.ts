@@ -3,6 +3,7 @@ import { isWebKit } from '../base/page-lifecycle.js';
 import { Handle, type HandleTarget, handleMethods } from '../client/handle.js';
 import type { Opened } from '../client/lazy-channel.js';
 import { defineOperations, type Operations } from '../client/operations.js';
+import { SYNC_STATUS } from '../engine/replica-hooks.js';
 import { type ConnectOptions, connect as openConnection } from '../remote/connection.js';
 import { randomId } from '../remote/protocol.js';
 import { RestartableWorker } from '../remote/restartable-worker.js';
@@ -20,7 +21,17 @@ export interface SnowglobeConnection
   ready(): Promise<this>;
 }
 
-class ConnectionHandle extends Handle<HandleTarget> {
+const syncMethods = ['subscribe', 'unsubscribe', 'now', 'status', 'pending', 'rejected', 'dismiss'];
+
+interface Target extends HandleTarget {
+  sync(method: string, argument: unknown): Promise<unknown>;
+}
+
+class ConnectionHandle extends Handle<Target> {
+  readonly sync = Object.fromEntries(
+    syncMethods.map((name) => [name, (argument: unknown) => this.channel.invoke((db) => db.sync(name, argument))]),
+  );
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -35,9 +46,15 @@ class ConnectionHandle extends Handle<HandleTarget> {
  * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`. In WebKit,
  * it is called again when the page returns from the back/forward cache.
  */
+export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection;
+/** For a worker that serves a replica, `connect<Replica>()` also declares `db.sync` and the event `sync`. */
+export function connect<Served extends { sync: unknown; on: unknown }>(
+  port: Port | (() => Port | Promise<Port>),
+  options?: ConnectOptions,
+): SnowglobeConnection & Pick<Served, 'sync' | 'on'>;
 export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection {
   let shared = {};
-  const open = async (signal: AbortSignal): Promise<Opened<HandleTarget>> => {
+  const open = async (signal: AbortSignal): Promise<Opened<Target>> => {
     const first = typeof port === 'function' ? await port() : port;
     const restartable =
       typeof port === 'function' && isWebKit() && globalThis.Worker && first instanceof Worker
@@ -68,10 +85,35 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
       name,
       (...args: unknown[]) => backend.control(`database.${name}`, name === 'changeKey' ? args : [], () => {}),
     ]);
-    const db: HandleTarget = {
+    const sync = async (method: string, argument: unknown) =>
+      backend.control('database.sync', [method, argument, true], () => {});
+    // The worker converts the updates, so that pages without a replica do not download the conversions.
+    const onSync = (handler: ((status: unknown) => void) | undefined) => {
+      let last: string | undefined;
+      const close = backend.subscribe(SYNC_STATUS, new Uint8Array(), {
+        read:
+          ({ window, length }) =>
+          () => {
+            const json = new TextDecoder().decode(window.current().subarray(0, length));
+            if (json !== (last ?? json))
+              sync('update', json).then(
+                (status) => handler?.(status),
+                () => {},
+              );
+            last = json;
+          },
+        fail() {},
+      });
+      return () => {
+        handler = undefined;
+        close();
+      };
+    };
+    const db: Target = {
+      sync,
       ...Object.fromEntries(methods),
-      on: (event: 'storage' | 'versionchange', handler: () => void) =>
-        event === 'versionchange' ? versionChange.on(handler) : events.on(event, handler),
+      on: (event: 'storage' | 'versionchange' | 'sync', handler: () => void) =>
+        event === 'versionchange' ? versionChange.on(handler) : event === 'sync' ? onSync(handler) : events.on(event, handler),
       close: () => disconnect().finally(() => worker?.terminate?.()),
     };
     return { db, backend, events };

@@ -41,7 +41,8 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
   return Location.use(settings, hasSchema(settings), async (location) => {
     const tables = await readTemplate(settings);
     if (isCore) rejectMissingFeatures(tables);
-    if (version !== undefined && !isRestore && !settings.readOnly) await location?.closeOutdated(version);
+    if (version !== undefined && !isRestore && !settings.readOnly)
+      await location?.closeOutdated(version, settings.replica?.user);
     const progress = settings.onProgress && tables.length > 0 ? new OpeningProgress(settings.onProgress) : undefined;
     for (let mayRetry = !isRestore; ; mayRetry = false) {
       const handle = await open(progress === undefined ? settings : { ...settings, onProgress: progress.onLoad });

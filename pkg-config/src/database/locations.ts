@@ -122,9 +122,10 @@ export class Location {
   }
 
   /** Closes the databases that are older than `newVersion`, or all with null. It does not wait for those of other workers. */
-  async closeOutdated(newVersion: number | null): Promise<void> {
-    await Promise.all(this.#open.map((handle) => outdate(handle, newVersion)));
-    if (this.channelName === undefined) return;
+  async closeOutdated(newVersion: number | null, user?: string): Promise<void> {
+    // Only its user can upgrade a replica. The channel's message names none, so replicas rely on the protocol of tabs.
+    await Promise.all(this.#open.map((handle) => (newVersion === null || handle.user === user) && outdate(handle, newVersion)));
+    if (this.channelName === undefined || user) return;
     const channel = new BroadcastChannel(this.channelName);
     channel.postMessage(newVersion);
     channel.close();
@@ -134,7 +135,7 @@ export class Location {
     channel.onmessage = ({ data }) => {
       const handle = reference.deref();
       if (handle === undefined) return;
-      if (typeof data === 'number') void outdate(handle, data);
+      if (typeof data === 'number' && !handle.user) void outdate(handle, data);
       if (data !== null) return;
       if (handle.opened.outdate !== undefined) return void outdate(handle, null);
       // The sender repeats its message. It may end as soon as its page is notified, so this worker removes the file first.

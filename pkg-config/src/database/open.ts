@@ -67,6 +67,8 @@ export interface DatabaseHandle {
   readonly db: { version(): Promise<number>; close(): Promise<void> };
   readonly opened: OpenDatabase;
   readonly versionChange: VersionChangeSignal;
+  /** Set for a replica. */
+  readonly user?: string | undefined;
   /** Lets other tabs use the database. */
   serve(): void;
   onClosed?: () => void;

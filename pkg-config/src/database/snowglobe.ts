@@ -161,7 +161,7 @@ export class Snowglobe {
     });
     opened.onRewind?.(() => this.streams.rewind());
     const { versionChange = new VersionChangeSignal() } = opened;
-    this.handle = { db: this, opened, versionChange, serve: () => opened.serve?.(this.served()) };
+    this.handle = { db: this, opened, versionChange, user: settings.replica?.user, serve: () => opened.serve?.(this.served()) };
     // A call of `close()` reports the error.
     versionChange.onFire = () => void this.close().catch(() => {});
     if (versionChange.event !== undefined) versionChange.onFire();
@@ -197,7 +197,7 @@ export class Snowglobe {
       position: (command: PositionCommand) => this.positions.runForClient(command),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
-      sync: (...args: [string, unknown]) => backend.control('database.sync', args, ({ replica }) => replica?.control(...args)),
+      sync: this.settings.replica?.serve(this) ?? (() => Promise.reject(new TypeError('The database is not a replica'))),
     };
     const controls = { cluster, metrics, faults: isCore ? (this.faults as never) : new FaultControls(backend), database };
     return { backend, controls, events: this.opened.events, views: cluster['views'] };

@@ -243,8 +243,11 @@ export interface Settings {
 /** The part of `openReplica()` in opening its database. */
 export interface ReplicaSettings {
   readonly user: string;
+  readonly optionNames: readonly string[];
   /** Adds `db.sync`, and returns the function that configures each session. */
   extend(db: object): (session: never) => void;
+  /** The control method `sync`, for other tabs and connections. */
+  serve(db: object): (...args: never[]) => unknown;
   /** Called after the upgrade, before other tabs are served. */
   onOpen(): void;
 }
@@ -290,7 +293,8 @@ const HISTORY_DAYS_MAX = 35;
  */
 export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {}, mayBeReadOnly = false): Settings {
   expect(isRecord(options), 'options', options, 'an object');
-  rejectUnknown('option', options, OPTION_NAMES);
+  const replica: ReplicaSettings | undefined = Reflect.get(options, Symbol.for('snowglobe.replica'));
+  rejectUnknown('option', options, [...OPTION_NAMES, ...(replica?.optionNames ?? [])]);
   const { name = 'snowglobe', durability = 'strict', region = 'local-1', clock = 'real', cluster = {} } = options;
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   expect(durability === 'strict' || durability === 'relaxed', 'durability', durability, "'strict' or 'relaxed'");
@@ -350,7 +354,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
     onProgress,
     cluster,
     persistentStorage,
-    replica: Reflect.get(options, Symbol.for('snowglobe.replica')),
+    replica,
     ...schemaOf(options),
   };
 }

@@ -208,6 +208,10 @@ export async function shaken(from: Snowglobe): Promise<readonly ShakeEvent[]> {
 }
 
 export async function handles(start: () => WorkerPort): Promise<Snowglobe> {
+  (() => (Math.random() ? { authorization: 'token' } : {})) satisfies import('snowglobe/sync').ReplicaOptions['headers'];
+  const replica = connect<import('snowglobe/sync').Replica>(start);
+  replica.on('sync', ({ pending }) => pending.toFixed());
+  (await (await replica.ready()).sync.status()).rejected.toFixed();
   await using remote = await connect(start, { timeoutMs: 1_000 }).ready();
   const notes = remote.documentClient<{ Note: { Item: { id: string }; Key: 'id' } }>();
   await notes.get({ TableName: 'Note', Key: { id: 'a' } });

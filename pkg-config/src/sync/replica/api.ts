@@ -1,6 +1,7 @@
 // `db.sync` and the event `sync`. They convert plain values, and call the replica's owner, which may be another tab.
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { NumberValue } from '../../codec/number-value.js';
 import type { Backend } from '../../engine/backend.js';
 import { SYNC_STATUS } from '../../engine/replica-hooks.js';
 import type { Attributes } from '../../types/document.js';
@@ -70,12 +71,24 @@ function wirePartition(partition: Partition): WirePartition {
   return { TableName, Key: toWire(Key) };
 }
 
+const callOwner = (backend: Backend, method: string, argument: unknown) =>
+  backend.control('database.sync', [method, argument], (session) => session.replica!.control(method, argument));
+
+/** Another tab sends wire values. A connection has no conversions: it sends plain values, and has its status updates decoded here. */
+export const serveSync =
+  (backend: Backend, sync: Sync) => (method: keyof Sync | 'update', argument: never, isPlain?: boolean) => {
+    if (!isPlain) return callOwner(backend, method, argument);
+    if (method === 'update') return plainStatus(JSON.parse(argument));
+    // Cloning has turned a NumberValue into a plain object.
+    const { Key } = Object(argument);
+    for (const name in Key) if (typeof Key[name]?.value === 'string') Key[name] = new NumberValue(Key[name].value);
+    return sync[method](argument);
+  };
+
 /** `tables` are those of the template. */
 export function syncOf(backend: Backend, tables: readonly string[]): Sync {
   const call = async <Name extends keyof Methods>(method: Name, argument?: Parameters<Methods[Name]>[0]) =>
-    (await backend.control('database.sync', [method, argument], (session) =>
-      session.replica!.control(method, argument),
-    )) as Awaited<ReturnType<Methods[Name]>>;
+    (await callOwner(backend, method, argument)) as Awaited<ReturnType<Methods[Name]>>;
   // The caller may change the result, and the outbox must not see that.
   const writes = async (isRejected: boolean) =>
     structuredClone(await call('writes', isRejected)).map(({ id, actions, error }) => ({

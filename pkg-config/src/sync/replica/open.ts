@@ -4,7 +4,7 @@ import { expect, isRecord } from '../../base/checks.js';
 import type { Session } from '../../engine/session.js';
 import type { ReplicaSettings } from '../../options/options.js';
 import { PROTOCOL } from '../protocol.js';
-import { onStatus, type Sync, type SyncStatus, syncOf } from './api.js';
+import { onStatus, type Sync, type SyncStatus, serveSync, syncOf } from './api.js';
 import { randomId } from './capture.js';
 import { Owner } from './owner.js';
 import { type LinkOptions, linkOf } from './transport.js';
@@ -60,12 +60,8 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const { version = 0, persistentStorage = true, readOnly, cluster } = others as OpenOptions;
   const isTable = (table: unknown) => isRecord(table) && typeof table.TableName === 'string' && Array.isArray(table.KeySchema);
   expect(typeof user === 'string' && user !== '', 'user', user, 'a non-empty string');
-  expect(
-    Array.isArray(template) && template.length > 0 && template.every(isTable),
-    'template',
-    template,
-    'an array of CreateTable requests',
-  );
+  if (!Array.isArray(template) || template.length === 0 || !template.every(isTable))
+    throw new TypeError('template must be a non-empty array of CreateTable requests, each with TableName and KeySchema');
   expect(typeof auto === 'boolean', 'auto', auto, 'true or false');
   expect(typeof pollMs === 'number' && pollMs > 0, 'pollMs', pollMs, 'a positive number of milliseconds');
   expect(!readOnly, 'readOnly', readOnly, 'false for a replica');
@@ -78,6 +74,7 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   let isOpen = false;
   const replica: ReplicaSettings = {
     user,
+    optionNames: ['user', 'url', 'headers', 'transport', 'auto', 'pollMs'],
     extend(db: Snowglobe) {
       const backend = db['backend'];
       const on = db.on.bind(db) as (event: string, handler: unknown) => () => void;
@@ -93,6 +90,7 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
         if (isOpen) owner.start();
       };
     },
+    serve: (db: Replica) => serveSync(db['backend'], db.sync),
     onOpen() {
       isOpen = true;
       owner?.start();
