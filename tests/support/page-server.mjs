@@ -13,12 +13,13 @@ const TYPES = {
   '.html': 'text/html',
 };
 
-/** Serves `project`, and `pages`: by path, HTML or an object of HTML (`body`) and headers. */
+/** Serves `project`, and `pages`: by path, HTML, an object of HTML (`body`) and headers, or a request handler. */
 export async function servePages(project, pages) {
   const server = createServer(async (request, response) => {
     const path = new URL(request.url, 'http://page').pathname;
     try {
       const page = pages[path];
+      if (typeof page === 'function') return await page(request, response);
       const { body, headers } = typeof page === 'string' ? { body: page } : (page ?? {});
       const type = page ? 'text/html' : (TYPES[extname(path)] ?? 'application/octet-stream');
       const bytes = body ?? (await readFile(join(project, normalize(path))));
@@ -33,6 +34,7 @@ export async function servePages(project, pages) {
   await once(server, 'listening');
   return {
     address: `http://127.0.0.1:${server.address().port}`,
+    server,
     stop() {
       server.closeAllConnections();
       server.close();

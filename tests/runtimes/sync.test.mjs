@@ -1,0 +1,219 @@
+// Replicas in every browser. Each write increments a counter, so a lost or repeated one shows.
+
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inEachBrowser } from '../support/browsers.mjs';
+import { serveSync } from './sync-site.mjs';
+
+// These run in a page.
+
+async function open({ host = 'page', ...options } = {}) {
+  globalThis.db = await openers[host](options);
+  globalThis.events = { sync: [], versionchange: [] };
+  for (const [type, list] of Object.entries(events)) db.on(type, (event) => list.push(event));
+  globalThis.counters = async () => {
+    const { Items } = await db.documentClient().scan({ TableName: 'Tasks', ConsistentRead: true });
+    return Object.fromEntries(Items.map(({ id, n }) => [id, n]));
+  };
+}
+
+async function increment(...ids) {
+  const update = { TableName: 'Tasks', UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
+  for (const id of ids) await db.documentClient().update({ ...update, Key: { list: 'ann', id } });
+}
+
+const subscribe = () => db.sync.subscribe({ TableName: 'Tasks', Key: { list: 'ann' } });
+const now = () => db.sync.now();
+const pending = () => db.sync.pending();
+const shows = async (id) => id in (await counters());
+const isDrained = async () => (await db.sync.status()).pending === 0;
+
+const unavailable = (response) => response.writeHead(503).end();
+
+async function until(t, condition) {
+  while (!condition()) await sleep(10, undefined, { signal: t.signal });
+}
+
+async function assertConverged(site, tabs, expected) {
+  for (const tab of tabs) {
+    await tab.waitFor(isDrained);
+    assert.deepEqual(await tab.evaluate(async () => [await counters(), errors]), [expected, []]);
+  }
+  assert.deepEqual(await site.counters(), expected);
+}
+
+/** Resolves when the server has executed the next request. Its response is never sent. */
+const loseResponse = (site) =>
+  new Promise((resolve) => {
+    site.intercept = (_, handle) => {
+      site.intercept = undefined;
+      resolve(handle());
+    };
+  });
+
+function defineTests(browser) {
+  async function openTab(site, options = {}) {
+    const tab = await browser.open(site.url);
+    await tab.evaluate(open, options);
+    await tab.evaluate(subscribe);
+    return tab;
+  }
+
+  browser.test(
+    'pending writes survive a captive portal and a reload, and hints survive a lost socket and a navigation',
+    async (t) => {
+      const site = await serveSync(t);
+      site.intercept = (response) => response.writeHead(302, { location: '/other' }).end();
+      const tab = await openTab(site);
+      await tab.evaluate(increment, 'a', 'a');
+      await assert.rejects(tab.evaluate(now), { name: 'ServiceUnavailable', message: /redirect/ });
+      const writes = await tab.evaluate(pending);
+      await tab.reload();
+      await tab.evaluate(open);
+      assert.deepEqual(await tab.evaluate(pending), writes);
+      site.intercept = undefined;
+      await assertConverged(site, [tab], { a: 2 });
+
+      await until(t, () => site.sockets.size === 1);
+      const [lost] = site.sockets;
+      lost.terminate();
+      await until(t, () => site.sockets.size === 1 && !site.sockets.has(lost));
+      await tab.evaluate(now);
+      await site.put('hinted');
+      await tab.waitFor(shows, 'hinted');
+
+      await tab.goto('/other');
+      await until(t, () => site.sockets.size === 0);
+      await site.put('missed');
+      await tab.back();
+      // The browser decides whether it caches the page.
+      if (await tab.evaluate(() => globalThis.db === undefined)) await tab.evaluate(open);
+      await tab.waitFor(shows, 'missed');
+      await tab.evaluate(increment, 'a');
+      await assertConverged(site, [tab], { a: 3, hinted: 1, missed: 1 });
+      await tab.evaluate(() => db.close());
+      await until(t, () => site.sockets.size === 0);
+    },
+  );
+
+  // WebKitGTK has no OPFS.
+  const storage = browser.name === 'WebKit' ? 'indexeddb' : 'opfs';
+  for (const [title, options] of [
+    ['pages', {}],
+    [`workers on ${storage}`, { host: 'worker', storage }],
+  ]) {
+    browser.test(`${title}: only the owner sends, and a failover during a push applies each write once`, async (t) => {
+      const site = await serveSync(t);
+      site.hasSockets = false;
+      const owner = await openTab(site, { ...options, tab: 'owner', auto: false });
+      const follower = await openTab(site, { ...options, tab: 'follower' });
+      await follower.evaluate(increment, 'a', 'invalid');
+      await follower.waitFor(() => events.sync.at(-1)?.pending === 2);
+      site.intercept = (response) => response.writeHead(401).end();
+      await assert.rejects(follower.evaluate(now), { name: 'UnauthorizedException' });
+      site.intercept = undefined;
+      await follower.evaluate(now);
+      for (const tab of [owner, follower]) await tab.waitFor(() => events.sync.at(-1).rejected === 1);
+      const [{ id, error }] = await follower.evaluate(() => db.sync.rejected());
+      assert.deepEqual(error, { name: 'ValidationException', message: 'Invalid task' });
+      await follower.evaluate((id) => db.sync.dismiss(id), id);
+
+      await owner.evaluate(increment, 'a');
+      await follower.evaluate(increment, 'b');
+      const executed = loseResponse(site);
+      await follower.evaluate(() => void Object.assign(globalThis, { round: db.sync.now() }));
+      await executed;
+      assert.deepEqual([await site.counters(), [...site.senders]], [{ a: 2, b: 1 }, ['owner']]);
+      await Promise.all([follower.evaluate(increment, ...'a'.repeat(20)), owner.close()]);
+      await follower.evaluate(() => round);
+      await assertConverged(site, [follower], { a: 22, b: 1 });
+      await follower.waitFor(() => events.sync.at(-1).pending + events.sync.at(-1).rejected === 0);
+      await follower.evaluate(() => db.sync.unsubscribe({ TableName: 'Tasks', Key: { list: 'ann' } }));
+      await assert.rejects(follower.evaluate(increment, 'a'), { name: 'NotSubscribedException' });
+    });
+  }
+
+  browser.test('only its user opens or upgrades a replica, and signing out ends it', async (t) => {
+    const site = await serveSync(t);
+    site.intercept = unavailable;
+    const [a, b] = [await openTab(site), await browser.open(site.url)];
+    for (const version of [1, 2]) {
+      await a.evaluate(increment, 'a');
+      await assert.rejects(b.evaluate(open, { user: 'bob', version }), { name: 'UnauthorizedException' });
+      await assert.rejects(
+        b.evaluate(async (version) => void (await Snowglobe.open({ name: 'tasks', version })), version),
+        /openReplica/,
+      );
+    }
+    await a.evaluate(increment, 'a');
+    await b.evaluate(open, { version: 2 });
+    await a.waitFor(() => events.versionchange.length === 1);
+    await assert.rejects(a.evaluate(now), { name: 'DatabaseClosedError' });
+    await b.evaluate(increment, 'a');
+    site.intercept = undefined;
+    await b.evaluate(now);
+    await assertConverged(site, [b], { a: 4 });
+    assert.deepEqual([...site.versions], [1, 2]);
+
+    for (const signOut of [() => Snowglobe.delete({ name: 'tasks' }), async () => void (await fetch('/sign-out'))]) {
+      site.intercept = () => {};
+      await b.evaluate(increment, 'unsent');
+      await b.evaluate(() => void Object.assign(globalThis, { round: db.sync.now().catch(({ name }) => name) }));
+      await a.evaluate(signOut);
+      await b.waitFor(() => events.versionchange.length === 1);
+      assert.equal(await b.evaluate(() => round), 'DatabaseClosedError');
+      await until(t, () => site.sockets.size === 0);
+      site.intercept = undefined;
+      await b.evaluate(open);
+      assert.deepEqual(await b.evaluate(() => db.sync.status()), { pending: 0, rejected: 0, subscriptions: [] });
+      await b.evaluate(subscribe);
+      await b.waitFor(shows, 'a');
+      await assertConverged(site, [b], { a: 4 });
+    }
+  });
+
+  if (browser.name !== 'Chromium') return;
+  browser.test('an idle follower replaces an owner that is frozen during a push', async (t) => {
+    const site = await serveSync(t);
+    const [owner, follower] = [await openTab(site, { auto: false }), await openTab(site)];
+    await owner.evaluate(increment, 'a');
+    const executed = loseResponse(site);
+    await owner.evaluate(() => void Object.assign(globalThis, { round: db.sync.now() }));
+    await executed;
+    await owner.setLifecycle('frozen');
+    await follower.waitFor(() => events.sync.at(-1)?.subscriptions[0].state === 'loaded');
+    await owner.setLifecycle('active');
+    await owner.evaluate(() => round);
+    await owner.evaluate(increment, 'a');
+    await assertConverged(site, [owner, follower], { a: 2 });
+  });
+
+  for (const options of [{ storage: 'indexeddb' }, { storage: 'opfs', host: 'worker' }]) {
+    browser.test(`${options.storage}: an outbox that has filled the quota drains, and frees its space`, async (t) => {
+      const site = await serveSync(t);
+      const tab = await openTab(site, { ...options, auto: false });
+      const [acknowledged, reason] = await tab.evaluate(async () => {
+        const update = { TableName: 'Tasks', Key: { list: 'ann', id: 'a' }, UpdateExpression: 'ADD n :one SET photo = :photo' };
+        for (let count = 0; ; count += 1) {
+          const ExpressionAttributeValues = { ':one': 1, ':photo': crypto.getRandomValues(new Uint8Array(60_000)) };
+          const result = await db
+            .documentClient()
+            .update({ ...update, ExpressionAttributeValues })
+            .catch((error) => error);
+          if (result instanceof Error) return [count, result.cause?.reason ?? result.message];
+        }
+      });
+      assert.equal(reason, 'full');
+      await tab.reload();
+      await tab.evaluate(open, options);
+      // A write whose commit has failed may be stored too.
+      const { a } = await tab.evaluate(() => counters());
+      assert.ok(acknowledged > 1 && [0, 1].includes(a - acknowledged), `${a} of ${acknowledged} writes`);
+      await assertConverged(site, [tab], { a });
+      await tab.evaluate(increment, 'a');
+      await assertConverged(site, [tab], { a: a + 1 });
+    });
+  }
+}
+
+inEachBrowser('a replica', defineTests, { quotaBytes: 4 * 1024 * 1024 });
