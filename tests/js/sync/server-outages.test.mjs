@@ -1,4 +1,4 @@
-// The sync server on a database that throttles, or cannot use a table.
+// The sync server when its database throttles or cannot use a table, and when it is misconfigured.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
@@ -64,3 +64,28 @@ test('a push and a reload that exceed the burst capacity finish over several rou
   assert.deepEqual([pending, rejected, (await client.ids()).length], [0, 0, 400]);
   assert.deepEqual([...errors], ['ProvisionedThroughputExceededException']);
 });
+
+test('the log names a missing table, and a user without a string id', async (t) => {
+  const { db, client } = await setUp(t);
+  const logged = () => console.error.mock.calls.at(-1).arguments[1].message;
+  for (const name of [TableName, syncTable.TableName]) {
+    await db.deleteTable({ TableName: name });
+    await assert.rejects(client.sync.now(), { name: 'ResourceNotFoundException' });
+    assert.equal(logged(), `The table ${name} does not exist, or is not active`);
+  }
+  for (const user of ['ada', { id: 1 }, Promise.resolve({ id: 'ada' })]) {
+    client.network.user = user;
+    await assert.rejects(client.sync.now(), { name: 'UnauthorizedException' });
+    assert.equal(logged(), `The type of user.id is ${typeof user.id}; it must be a string`);
+  }
+});
+
+for (const [rule, result] of Object.entries({ authorize: true, validate: undefined })) {
+  test(`if ${rule} returns ${result}, the server warns once`, async (t) => {
+    const { mock } = t.mock.method(console, 'warn', () => {});
+    const client = await openClient(t, await startSite(t, { [rule]: () => result }));
+    for (const id of 'ab') await client.add(id).then(client.sync.now);
+    assert.deepEqual([(await verdicts(client)).length, mock.callCount()], [2, 1]);
+    assert.ok(mock.calls[0].arguments[1].startsWith(`${rule} returned ${result}`));
+  });
+}

@@ -29,3 +29,7 @@ await server.handle('', { id: 'ann' });
 createSyncServer({ db, template, authorize: () => true });
 // @ts-expect-error This client has no operation methods.
 createSyncServer({ db: new DynamoDBClient(), template, authorize });
+
+// Without an annotation, KeyType is a string.
+const widened = [{ TableName: 'Tasks', KeySchema: [{ AttributeName: 'list', KeyType: 'HASH' }] }];
+createSyncServer({ db: new DynamoDB(), template: widened, authorize: () => 'read' });

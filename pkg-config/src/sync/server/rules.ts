@@ -39,10 +39,12 @@ export class Rules {
     readonly options: Pick<SyncServerOptions, 'authorize' | 'validate'>,
     private readonly host: Host,
     private readonly user: SyncUser,
+    private readonly warn: (message: string) => void,
   ) {}
 
   async access(partition: Partition): Promise<'read' | 'write' | undefined> {
     const access: unknown = await this.options.authorize({ user: this.user, ...plainPartition(partition) });
+    if (access === true) this.warn("authorize returned true, which denies access: return 'read' or 'write'");
     return access === 'read' || access === 'write' ? access : undefined;
   }
 
@@ -69,6 +71,7 @@ export class Rules {
         return { TableName: key.TableName, oldItem: plain(before[index]), newItem: plain(after[index]) };
       });
       const result = await this.options.validate!({ user: this.user, version: write.version, changes });
+      if (result === undefined) this.warn('validate returned undefined, which rejects the write: return true to accept it');
       return result === true ? undefined : invalid((typeof result === 'string' && result) || 'The server rejected the write');
     });
   }

@@ -51,6 +51,12 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
     lastReported = message;
   }
 
+  const warnings = new Set<string>();
+  function warnOnce(message: string): void {
+    if (!warnings.has(message)) console.warn('Snowglobe sync server:', message);
+    warnings.add(message);
+  }
+
   function visibleError(error: unknown): RequestError {
     if (error instanceof RequestError) return error;
     report(error);
@@ -62,6 +68,9 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
     if (isCount(message.protocol) && message.protocol !== PROTOCOL) throw upgrade(`The server requires protocol ${PROTOCOL}`);
     if (message.protocol !== PROTOCOL || !isCount(message.version) || typeof message.user !== 'string' || !isId(message.id))
       throw malformed('A message must have a protocol, version, user and id');
+    // The value may be a credential, or a promise that was not awaited.
+    if (user && typeof user.id !== 'string')
+      report(new TypeError(`The type of user.id is ${typeof user.id}; it must be a string`));
     if (user?.id !== message.user) throw unauthorized();
     if (message.version < minVersion) throw upgrade(`The server requires schema version ${minVersion} or later`);
   }
@@ -74,7 +83,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       if (isId(message.id)) id = message.id;
       checkEnvelope(message, user);
       if ('push' in message === 'pull' in message) throw malformed('A message must have either push or pull');
-      const rules = new Rules(options, host, user);
+      const rules = new Rules(options, host, user, warnOnce);
       if ('pull' in message) {
         const result = await pull(log, rules, epoch, readSubscriptions(message.pull, tables));
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
@@ -117,6 +126,6 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       checkEnvelope(message, user);
       return readSubscriptions(message.watch, tables).flatMap(({ partition }) => partition?.id ?? []);
     },
-    mayRead: async (user, partition) => Boolean(await new Rules(options, host, user).access(partition)),
+    mayRead: async (user, partition) => Boolean(await new Rules(options, host, user, warnOnce).access(partition)),
   };
 }

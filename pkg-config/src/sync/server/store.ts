@@ -1,6 +1,7 @@
 // The three DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
 import { base64 } from '../../base/bytes.js';
 import type { QueryInput } from '../../types/api.js';
+import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
 import { decodeBase64, mapAction, mapValues } from '../values.js';
 import { isConflict, retryConflicts, verdictOf } from './errors.js';
@@ -38,6 +39,21 @@ export const withBase64 = binaryConverter((binary) => (typeof binary === 'string
 export class Store {
   constructor(private readonly db: SyncServerOptions['db']) {}
 
+  /** DynamoDB's error for a missing table does not name it. */
+  async #call(operation: keyof SyncServerOptions['db'], input: object, targets: readonly Pick<Query, 'TableName'>[]) {
+    try {
+      return await this.db[operation](input as never);
+    } catch (error) {
+      if (Object(error).name === 'ResourceNotFoundException') {
+        const tables = [...new Set(targets.map(({ TableName }) => TableName))].join(' or ');
+        throw Object.assign(new Error(`The table ${tables} does not exist, or is not active`, { cause: error }), {
+          name: 'ResourceNotFoundException',
+        });
+      }
+      throw error;
+    }
+  }
+
   /** Reads distinct items in order, with one transaction for as many as fit. */
   async *read(keys: readonly Get[]): AsyncGenerator<Image[]> {
     for (let start = 0, limit = TRANSACTION_ITEMS_MAX; start < keys.length; ) {
@@ -46,7 +62,7 @@ export class Store {
         .map(({ TableName, Key }) => ({ Get: { TableName, Key: withBytes(Key) } }));
       const images = await retryConflicts(async () => {
         try {
-          const { Responses } = (await this.db.transactGetItems({ TransactItems } as never)) as {
+          const { Responses } = (await this.#call('transactGetItems', { TransactItems }, keys)) as {
             Responses: ({ Item?: WireItem } | null)[];
           };
           return TransactItems.map((_, index) => Responses[index]?.Item && withBase64(Responses[index].Item));
@@ -72,12 +88,13 @@ export class Store {
   async query(query: Query, values: WireItem, after?: WireItem): Promise<{ items: WireItem[]; hasMore: boolean }> {
     const start = after && { ExclusiveStartKey: withBytes(after) };
     const input = { ...query, ...start, ExpressionAttributeValues: withBytes(values), ConsistentRead: true };
-    const page = (await this.db.query(input as never)) as { Items: WireItem[]; LastEvaluatedKey?: WireItem };
+    const page = (await this.#call('query', input, [query])) as { Items: WireItem[]; LastEvaluatedKey?: WireItem };
     return { items: page.Items.map(withBase64), hasMore: Boolean(page.LastEvaluatedKey) };
   }
 
   async write(actions: readonly Action[], ClientRequestToken?: string): Promise<void> {
     const TransactItems = actions.map((action) => mapAction(action, withBytes));
-    await this.db.transactWriteItems({ TransactItems, ...(ClientRequestToken && { ClientRequestToken }) } as never);
+    const targets = actions.map((action) => actionParts(action)[1]);
+    await this.#call('transactWriteItems', { TransactItems, ...(ClientRequestToken && { ClientRequestToken }) }, targets);
   }
 }

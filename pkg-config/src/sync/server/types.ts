@@ -1,6 +1,4 @@
 // The public types of the sync server.
-import type { TableTemplate } from '../../client/typed-template.js';
-import type { CreateTableInput } from '../../types/api.js';
 import type { Attributes, TransactWriteInput } from '../../types/document.js';
 
 /** A class of the host, so that these declarations compile without DOM types. */
@@ -31,8 +29,8 @@ type Access = 'read' | 'write' | (string & {}) | false | null | undefined;
 export interface SyncServerOptions<User extends SyncUser = SyncUser & Attributes> {
   /** A Snowglobe database, a connection to one, or the AWS SDK's `DynamoDB`. */
   db: Record<'query' | 'transactGetItems' | 'transactWriteItems', (input: never) => PromiseLike<unknown>>;
-  /** The only tables that clients can reach. */
-  template: readonly (TableTemplate | CreateTableInput)[];
+  /** The CreateTable requests of the only tables that clients can reach. */
+  template: readonly object[];
   /** Anything but `'read'` and `'write'` denies access. */
   authorize(request: { user: User } & SyncPartition): Access | PromiseLike<Access>;
   /** Only `true` accepts the write. A string is the message of its rejection. */
