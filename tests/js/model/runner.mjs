@@ -10,7 +10,7 @@ const REPEATED_SEEDS = 2;
 export const [name] = process.argv.slice(2);
 const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD } = process.env;
 export const selection = { with: MODEL_WITH?.split(','), without: MODEL_WITHOUT?.split(',') };
-const isDefaultRun = [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
+export const isDefaultRun = [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
 
 // The test has been killed.
 process.on('disconnect', () => process.exit(1));

@@ -3,7 +3,7 @@
 import { host } from '../../model/host.mjs';
 import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { intercept } from '../../model/run.mjs';
-import { checkCoverage, checkSeeds, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { checkCoverage, checkSeeds, isDefaultRun, name, runModel, seeds, selection } from '../../model/runner.mjs';
 import { load } from '../../support/compiled.mjs';
 import { templateOf } from './application.mjs';
 import { CANARIES } from './canaries.mjs';
@@ -11,6 +11,7 @@ import { World } from './world.mjs';
 
 /** A run that takes longer hangs. */
 const TIMEOUT_MS = 60 * 60_000;
+const COVERAGE_SEEDS_MAX = 200;
 
 /** They apply to every seed. */
 const PATCHES = [
@@ -59,7 +60,13 @@ async function runSeed(seed, { forced, canary }) {
 }
 
 async function checkWorkloads() {
-  checkCoverage('seeds', await checkSeeds(seeds(Deployment.seeds), selection, 'seeds'), Deployment.coverage);
+  const coverage = await checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
+  // A change of the package's timing changes what the seeds reach, so a rare situation may need further ones.
+  const isCovered = () => Deployment.coverage.every((situation) => situation in coverage);
+  for (let seed = Deployment.seeds; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += 1) {
+    Object.assign(coverage, await checkSeeds([seed], selection, 'further seed'));
+  }
+  checkCoverage('seeds', coverage, Deployment.coverage);
 }
 
 await runModel({ file: 'tests/js/sync/model/model.test.mjs', canaries, patchErrors, runSeed, checkWorkloads });

@@ -37,11 +37,12 @@ export class Replica {
   version = 1;
   /** Whether local requests may fail. */
   isDisturbed = false;
-  hadOutage = false;
+
   isSyncing = false;
   #world;
   #mutex = new Mutex();
   #opened = 0;
+  #hadOutage = false;
   /** A guess at its items, so that most conditions hold locally. */
   #items = {};
   /** The last view, unless something other than writes and one rebase has happened since. */
@@ -107,6 +108,12 @@ export class Replica {
     this.#view = undefined;
   }
 
+  noteOutage(kind) {
+    this.disturb();
+    this.#hadOutage = true;
+    this.oracle.wasFull ||= kind === 'full';
+  }
+
   async close(client) {
     if (this.clients.length > 1) this.disturb();
     await this.flush(client, 'close');
@@ -143,7 +150,7 @@ export class Replica {
 
   /** During a storage outage, `db.sync` reports changes that are not stored yet, while items are read from the stored state. */
   #stored(db, result) {
-    return result.finally(() => this.hadOutage && db.flush());
+    return result.finally(() => this.#hadOutage && db.flush());
   }
 
   async #writeOnce(client) {

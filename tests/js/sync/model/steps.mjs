@@ -1,5 +1,6 @@
 // The random steps of a run. Each gets a random replica, and runs in the background.
 
+import { incompressibleString } from '../../../support/incompressible.mjs';
 import { host } from '../../model/host.mjs';
 import { PARTITIONS, USERS } from './application.mjs';
 
@@ -55,15 +56,23 @@ async function outage(world, replica) {
   const kind = world.random.pick(['full', 'down', 'flaky', 'slow']);
   world.detail(`the storage of ${replica.name} is ${kind}`);
   world.count(`${kind} storages`);
-  for (const hit of world.deployment.hasTabs ? world.replicas : [replica]) {
-    hit.disturb();
-    hit.hadOutage = true;
-    hit.oracle.wasFull ||= kind === 'full';
-  }
+  for (const hit of world.deployment.hasTabs ? world.replicas : [replica]) hit.noteOutage(kind);
   const end = replica.device.inject(kind);
   await world.pause(world.random.pick([100, 1_000, 5_000]));
   world.detail(`the storage of ${replica.name} is not ${kind} any more`);
   end();
+}
+
+/** The outbox fills a storage that is large enough for a reserve, so that requests and rebases are rejected before their execution. */
+export async function fillQuota(world, replica) {
+  await replica.sync();
+  replica.noteOutage('full');
+  replica.device.limitSpace(500_000 + world.random.below(700_000));
+  world.ballast = incompressibleString(32_000, world.seed);
+  for (let count = 0; count < 20; count += 1) await replica.use((client) => replica.write(client, 1));
+  world.ballast = undefined;
+  await replica.sync();
+  world.spawn(() => world.pause(3_000).then(() => replica.device.limitSpace(Infinity)));
 }
 
 async function expireLogin(world, { network, user }) {

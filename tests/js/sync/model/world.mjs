@@ -6,7 +6,7 @@ import { KEYS, PARTITIONS, partitionOf, USERS } from './application.mjs';
 import { Backend } from './backend.mjs';
 import { History } from './history.mjs';
 import { Replica } from './replica.mjs';
-import { STEPS } from './steps.mjs';
+import { fillQuota, STEPS } from './steps.mjs';
 import { Writes } from './writes.mjs';
 
 const STEP_COUNT = 26;
@@ -59,6 +59,8 @@ export class World {
   replicas = [];
   devices = 0;
   messages = 0;
+  /** Added to the items of all puts while it is set. */
+  ballast;
   /** True before the steps and during the audit: there are no faults, and every round has to succeed. */
   isCalm = true;
   failure;
@@ -75,7 +77,7 @@ export class World {
       name,
       this.chance(share),
     ]);
-    this.has = { ...Object.fromEntries(drawn), ...forced };
+    this.has = { ...Object.fromEntries(drawn), ...Deployment.periodicFeatures?.(seed), ...forced };
     this.config = {
       features: Object.keys(this.has).filter((name) => this.has[name]),
       partitions: PARTITIONS.filter((name) => name === 'team' || this.chance(0.45)),
@@ -173,6 +175,7 @@ export class World {
       );
     }
     this.isCalm = false;
+    if (this.has.quotas) await fillQuota(this, replicas[0]);
     for (let count = 0; count < STEP_COUNT && !this.failure; count += 1) {
       const task = this.#step(random.pick(this.#steps), random.pick(replicas));
       await this.pause(random.pick([0, 20, 100, 300]));

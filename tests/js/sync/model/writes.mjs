@@ -139,10 +139,10 @@ export class Writes {
   }
 
   #add(actions) {
-    const { random, has } = this.#world;
+    const { random, has, ballast } = this.#world;
     // An update of a string fails.
     for (const action of actions) action.n = random.pick([0, 0, 0, 1, 1, 2, 2, 3, 'text']);
-    const write = new Write(this.all.length, actions, has.padding && 'é'.repeat(random.pick([0, 300, 2_000])));
+    const write = new Write(this.all.length, actions, ballast ?? (has.padding && 'é'.repeat(random.pick([0, 300, 2_000]))));
     this.all.push(write);
     return write;
   }

@@ -47,8 +47,12 @@ class Device {
     };
   }
 
+  limitSpace(freeBytes) {
+    this.#disk.quotaBytes = this.#disk.bytes + freeBytes;
+  }
+
   isHealthy() {
-    return this.#disk.outages.size === 0;
+    return this.#disk.outages.size === 0 && this.#disk.quotaBytes === Infinity;
   }
 
   drain() {}
@@ -69,6 +73,7 @@ class Device {
 export default class Adapter {
   static seeds = 64;
   static features = { relaxed: 0.2, clones: 0.3 };
+  static periodicFeatures = (seed) => ({ quotas: seed % 32 === 31 });
   /** What those seeds must reach, by the names given to `world.count()`. */
   static coverage = [
     ...Object.keys(FAULTS),
@@ -90,6 +95,7 @@ export default class Adapter {
     'live results',
     'lost races for a head or receipt',
     'reloads despite a cursor',
+    'reloads for lack of space',
     'repeated tokens',
     'transactions across partitions',
     'unsubscribed partitions with pending writes',
