@@ -12,7 +12,7 @@ const canary = (guarantee, seed, file, find, replace, features) => ({
 export const CANARIES = {
   'a commit is conditional on the receipt': canary(
     1,
-    3,
+    17,
     'server/records',
     "stored.through ? 'seq = :stored' : 'attribute_not_exists(seq)'",
     "($&) + (CANARY ? ' OR attribute_exists(seq)' : '')",

@@ -11,7 +11,8 @@ import { World } from './world.mjs';
 
 /** A run that takes longer hangs. */
 const TIMEOUT_MS = 60 * 60_000;
-const COVERAGE_SEEDS_MAX = 200;
+const FURTHER_SEEDS = 16;
+const COVERAGE_SEEDS_MAX = 256;
 
 /** They apply to every seed. */
 const PATCHES = [
@@ -63,8 +64,8 @@ async function checkWorkloads() {
   const coverage = await checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
   // A change of the package's timing changes what the seeds reach, so a rare situation may need further ones.
   const isCovered = () => Deployment.coverage.every((situation) => situation in coverage);
-  for (let seed = Deployment.seeds; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += 1) {
-    Object.assign(coverage, await checkSeeds([seed], selection, 'further seed'));
+  for (let seed = Deployment.seeds; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += FURTHER_SEEDS) {
+    Object.assign(coverage, await checkSeeds(seeds(seed + FURTHER_SEEDS).slice(seed), selection, 'further seeds'));
   }
   checkCoverage('seeds', coverage, Deployment.coverage);
 }

@@ -95,6 +95,9 @@ export class Network {
       if (world.history.current.applied.has(write)) world.count('applied writes sent again');
       if (write.version < version) world.count('writes sent after an upgrade');
     }
+    const { subscriptions } = this.#replica.oracle;
+    const isReload = ({ Key, cursor }) => !cursor && subscriptions[nameOf(Key)].isPulled;
+    if (world.has.quotas && pull?.some(isReload)) world.count('reloads for lack of space');
     return { name, kind, writes, pull, version, login: this.login, restores: world.backend.restores };
   }
 

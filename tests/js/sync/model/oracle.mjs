@@ -209,7 +209,6 @@ export class Oracle {
       return isUsed ? 'unknown' : 'empty';
     }
     if (state === 'loading') {
-      if (this.wasFull && isPulled) world.count('reloads for lack of space');
       if (this.wasFull) return 'unknown';
       this.#require(2, !isPulled, `${name} is loading after a round`);
 

@@ -68,10 +68,12 @@ export async function fillQuota(world, replica) {
   await replica.sync();
   replica.noteOutage('full');
   replica.device.limitSpace(500_000 + world.random.below(700_000));
-  world.ballast = incompressibleString(32_000, world.seed);
-  for (let count = 0; count < 20; count += 1) await replica.use((client) => replica.write(client, 1));
+  for (let count = 0; count < 20; count += 1) {
+    world.ballast = incompressibleString(40_000, count);
+    await replica.use((client) => replica.write(client, 1));
+  }
   world.ballast = undefined;
-  await replica.sync();
+  for (let count = 0; count < 3; count += 1) await replica.sync();
   world.spawn(() => world.pause(3_000).then(() => replica.device.limitSpace(Infinity)));
 }
 

@@ -73,7 +73,7 @@ class Device {
 export default class Adapter {
   static seeds = 64;
   static features = { relaxed: 0.2, clones: 0.3 };
-  static periodicFeatures = (seed) => ({ quotas: seed % 32 === 31 });
+  static periodicFeatures = (seed) => seed % 32 === 31 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */
   static coverage = [
     ...Object.keys(FAULTS),
