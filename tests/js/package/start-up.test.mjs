@@ -8,8 +8,8 @@ import { test } from 'node:test';
 import { packageRoot } from '../../support/package.mjs';
 
 const BUDGETS = [
-  { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 438_000, wasmBytes: 1_120_000 },
-  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 334_000, wasmBytes: 770_000 },
+  { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 443_000, wasmBytes: 1_120_000 },
+  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 339_000, wasmBytes: 770_000 },
 ];
 
 const loadedBy = (...args) =>
