@@ -76,6 +76,8 @@ pub struct Gate {
     pub is_holding: bool,
     /// Whether the next write is also stored in a replica's outbox, with its old items.
     pub has_outbox: bool,
+    /// Whether it is a replica's rebase, which may be far larger than a batch.
+    pub is_rebase: bool,
     /// The last write that has started.
     last: Cost,
     /// Those that have not completed, and so may be in no batch.
@@ -101,6 +103,9 @@ impl Gate {
         let mut cost = cost_of(work, request_bytes as u64, cluster);
         if self.has_outbox {
             cost.space += cost.memory + request_bytes as u64;
+        } else if self.is_rebase {
+            // Chromium lets the reserve exceed the quota somewhat, and an admitted write that does not fit is an outage.
+            cost.space *= 2;
         }
         let total = Cost {
             memory: self.admitted.memory + cost.memory,

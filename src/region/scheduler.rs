@@ -271,8 +271,10 @@ impl Region {
     }
 
     fn gate_verdict(&mut self, now: Time, request: Request<'_>, work: &Work) -> Result<bool, Error> {
-        self.executor.gate.has_outbox = self.sync.host.is_some() && !request.is_sync_commit();
-        if request.is_sync_commit() {
+        let gate = &mut self.executor.gate;
+        gate.is_rebase = request.is_sync_commit();
+        gate.has_outbox = self.sync.host.is_some() && !gate.is_rebase;
+        if gate.is_rebase {
             let changed = Work::BatchWrite(sync::changed_rows(self.cluster(), work)?);
             return self.executor.pass_gate(now, &changed, request);
         }

@@ -188,6 +188,15 @@ function defineTests(browser) {
     await assertConverged(site, [owner, follower], { a: 2 });
   });
 
+  browser.test('a pull of about the quota is rejected without an outage', async (t) => {
+    const site = await serveSync(t);
+    const tab = await openTab(site, { auto: false });
+    for (let id = 0; id < 70; id++) await site.put(`${id}`, { photo: crypto.getRandomValues(new Uint8Array(60_000)) });
+    const failure = await tab.evaluate(() => db.sync.now().catch(({ name, cause }) => [name, cause?.reason]));
+    assert.deepEqual(failure, ['ServiceUnavailable', 'full']);
+    await tab.evaluate(increment, 'a');
+  });
+
   for (const options of [{ storage: 'indexeddb' }, { storage: 'opfs', host: 'worker' }]) {
     browser.test(`${options.storage}: an outbox that has filled the quota drains, and frees its space`, async (t) => {
       const site = await serveSync(t);
