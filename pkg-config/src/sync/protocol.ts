@@ -109,3 +109,6 @@ export type WatchRequest = Envelope & { readonly watch: readonly WirePartition[]
 export const HINT = 'wake';
 
 export const syncError = (name: string, message: string): Error => Object.assign(new Error(message), { name });
+
+/** In UTF-8. */
+export const byteLength = (text: string): number => (/[^ -~]/.test(text) ? new TextEncoder().encode(text) : text).length;

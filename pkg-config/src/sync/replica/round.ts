@@ -1,6 +1,7 @@
 // The rounds of a replica: push, pull, rebase. No response is used before it is checked, because a malformed one must not cost a write.
 import { itemId } from '../keys.js';
 import {
+  byteLength,
   type Envelope,
   MESSAGE_BYTES_MAX,
   type Page,
@@ -15,7 +16,6 @@ import {
 } from '../protocol.js';
 import type { Write } from './outbox.js';
 import { dropAccepted, rebase, type Staged } from './rebase.js';
-import { byteLength } from './state.js';
 import type { ReplicaStore } from './store.js';
 
 const STAGED_BYTES_MAX = 32 * 1024 * 1024;

@@ -1,7 +1,5 @@
 // A replica's stored state, as a map of JSON values in insertion order. The engine keeps each entry as a line in a numbered slot.
-
-/** In UTF-8. */
-export const byteLength = (text: string): number => (/[^\0-\x7f]/.test(text) ? new TextEncoder().encode(text) : text).length;
+import { byteLength } from '../protocol.js';
 
 interface Entry {
   readonly slot: number;

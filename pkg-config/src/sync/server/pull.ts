@@ -1,11 +1,11 @@
 // Reads the changes of partitions since their cursors, as many as fit one message.
-import { MESSAGE_BYTES_MAX, type PullResult, type WireItem } from '../protocol.js';
+import { byteLength, MESSAGE_BYTES_MAX, type PullResult, type WireItem } from '../protocol.js';
 import { busy } from './errors.js';
 import type { Log } from './log.js';
 import { isCount, isId, parseJson, type Subscription } from './reader.js';
 import type { Head } from './records.js';
 import type { Rules } from './rules.js';
-import { byteLength, type ItemKey, type Partition } from './tables.js';
+import type { ItemKey, Partition } from './tables.js';
 
 const BARRIER_ENTRIES = 8;
 const CONCURRENT_LOGS = 10;

@@ -3,6 +3,7 @@ import { bodyBytesMax, joined } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import {
   type Action,
+  byteLength,
   MESSAGE_BYTES_MAX,
   SUBSCRIPTIONS_MAX,
   type SyncError,
@@ -10,7 +11,7 @@ import {
   WRITER_WRITES_MAX,
 } from '../protocol.js';
 import { ACCESS_DENIED, invalid, malformed, overLimit } from './errors.js';
-import { byteLength, distinct, type ItemKey, isScalar, type Partition, type Tables } from './tables.js';
+import { distinct, type ItemKey, isScalar, type Partition, type Tables } from './tables.js';
 
 export interface Write {
   readonly seq: number;

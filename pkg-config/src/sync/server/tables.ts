@@ -3,15 +3,12 @@ import { expect, isRecord } from '../../base/checks.js';
 import { fitsNumberType, isPlainNumber, significand } from '../../formats/numbers.js';
 import type { CreateTableInput, ScalarAttributeType } from '../../types/api.js';
 import { itemId, keyOf, partitionId } from '../keys.js';
-import type { WireItem, WirePartition, WireValue } from '../protocol.js';
+import { byteLength, type WireItem, type WirePartition, type WireValue } from '../protocol.js';
 import { mapValues, plainKey } from '../values.js';
 import type { SyncPartition, SyncServerOptions } from './types.js';
 
 export const SYNC_TABLE = 'SnowglobeSync';
 const KEY_BYTES_MAX = [2048, 1024];
-const utf8 = new TextEncoder();
-
-export const byteLength = (text: string): number => (/[^ -~]/.test(text) ? utf8.encode(text).length : text.length);
 
 /** A database could replace a lone surrogate, and so write another key than the authorized one. */
 export const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g;
