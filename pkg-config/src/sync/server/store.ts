@@ -4,7 +4,7 @@ import type { QueryInput } from '../../types/api.js';
 import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
 import { decodeBase64, mapAction, mapValues } from '../values.js';
-import { isConflict, retryConflicts, verdictOf } from './errors.js';
+import { isConflict, RequestError, retryConflicts, verdictOf } from './errors.js';
 import type { SyncServerOptions } from './types.js';
 
 export const TRANSACTION_ITEMS_MAX = 100;
@@ -44,7 +44,7 @@ export class Store {
     try {
       return await this.db[operation](input as never);
     } catch (error) {
-      if (Object(error).name === 'ResourceNotFoundException') {
+      if (Object(error).name === 'ResourceNotFoundException' && !(error instanceof RequestError)) {
         const tables = [...new Set(targets.map(({ TableName }) => TableName))].join(' or ');
         throw Object.assign(new Error(`The table ${tables} does not exist, or is not active`, { cause: error }), {
           name: 'ResourceNotFoundException',
