@@ -60,6 +60,11 @@ function wranglerDev(t, folder) {
 }
 
 const PROGRAMS = {
+  async sync(_, section) {
+    await app.write({ 'sync/sync.mjs': blocksOf(section)[0].code });
+    for (const runtime of ['node', 'deno run -A', 'bun --no-install'])
+      assert.equal(await shell('sync', `${runtime} sync.mjs`), 'ada\nConditionalCheckFailedException\n', runtime);
+  },
   async directory() {
     assert.equal(await shell('directory', '. ./run.sh'), '1\n2\n3\n');
   },
