@@ -2,10 +2,11 @@
 
 /** Runs tasks one after another. */
 export class Queue {
-  #last: Promise<void> = Promise.resolve();
+  #last: Promise<unknown> = Promise.resolve();
 
-  run(task: () => Promise<void>): Promise<void> {
-    this.#last = this.#last.then(task, task);
-    return this.#last;
+  run<Result>(task: () => Promise<Result>): Promise<Result> {
+    const result = this.#last.then(task, task);
+    this.#last = result;
+    return result;
   }
 }

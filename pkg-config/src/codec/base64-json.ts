@@ -1,9 +1,13 @@
 // DynamoDB JSON as text has binary values in base64, and the database's methods have them as bytes.
 
+export function decodeBase64(text: string): Uint8Array {
+  const characters = atob(text);
+  return new Uint8Array(characters.length).map((_, index) => characters.charCodeAt(index));
+}
+
 /** A reviver for `JSON.parse`. */
 export function fromBase64(name: string, value: unknown): unknown {
-  const bytes = (text: unknown): unknown =>
-    typeof text === 'string' ? Uint8Array.from(atob(text), (character) => character.charCodeAt(0)) : text;
+  const bytes = (text: unknown): unknown => (typeof text === 'string' ? decodeBase64(text) : text);
   if (name === 'BS' && Array.isArray(value)) return value.map(bytes);
   return name === 'B' ? bytes(value) : value;
 }

@@ -141,7 +141,7 @@ export class Session extends Backend implements EncodedResponse {
   private held: Promise<void> | undefined;
   /** Runs at `close()`, while the storage is still readable. It must not reject. */
   beforeClose: (() => Promise<void>) | undefined;
-  /** Set in browsers. On any other clock than the real one, the order of events must not depend on elapsed time. */
+  /** Set in browsers, or by `holdCalls`. On any other clock than the real one, the order of events must not depend on elapsed time. */
   queue: SliceQueue | undefined;
   /** Set by `openReplica()`. */
   replica: ReplicaOwner | undefined;

@@ -27,7 +27,7 @@ export class SliceQueue {
     return pending as Pending<Result>;
   }
 
-  /** Leaves the slices to `work`, which must depend on no call and no storage. */
+  /** Leaves the slices to `work`, which must depend on no queued call, and on the storage only with a deadline. */
   yieldTo(work: Promise<void>): void {
     const pause: Promise<unknown> = Promise.all([this.#pause, work]).then(() => {
       if (this.#pause === pause) this.#pause = undefined;

@@ -1,4 +1,5 @@
 // The identities of items and partitions. Replicas and the table `SnowglobeSync` store them, so they must never change.
+import { base64 } from '../base/bytes.js';
 import { significand } from '../formats/numbers.js';
 import type { Action, ActionInput, ActionKind, WireItem, WireValue } from './protocol.js';
 
@@ -23,3 +24,6 @@ export const keyOf = (names: KeyNames, item: WireItem): WireItem =>
   Object.fromEntries(names.map((name) => [name, item[name]!]));
 
 export const actionParts = (action: Action) => Object.entries(action)[0] as [ActionKind, ActionInput];
+
+/** For writers, messages and the tokens of the log. */
+export const randomId = (): string => base64(crypto.getRandomValues(new Uint8Array(12)));

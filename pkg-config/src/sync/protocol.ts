@@ -97,7 +97,7 @@ export interface PullResult {
 export type SyncRequest = Envelope & ({ readonly push: Push } | { readonly pull: Pull });
 
 /** An error of a request that could not be read has no `id`. */
-export type SyncResponse = { readonly id?: string } & (
+export type SyncResponse = { readonly id?: string | undefined } & (
   | { readonly push: PushResult }
   | { readonly pull: PullResult }
   | { readonly error: SyncError }
@@ -109,6 +109,12 @@ export type WatchRequest = Envelope & { readonly watch: readonly WirePartition[]
 export const HINT = 'wake';
 
 export const syncError = (name: string, message: string): Error => Object.assign(new Error(message), { name });
+
+/** Whether a replica's storage or memory is full. */
+export function isOutOfSpace(error: unknown): boolean {
+  const { cause, message } = Object(error);
+  return cause?.reason === 'full' || /^Not enough memory/.test(message);
+}
 
 /** In UTF-8. */
 export const byteLength = (text: string): number => (/[^ -~]/.test(text) ? new TextEncoder().encode(text) : text).length;

@@ -1,5 +1,6 @@
 // Converts between plain values and those of messages, like a document client with default options. It needs no engine.
 import { base64 } from '../base/bytes.js';
+import { decodeBase64 } from '../codec/base64-json.js';
 import { binaryBytes } from '../codec/binary.js';
 import { NumberValue, wrappedNumber } from '../codec/number-value.js';
 import { significand } from '../formats/numbers.js';
@@ -10,11 +11,6 @@ import type { Action, WireItem, WireValue } from './protocol.js';
 /** Unlike an assignment, `fromEntries` keeps an attribute named `__proto__`. */
 export const mapValues = <From, To>(map: Readonly<Record<string, From>>, convert: (value: From) => To): Record<string, To> =>
   Object.fromEntries(Object.entries(map).map(([name, value]) => [name, convert(value)]));
-
-export function decodeBase64(text: string): Uint8Array {
-  const characters = atob(text);
-  return new Uint8Array(characters.length).map((_, index) => characters.charCodeAt(index));
-}
 
 function wireValue(value: unknown): WireValue {
   if (value === null) return { NULL: true };

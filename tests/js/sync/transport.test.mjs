@@ -282,7 +282,11 @@ describe('transport and scheduler', () => {
   });
 
   test('a pull that does not fit is rarely repeated, but writes are still pushed', async () => {
-    for (const error of [{ name: 'LimitExceededException' }, { name: 'ServiceUnavailable', cause: { reason: 'full' } }]) {
+    for (const error of [
+      { name: 'LimitExceededException' },
+      { name: 'ServiceUnavailable', cause: { reason: 'full' } },
+      { name: 'ServiceUnavailable', message: 'Not enough memory for this request' },
+    ]) {
       const run = start({ round: () => Promise.reject(error) });
       assert.ok((await roundsAfter(run, () => {}, HOUR)) < 15);
       assert.equal(await roundsAfter(run, () => run.scheduler.wake(), 15 * SECOND), 1);

@@ -1,5 +1,5 @@
 // Turns the requests that a replica's engine executes into writes of its outbox, and rejects those that a server could not repeat.
-import { itemId } from '../keys.js';
+import { itemId, randomId } from '../keys.js';
 import { type Action, type ActionKind, syncError, type WireItem, WRITE_ACTIONS_MAX, WRITER_WRITES_MAX } from '../protocol.js';
 import type { Outbox } from './outbox.js';
 
@@ -18,8 +18,6 @@ type Request = [operation: string, input: Input, ...oldItems: [table: string, it
 const decoder = new TextDecoder();
 
 const invalid = (message: string): Error => syncError('ValidationException', message);
-
-export const randomId = (): string => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(12))));
 
 /** A table may be named by its ARN. */
 const tableOf = (input: Input): string => (input.TableName as string).split('/').pop()!;

@@ -3,9 +3,9 @@ import { type OpenOptions, Snowglobe } from 'snowglobe/core';
 import { expect, isRecord } from '../../base/checks.js';
 import type { Session } from '../../engine/session.js';
 import type { ReplicaSettings } from '../../options/options.js';
+import { randomId } from '../keys.js';
 import { PROTOCOL } from '../protocol.js';
 import { onStatus, type Sync, type SyncStatus, serveSync, syncOf } from './api.js';
-import { randomId } from './capture.js';
 import { Owner } from './owner.js';
 import { type LinkOptions, linkOf } from './transport.js';
 

@@ -11,7 +11,7 @@ import type { Subscription } from './outbox.js';
 import { deletionsOf } from './rebase.js';
 import { Rounds } from './round.js';
 import { Scheduler } from './scheduler.js';
-import { briefly, ReplicaStore } from './store.js';
+import { ReplicaStore, settledOrTimedOut } from './store.js';
 import type { Link } from './transport.js';
 
 export interface OwnerOptions {
@@ -83,7 +83,7 @@ export class Owner implements ReplicaOwner {
     const result = await this.methods[method as keyof Methods](argument as never);
     // A tab that has been superseded must not report its outdated outbox. In an outage, the status is needed most.
     const stored = session.whenStored('state');
-    if (stored) await briefly(stored);
+    if (stored) await settledOrTimedOut(stored);
     if (session.isSuperseded) session.check();
     return result;
   }

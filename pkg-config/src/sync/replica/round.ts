@@ -3,6 +3,7 @@ import { itemId } from '../keys.js';
 import {
   byteLength,
   type Envelope,
+  isOutOfSpace,
   MESSAGE_BYTES_MAX,
   type Page,
   type Pull,
@@ -10,6 +11,7 @@ import {
   type Push,
   type PushResult,
   type SyncError,
+  type SyncRequest,
   syncError,
   VERDICTS,
   type WireItem,
@@ -24,8 +26,6 @@ const PULL_RESPONSES_MAX = 1000;
 
 const malformed = (): Error =>
   syncError('ServiceUnavailable', "The sync response is malformed, or its keys do not match the replica's template");
-
-const lacksRoom = ({ cause, message }: Error): boolean => Object(cause).reason === 'full' || /^Not enough memory/.test(message);
 
 function check(isValid: boolean): void {
   if (!isValid) throw malformed();
@@ -50,7 +50,7 @@ export class Rounds {
       const pulled = await this.#pull();
       isDone = await store.exclusive(() =>
         rebase(store, pulled).catch(async (error) => {
-          if (lacksRoom(error) && (await dropAccepted(store))) return false;
+          if (isOutOfSpace(error) && (await dropAccepted(store))) return false;
           throw error;
         }),
       );
@@ -63,7 +63,7 @@ export class Rounds {
     read: (response: { push: PushResult; pull: PullResult }, text: string) => Result,
   ): Promise<Result> {
     const envelope = this.envelope();
-    const text = await this.send(JSON.stringify({ ...envelope, ...body }));
+    const text = await this.send(JSON.stringify({ ...envelope, ...body } satisfies SyncRequest));
     let error: SyncError | undefined;
     try {
       const response = JSON.parse(text);

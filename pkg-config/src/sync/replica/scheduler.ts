@@ -1,6 +1,6 @@
 // Decides when a replica's owner runs a round. See docs/internals/sync-transport.md.
 import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
-import type { WirePartition } from '../protocol.js';
+import { isOutOfSpace, type WirePartition } from '../protocol.js';
 import { backoffMs, type Link } from './transport.js';
 
 /** Collects a burst of writes or hints into one round. */
@@ -92,8 +92,8 @@ export class Scheduler {
       if (this.#failures > 0 && this.#isSocketOpen === false) this.#startWatch();
       this.#failures = 0;
     } catch (error) {
-      const { name, cause } = Object(error);
-      this.#isOversized = name === 'LimitExceededException' || cause?.reason === 'full';
+      const { name } = Object(error);
+      this.#isOversized = name === 'LimitExceededException' || isOutOfSpace(error);
       // A busy partition is not an outage: pushes must continue.
       this.#failures = name === 'PartitionBusyException' ? 1 : this.#failures + 1;
       throw error;

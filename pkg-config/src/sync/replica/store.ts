@@ -1,6 +1,7 @@
 // A replica's access to its engine: commits that change items and the outbox together, and the reads that prepare them.
 
 import { deadlineTimer } from '../../base/host-timers.js';
+import { Queue } from '../../base/queue.js';
 import type { Operations } from '../../client/operations.js';
 import { fromBase64, toBase64 } from '../../codec/base64-json.js';
 import type { Engine } from '../../engine/engine.js';
@@ -34,7 +35,7 @@ const decode = (bytes: Uint8Array | undefined): string => new TextDecoder().deco
 const STORAGE_WAIT_MS = 2000;
 
 /** Resolves when work of the storage has ended in any way, or seems to hang. */
-export const briefly = (work: Promise<void>) =>
+export const settledOrTimedOut = (work: Promise<void>) =>
   new Promise<void>((resolve) => work.finally(deadlineTimer(resolve, STORAGE_WAIT_MS)).then(resolve, () => resolve()));
 
 export class ReplicaStore implements OutboxHooks {
@@ -42,7 +43,7 @@ export class ReplicaStore implements OutboxHooks {
   readonly capture: Capture;
   #admitted: (() => void) | undefined;
   #apply: Commit['apply'] | undefined;
-  #tail: Promise<unknown> = Promise.resolve();
+  readonly #queue = new Queue();
 
   /** `onChange` is called within the engine. */
   constructor(
@@ -80,9 +81,7 @@ export class ReplicaStore implements OutboxHooks {
 
   /** Runs `work` after the earlier ones. Meanwhile only the application's writes change the replica. */
   exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#tail.then(work);
-    this.#tail = result.catch(() => {});
-    return result;
+    return this.#queue.run(work);
   }
 
   /** Commits and stores what `prepare` returns. No write is executed between the two. Call it within {@link exclusive}. */
@@ -91,7 +90,7 @@ export class ReplicaStore implements OutboxHooks {
     // The engine executes writes in order, so one that is queued would come first.
     for (let waits = 0, queued = session.whenExecuted(); queued; queued = session.whenExecuted()) {
       // Overlapping cache misses may never leave the queue empty.
-      if (waits++ > 0) session.holdCalls(briefly(queued));
+      if (waits++ > 0) session.holdCalls(settledOrTimedOut(queued));
       await queued;
     }
     const { apply, rows } = prepare();

@@ -1,9 +1,10 @@
 // The change log of each partition: a head, and a ring of entries that are chained by their tokens.
+import { randomId } from '../keys.js';
 import type { Action } from '../protocol.js';
 import { toWire } from '../values.js';
 import { isConditionFailure, isConflict, reasonsOf, retryConflicts } from './errors.js';
 import { Locks } from './locks.js';
-import { type Entry, entryOf, type Head, headKey, headOf, putEntry, putHead, randomToken, slotKey } from './records.js';
+import { type Entry, entryOf, type Head, headKey, headOf, putEntry, putHead, slotKey } from './records.js';
 import type { Store } from './store.js';
 import { distinct, type ItemKey, type Partition } from './tables.js';
 
@@ -34,7 +35,7 @@ export class Log {
   ensureHeads(partitions: readonly Partition[]): Promise<Head[]> {
     return retryConflicts(async () => {
       const stored = await this.heads(partitions);
-      const heads = stored.map((head) => head ?? { number: 0, token: randomToken() });
+      const heads = stored.map((head) => head ?? { number: 0, token: randomId() });
       const puts = partitions.flatMap((partition, index) => (stored[index] ? [] : putHead(partition, heads[index]!)));
       return puts.length === 0 || (await this.#write([], puts)) ? heads : undefined;
     });
@@ -113,7 +114,7 @@ export class Log {
     requestToken?: string,
   ): Promise<true | undefined> {
     const partitions = partitionsOf(keys);
-    const next = partitions.map(({ id }) => ({ number: (heads.get(id)?.number ?? 0) + 1, token: randomToken() }));
+    const next = partitions.map(({ id }) => ({ number: (heads.get(id)?.number ?? 0) + 1, token: randomId() }));
     const puts = partitions.flatMap((partition, index) => {
       const previous = heads.get(partition.id);
       const sortKeys = keys.filter((key) => key.partition.id === partition.id).map(({ Key }) => partition.table.sortKeyOf(Key));

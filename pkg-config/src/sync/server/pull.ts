@@ -95,7 +95,7 @@ export async function pull(log: Log, rules: Rules, epoch: string, subscriptions:
     const heads = isIdle ? before : await log.heads(partitions);
     const isComplete = pages.every((page) => page.isChecked && isLoaded(page) && page.position?.token === page.head.token);
     let state: PullResult['state'] = isComplete ? 'complete' : 'more';
-    const texts = pages.map((page, index) => {
+    const serialized = pages.map((page, index) => {
       const head = heads[index];
       const hasMoved = head?.token !== page.head.token;
       // The database was restored during this request.
@@ -104,7 +104,7 @@ export async function pull(log: Log, rules: Rules, epoch: string, subscriptions:
       if (isComplete ? hasMoved : page.isReset && page.cursor?.after) state = 'busy';
       return pageText(page, head, epoch);
     });
-    return `{"pages":[${access.map((granted) => (granted ? texts.shift() : '{"cursor":null}')).join()}],"state":"${state}"}`;
+    return `{"pages":[${access.map((granted) => (granted ? serialized.shift() : '{"cursor":null}')).join()}],"state":"${state}"}`;
   });
 }
 

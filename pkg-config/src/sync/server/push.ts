@@ -94,9 +94,11 @@ class Push {
     const validate = async () => {
       if (!this.rules.options.validate || !Array.isArray(decision)) return;
       const [writes, images] = await this.#readImages(decision);
-      const texts = images.map((image) => JSON.stringify(image ?? null));
-      decision = texts.every((text, index) => text === validated[index]) ? writes : await this.rules.validate(writes, texts);
-      validated = texts;
+      const serialized = images.map((image) => JSON.stringify(image ?? null));
+      decision = serialized.every((text, index) => text === validated[index])
+        ? writes
+        : await this.rules.validate(writes, serialized);
+      validated = serialized;
     };
     // A slow rule holds the lock only if its items have changed meanwhile.
     await validate();

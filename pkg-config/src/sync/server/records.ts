@@ -23,8 +23,6 @@ const READABLE_ID_BYTES_MAX = 256;
 /** As JSON. A receipt with 1,000 rejections then stays below 400 KB. */
 const REJECTION_MESSAGE_BYTES_MAX = 320;
 
-export const randomToken = (): string => base64(crypto.getRandomValues(new Uint8Array(12)));
-
 /** An id is a JSON array, so it never equals a hash. */
 function recordKey(kind: string, id: string, sk: number) {
   const name = byteLength(id) > READABLE_ID_BYTES_MAX ? base64(sha256(new TextEncoder().encode(id))) : id;

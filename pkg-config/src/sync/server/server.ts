@@ -1,7 +1,7 @@
 // The sync server: checks its options, authenticates messages and dispatches them. See docs/internals/sync-server.md.
 import { bodyBytesMax } from '../../base/bytes.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
-import { MESSAGE_BYTES_MAX, PROTOCOL } from '../protocol.js';
+import { MESSAGE_BYTES_MAX, PROTOCOL, type SyncResponse } from '../protocol.js';
 import { malformed, RequestError, unauthorized, unavailable } from './errors.js';
 import { Log } from './log.js';
 import { pull } from './pull.js';
@@ -90,7 +90,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       }
       const { writer, writes } = readPush(message.push, tables);
       const result = await push(log, rules, receiptKey(user.id, writer), writes).finally(() => rules.close());
-      return [200, JSON.stringify({ id, push: result })];
+      return [200, JSON.stringify({ id, push: result } satisfies SyncResponse)];
     } catch (error) {
       const { status, name, message } = user ? visibleError(error) : unauthorized();
       return [status, JSON.stringify({ id, error: { name, message } })];

@@ -1,9 +1,10 @@
 // The three DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
 import { base64 } from '../../base/bytes.js';
+import { decodeBase64 } from '../../codec/base64-json.js';
 import type { QueryInput } from '../../types/api.js';
 import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
-import { decodeBase64, mapAction, mapValues } from '../values.js';
+import { mapAction, mapValues } from '../values.js';
 import { isConflict, RequestError, retryConflicts, verdictOf } from './errors.js';
 import type { SyncServerOptions } from './types.js';
 

@@ -1,12 +1,11 @@
 // Logs the writes that do not come from replicas.
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
-import { actionParts } from '../keys.js';
+import { actionParts, randomId } from '../keys.js';
 import { type Action, syncError, type WireItem } from '../protocol.js';
 import { mapAction, toWire } from '../values.js';
 import { reasonsOf } from './errors.js';
 import type { Log } from './log.js';
 import { sizeError } from './reader.js';
-import { randomToken } from './records.js';
 import { TRANSACTION_ITEMS_MAX, withBase64 } from './store.js';
 import { distinct, type Tables } from './tables.js';
 import type { SyncServer } from './types.js';
@@ -39,7 +38,7 @@ export async function transactWrite(
   if (error) throw syncError(error.name, error.message);
   try {
     // There is no receipt. Without the token, an SDK's retry of a committed transaction would look like a conflict.
-    await log.transact(keys, (heads) => log.append(heads, keys, actions, randomToken()));
+    await log.transact(keys, (heads) => log.append(heads, keys, actions, randomId()));
   } catch (error) {
     const reasons = reasonsOf(error);
     if (reasons.slice(actions.length).every(({ Code }) => Code === 'None')) reasons.splice(actions.length);
